@@ -61,7 +61,7 @@ REFUSED = {
     "soft hyphen": ("Ac\u00adme", "U+00AD"),
     "private use": ("Ac\ue000me", "U+E000"),
     "no typeface": ("A clip 𠀀", "U+20000"),
-    "too long": ("long " * 2_000 + "end", "at most 5000 are possible"),
+    "too long": ("long " * 2_000 + "end", "5,000 characters or fewer"),
 }  # fmt: skip
 
 NOT_BY_FORM = {

@@ -111,7 +111,7 @@ def test_a_paragraph_keeps_its_id_while_others_come_and_go(stage):
     assert blocks(second).items() > blocks(first).items()
     assert blocks(second)[new["en"]] not in blocks(first).values()
     assert [line.change for line in changed(stage)] == []
-    with pytest.raises(Conflict, match="has not been changed"):
+    with pytest.raises(Conflict, match="Nothing has changed since revision"):
         stage.publish("The same.", lambda code, text: text)
     third = stage.publish("One less.", lambda code, text: text.replace(f"\n\n{new[code]}", "", 1))
     assert third.digest == first.digest
@@ -138,7 +138,7 @@ def test_publishing_is_refused_where_the_text_moved_or_is_not_fit(lite):
             drafting.publish_revision, lite.staff, letter_id=lite.letter_id, versions=versions, note=note
         )
 
-    with pytest.raises(Conflict, match="has not been changed"):
+    with pytest.raises(Conflict, match="Nothing has changed since revision"):
         publish()
     with pytest.raises(ValidationError):
         publish(note=" ")

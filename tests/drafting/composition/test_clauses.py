@@ -84,7 +84,7 @@ def test_a_clause_is_usable_while_it_holds():
 
 def test_a_clause_that_nobody_verified_waits_for_counsel():
     clause = parse_clause(SOUND, "any")
-    assert "counsel" in str(check_clause_usable(clause, DAY))
+    assert "Counsel must review" in str(check_clause_usable(clause, DAY))
     assert (
         check_clause_usable(dataclasses.replace(clause, released_on=DAY, released_by="Somebody"), DAY) is None
     )

@@ -98,7 +98,7 @@ def test_an_officer_reads_what_participants_do_and_no_more(lite):
 
 
 def test_members_write_to_each_other_only_where_the_campaign_allows_it(lite):
-    with pytest.raises(ValidationError, match="entry"):
+    with pytest.raises(ValidationError, match="Correct 1 error"):
         say_something(lite, member(lite), audience=Audience.participants)
     allow(lite, SharingMode.moderated)
     written = say_something(lite, member(lite), audience=Audience.participants)

@@ -50,7 +50,8 @@ def told(reading):
 
 def shown(word):
     """What Word shows of the letter once all is accepted."""
-    return [one.replace("  [", " [") for one in word.texts() if "with Track Changes on" not in one]
+    guides = ("with Track Changes on", "as you are used to")  # Saved files have the released instructions.
+    return [text.replace("  [", " [") for text in word.texts() if not any(guide in text for guide in guides)]
 
 
 CASES = {
@@ -430,7 +431,7 @@ HOSTILE = {
     "bomb": (lambda: with_body(BODY.replace("three", "x" * (31 * 2**20))), "too much text"),
     "one part many times": (lambda: with_parts({"header": (10, f"<a>{' ' * 4 * 2**20}</a>")}), "too much text"),
     "comments on everything": (all_remarked, "too much text"),
-    "deep": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:sdt>" * 9_000)), "cannot be read"),
+    "deep": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:sdt>" * 9_000)), "could not be read"),
     "much text": (lambda: with_body(BODY.replace("three", "x" * 1_100_000)), "too much text"),
     "many paragraphs": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:p/>" * 11_000)), "too much text"),
     "macros": (lambda: with_part("word/vbaProject.bin", b"x"), "macros"),
@@ -473,7 +474,7 @@ def test_hostile_words_are_harmless_text_or_listed():
     assert told(reading) == ["en reword facts/p3 [evil <img src=/etc/passwd> ]"]
     assert reading.hidden == 2
     (long,) = reading.unplaced
-    assert (len(long.text), "at most 5000" in str(long.why)) == (10_000, True)
+    assert (len(long.text), "5,000 characters or fewer" in str(long.why)) == (10_000, True)
 
 
 @pytest.mark.hostile

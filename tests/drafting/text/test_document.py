@@ -187,7 +187,7 @@ def test_every_document_survives_the_editing_format(subject, sections, ja):
     language = "ja" if ja else "en"
     document = Document((language,), language, {language: subject}, {language: tuple(made)})
     # Most characters there are no letter can print; they are told, and kept until somebody mends them.
-    assert all("typeface" in problem.sentence.msgid for problem in find_document_errors(document))
+    assert all("fonts do not support" in problem.sentence.msgid for problem in find_document_errors(document))
     assert (
         parse_document((language,), language, {language: document_to_source(document, language)}) == document
     )

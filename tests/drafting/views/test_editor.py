@@ -197,4 +197,4 @@ def test_how_it_will_look_is_shown_and_nothing_is_saved(app: Flask, stage: Signo
     assert re.search(r"<p>A &lt;b&gt;last&lt;/b&gt; sentence\.</p>", answer.text)
     assert texts(stage) == before
     broken = staff.post(address, data={**form, "text_en": "no subject", "preview": "yes"})
-    assert "English, line 1: Start with the subject" in text_of(page(broken.text))
+    assert "English, line 1: Start the first line with #" in text_of(page(broken.text))

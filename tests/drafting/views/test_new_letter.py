@@ -116,7 +116,7 @@ def test_a_malformed_editor_document_changes_nothing(staff, stage, document):
 
 def test_an_error_quotes_its_passage(staff, stage):
     start(staff, stage, text="Re: Fees\n\nWe filmed this 𠀀 in May.")
-    assert "“We filmed this 𠀀 in May.”: No typeface" in text_of(
+    assert "“We filmed this 𠀀 in May.”: Replace the character" in text_of(
         page(staff.get(f"/drafts/{stage.letter_id}/edit").text)
     )
 

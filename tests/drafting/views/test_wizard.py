@@ -195,7 +195,7 @@ def test_it_begins_from_an_example_or_an_earlier_letter(
     sent = {**begun, "source": stage.letter_id if source == "letter" else source}
     assert staff.post(address(stage, "begin"), data=sent).status_code == 303
     assert parts(stage).lacks == {}
-    assert "Legal position" in staff.get(address(stage, "look")).text
+    assert "The legal position" in staff.get(address(stage, "look")).text
     assert brief_from_toml(staff.get(address(stage, "file")).data).demands
     from_another_tab = {**sent, "form_id": "0" * 32}
     assert staff.post(address(stage, "begin"), data=from_another_tab).status_code == 409, (
@@ -210,7 +210,7 @@ def test_an_argument_that_no_longer_fits_the_law_is_named_and_can_be_taken_out(
     begun = fields(staff.get(address(stage)).text)
     staff.post(address(stage, "begin"), data={**begun, "source": "us"})
     shown = send(staff, address(stage, "law"), 422, jurisdictions="jp")
-    assert "no answer to “Training is fair use”" in errors(shown)["frames"]
+    assert "No clause rebuts “Training is fair use”" in errors(shown)["frames"]
     look = staff.get(address(stage, "look")).text
     assert f'href="{address(stage, "law")}?lacks=yes"' in look
     shown = staff.get(address(stage, "law")).text
@@ -230,7 +230,7 @@ def test_continuing_saves_the_page_and_shows_its_errors(app: Flask, stage: Signo
         "product-launched": "Enter the product’s release date.",
     }
     assert "product-names-en" not in shown
-    assert "Web address (optional)" in shown
+    assert "URL (optional)" in shown
     assert "Release date (optional)" not in shown
     form = fields(staff.get(product).text)
     assert form["product-names-ja"] == ["寓話"]

@@ -56,10 +56,10 @@ def list_errors(parts: Parts, known: WizardContext = KNOWN, clauses: Sequence[Cl
         ("demands", "demands", [{"clause": "stop-training"}] * (MAX_DEMANDS + 1), ": These answers cannot be used in the letter."),
         ("facts", "facts[1].exhibits", [], "facts[1].exhibits: Add or select an exhibit"),
         ("law", "jurisdictions", ["xx"], "jurisdictions: Select an option."),
-        ("law", "frames", ["fair-use"], "frames: The library has no answer"),
+        ("law", "frames", ["fair-use"], "frames: No clause rebuts"),
         ("demands", "demands", [{}], "demands[1].clause: Select a demand or write your own"),
         ("demands", "demands", [{"clause": "retired"}], "demands[1].clause: Select an option."),
-        ("demands", "demands", [{"clause": "answer-claims-by-channel"}], "channel.en: One of your demands needs a contact point"),
+        ("demands", "demands", [{"clause": "answer-claims-by-channel"}], "channel.en: Enter where members should send their claims"),
     ],
     ids=lambda value: str(value)[:20],
 )  # fmt: skip
@@ -83,7 +83,7 @@ def test_conflicting_demands_are_reported(parts: Parts) -> None:
 @pytest.mark.parametrize(
     ("purpose", "expected"),
     [
-        (ClausePurpose.law, "law jurisdictions: The clause library"),
+        (ClausePurpose.law, "law jurisdictions: No clause is available"),
         (ClausePurpose.belief, "facts facts[1].basis"),
     ],
 )

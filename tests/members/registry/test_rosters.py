@@ -54,8 +54,8 @@ def test_a_roster_is_read_without_warnings(text, expected):
         ("lei", "12345", "valid 20-character LEI"),
         ("kana", "楓", "without kanji"),
         ("code", "a b", "The code can contain only"),
-        ("category", "#N/A", "contains the error"),
-        ("kind", "gold", "neither"),
+        ("category", "#N/A", "spreadsheet error"),
+        ("kind", "gold", "Enter “company” or “association”"),
         ("name_ja", "TBD", "placeholder"),
     ],
 )

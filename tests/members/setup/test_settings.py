@@ -61,7 +61,7 @@ def test_each_page_changes_only_its_own_settings(browser):
     save("/settings/rules", two_people="y")
     save("/settings/reminders", vote_reminders="2", reminders="")
     save("/association/edit", section="details", code="NEW", contact="a@b.example", timezone="America/Lima")
-    assert "meanwhile" in browser.post("/settings/rules", 422, shown="0" * 64)
+    assert "Another user has changed the association" in browser.post("/settings/rules", 422, shown="0" * 64)
     settings = load_association().settings
     assert (settings["two_people"], settings["vote_reminders"]) == (True, [2])
     assert (settings["assurance"], settings["timezone"]) == ("standard", "America/Lima")

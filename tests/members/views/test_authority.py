@@ -83,7 +83,7 @@ def test_from_claim_to_withdrawal(app, staff, firm):  # noqa: F811
         place + "/decide", 422, page=place, do="verify", **{"decide-shown": stale}
     )
     now = staff.get(place).split('name="decide-shown"')[1].split('value="')[1].split('"')[0]
-    assert "Enter a reason" in staff.post(
+    assert "Enter a brief reason" in staff.post(
         place + "/decide", 422, page=place, do="refuse", **{"decide-shown": now}
     )
     staff.post(place + "/decide", page=place, do="verify", **{"decide-shown": now})
@@ -92,7 +92,7 @@ def test_from_claim_to_withdrawal(app, staff, firm):  # noqa: F811
     assert "to verify signing authority" not in staff.get("/")
     assert "General Counsel" in clerk.get("/seats")
     # and taken back
-    assert "Enter a reason" in boss.post(place + "/withdraw", 422, page=place)
+    assert "Enter a brief reason" in boss.post(place + "/withdraw", 422, page=place)
     boss.post(place + "/withdraw", page=place, **{"withdraw-reason": "She left."})
     assert "She left." in staff.get(place)
     assert "/sign-in" in clerk.where("/account")  # signed out

@@ -239,10 +239,10 @@ def test_many(staff, tmp_path):
     assert read_invitation_tokens(tmp_path / "outbox") == []
     assert "Will be invited" in preview("code,company,email,authority\nA7,mizuki,a@b.example,CEO")[0]
     mixed = good + "\nmizuki musik publishing, b@b.example,, Director"
-    assert "Perhaps: 水城音楽出版株式会社" in preview("水城音楽, b@b.example,, Director")[0]
+    assert "Possible matches: 水城音楽出版株式会社" in preview("水城音楽, b@b.example,, Director")[0]
     text, of_mixed = preview(mixed)
     assert "” not found." in text
-    assert "Perhaps: 水城音楽出版株式会社" in text
+    assert "Possible matches: 水城音楽出版株式会社" in text
     assert "line 2" in staff.post(
         "/members/invitations", 422, lines=mixed, **fields, confirm="yes", shown=of_mixed
     )
@@ -300,7 +300,7 @@ def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 1  # nobody was written to
     home = staff.get("/")
     assert "山田 一郎 suggested inviting 水城 彩 (aya@mizuki.example) instead." in home
-    here = re.search(r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite this colleague', home).group(1)
+    here = re.search(r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite colleague', home).group(1)
     assert "anyone with the link could have suggested them" in staff.get(here)
     staff.post(f"{here}/named", page=here)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 2
@@ -410,7 +410,9 @@ def test_the_association(staff):
     }
     staff.post("/association/edit", **fields, shown=shown)
     assert "FCB" in staff.get("/association/edit")
-    assert "meanwhile" in staff.post("/association/edit", 422, **fields, shown=shown)
+    assert "Another user has changed the association" in staff.post(
+        "/association/edit", 422, **fields, shown=shown
+    )
     staff.post("/association/edit", 422, **{**fields, "code": "x"})
 
     def settings():
