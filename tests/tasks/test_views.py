@@ -88,8 +88,9 @@ def test_a_large_file_is_read_and_confirmed_by_the_worker(app, stage):
     assert "1 running" in shown(one.get("/campaigns"))
     drain(app)
     done = one.get(work)
-    assert f"{MANY - 3} works found. Check the preview and confirm the import. 3 rows have errors." in shown(
-        done
+    assert (
+        f"{MANY - 3:,} works found. Check the preview and confirm the import. 3 rows have errors."
+        in shown(done)
     )
     assert f'href="{home}/preview"' in done.text
     preview = shown(one.get(f"{home}/preview"))
@@ -101,7 +102,7 @@ def test_a_large_file_is_read_and_confirmed_by_the_worker(app, stage):
     assert stage.list(stage.one).count == 0
     drain(app)
     assert stage.list(stage.one).count == MANY - 3
-    assert f"Your list now has {MANY - 3} works." in shown(one.get(answer.headers["Location"]))
+    assert f"Your list now has {MANY - 3:,} works." in shown(one.get(answer.headers["Location"]))
     assert one.get(f"{home}/preview").status_code == 404
 
 
@@ -176,7 +177,7 @@ def test_in_japanese(app, stage):
     assert "「works.csv」のインポート" in text
     assert "このページを閉じても処理は続行されます。" in text
     drain(app)
-    assert f"著作物{MANY}件を読み込みました。" in shown(one.get(work))
+    assert f"著作物{MANY:,}件を読み込みました。" in shown(one.get(work))
 
 
 def test_long_lists_are_taken_along_by_the_worker(app, stage):
@@ -188,11 +189,11 @@ def test_long_lists_are_taken_along_by_the_worker(app, stage):
     for client, path in ((one, f"{home}/works.csv"), (one, f"{home}/works.xlsx"), (staff, f"{sent}.csv")):
         asks = client.get(path)
         assert asks.mimetype == "text/html"  # a GET makes nothing
-        assert "You can close this page." in shown(asks)
+        assert "will run in the background" in shown(asks)
         work = submit(client, path).headers["Location"]
         assert client.get(f"{work}/file").status_code == 404
         drain(app)
-        assert f"The file has {MANY} works." in shown(client.get(work))
+        assert f"{MANY:,} works exported." in shown(client.get(work))
         file = client.get(f"{work}/file")
         assert file.headers["Content-Disposition"].startswith("attachment; filename=works")
         assert len(read_works_file(file.data).rows) == MANY

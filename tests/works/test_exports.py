@@ -266,7 +266,7 @@ def test_a_large_submission_leads_back_to_itself(app, monkeypatch):
     sent = stage.give(stage.one, FOLDER, PAGE)
     staff = client_with_new_seat(app, stage.staff)
     path = f"/campaigns/{stage.campaign_id}/works/members/{stage.one.member_id}/submissions/{sent.id}"
-    assert "You can close this page." in text_of(page(staff.get(f"{path}/files").text))
+    assert "will run in the background" in text_of(page(staff.get(f"{path}/files").text))
     assert submit(staff, f"{path}.json", on=f"{path}/files").status_code == 303
     with db.get_database().read.connect() as connection:
         (onward,) = connection.scalars(sa.text("SELECT onward FROM errand"))

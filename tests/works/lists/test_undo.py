@@ -55,7 +55,7 @@ def test_the_last_change_of_a_draft_can_be_undone_once(stage, change):
     db.run(works.undo_last_change, act, **here, shown=version(act, here))
     assert everything(act, here) == before
     assert not db.read(works.get_works_list, act, **here).undoable
-    with pytest.raises(StaleDataError, match="cannot be undone"):
+    with pytest.raises(StaleDataError, match="can no longer be undone"):
         db.run(works.undo_last_change, act, **here, shown=version(act, here))
     assert staged() == 0
 

@@ -154,7 +154,7 @@ def test_bad_rows_wait_in_the_list_until_they_are_mended(member):
     assert member.works() == [("雲", "2013")]
     assert member.stage.list(member.stage.one).to_mend == 2
     text = member.reads("/mend")
-    assert "First published: “20x1” is not a valid date." in text
+    assert "First published: “20x1” is not a date." in text
     assert "Enter a title." in text
     refused = submit(member.client, f"{member.home}/submit", consent="public", version=member.version())
     assert refused.status_code == 422
@@ -212,7 +212,7 @@ def test_a_mended_row_takes_the_place_of_the_work_with_its_code(member):
     member.gives("作品番号,題名,権利開始日\n1,霧の駅,20x1\n".encode())
     member.sends("/confirm", do="add")
     form = member.client.get(f"{member.home}/mend/1").text
-    assert "no. 1 in your list" in form
+    assert "replaces work 1 in your list" in form
     assert "© A" in form
     row = {"title": "霧の駅", "kind": "tv", "published": "2011", "code": "1", "consent": "", "notice": "© A"}
     answer = submit(member.client, f"{member.home}/mend/1", **row, since="", version=member.version())
@@ -262,7 +262,7 @@ def test_the_same_file_comes_back_with_what_is_wrong(member):
     member.gives(BAD.encode("cp932"))
     answer = member.client.get(f"{member.home}/remarks")
     lines = answer.data.decode("utf-8-sig").splitlines()
-    assert lines[0] == "To mend,題名,種別,年,ISBN,持分"
+    assert lines[0] == "Problems to fix,題名,種別,年,ISBN,持分"
     assert "20x1" in lines[1]
     assert "incorrect check digit" in lines[1]
     assert lines[2] == ",雲,映画,2013,,"
@@ -292,7 +292,7 @@ def test_a_long_file_is_read_and_given_back_with_remarks_by_the_worker(app, memb
 def test_a_warning_keeps_the_listed_value_and_is_in_the_error_report(member):
     member.stage.fill(member.stage.one, WorkRow("霧", kind=WorkKind.tv, published="2011"))
     member.gives("題名,種別,年\n霧,テレビ,20x1\n".encode())
-    assert "not a valid date" in member.client.get(f"{member.home}/remarks").text
+    assert "is not a date" in member.client.get(f"{member.home}/remarks").text
     member.sends("/confirm", do="replace")
     assert member.works() == [("霧", "2011")]
 

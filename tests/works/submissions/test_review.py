@@ -248,11 +248,11 @@ def test_the_message_says_how_many_works_have_remarks(app, there):
         context = json.loads(connection.scalar(query, {"key": f"works/returned:{found.id}:%"}))
     with app.app_context():
         _subject, text = delivery.render_email("works/returned", "en", context, mailer.get_mailer())
-    assert "list:\n\n2 works in your list have review notes.\n\nCorrect" in text
+    assert "for correction.\n\n2 works in your list have review notes.\n\nPlease correct" in text
     _subject, text = delivery.render_email(
         "works/returned", "en", {**context, "reason": "A.", "remarks": 0}, mailer.get_mailer()
     )
-    assert "list:\n\n> A.\n\nCorrect" in text
+    assert "for correction.\n\n> A.\n\nPlease correct" in text
 
 
 def test_staff_and_member_click_through_a_review(app, there):
