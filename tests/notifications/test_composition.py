@@ -158,17 +158,7 @@ def test_the_associations_name_adds_no_header_or_sender(compose, name):
 
 
 def test_a_name_that_ends_a_sentence_has_one_full_stop(compose):
-    message = compose(
-        "invitation",
-        name="Aya",
-        member_names=RELEASED_CONTEXT["member"],
-        association_names=BRANDING.names,
-        contact="",
-        invited_by="",
-        expires_at=AT.isoformat(),
-        path="/invitation/x",
-    )
-    assert "on behalf of Aoba Studio Inc.\n" in get_body(message)
+    assert "on behalf of Aoba Studio Inc.\n" in get_body(compose())
 
 
 @pytest.mark.parametrize(
@@ -205,7 +195,7 @@ def test_a_file_is_attached_up_to_the_size_limit(compose, store, monkeypatch):
     for digest in store.put(b"%PDF-1.7\n"), "sha256:" + "0" * 64:
         message = compose(**attach(digest))
         assert not list(message.iter_attachments())
-        assert "書簡.pdf could not be attached. You can download it" in get_body(message)
+        assert "書簡.pdf could not be attached. Download it using the link" in get_body(message)
 
 
 def test_a_message_waits_for_an_unavailable_store(compose, store, monkeypatch):

@@ -205,7 +205,7 @@ def test_below_the_quorum_there_is_no_letter_and_the_sentence_says_what_is_missi
     run = run_command(given.folder / "var", "rehearse", given.members, given.works, given.out, "--approve", 2)
     assert run.returncode == 1
     assert "Quorum not met, so no letter was issued. Still needed:" in run.stderr
-    assert re.search(r"Missing: .*\b1\b", run.stderr), run.stderr
+    assert re.search(r"Still needed: .*\b1\b", run.stderr), run.stderr
     assert "Traceback" not in run.stderr
     assert "Sign-offs: 2" in run.stdout
     assert "phase" in run.stdout

@@ -63,7 +63,7 @@ def test_a_laptops_portal_answers_to_its_own_names_only(plain, host, status):
     answer = plain.test_client().get("/inbox", headers={"Host": host})
     assert answer.status_code == status
     PageValidator(answer.text)
-    assert ("reached at http://localhost:8000 only" in answer.text) == (status == 400)
+    assert ("only available at http://localhost:8000" in answer.text) == (status == 400)
 
 
 def test_a_public_portal_answers_to_the_name_of_its_address(database, tmp_path):

@@ -418,7 +418,7 @@ def test_asking_often_is_slowed_down_and_says_for_how_long(app, browser):
     answer = browser.client.post("/reset", data={"csrf_token": browser.token("/reset"), "email": EMAIL})
     assert answer.status_code == 429
     assert 1 <= int(answer.headers["Retry-After"]) <= 2
-    assert "wait" in answer.text
+    assert re.search(r"Try again in [12] seconds?\.", answer.text)
     PageValidator(answer.text)
 
 

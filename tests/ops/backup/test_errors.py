@@ -71,7 +71,7 @@ def test_without_the_keys_a_log_cannot_go_on(backup, house, empty):
 
 
 def test_an_installation_in_use_is_left_alone(backup, house):
-    with pytest.raises(PortalError, match="in use"):
+    with pytest.raises(PortalError, match="already contains data"):
         put_back(backup, house)
     assert db.read(lambda session, _act: log.get_log_size(session), now()) == 5
 
