@@ -302,7 +302,7 @@ def test_doctor_finds_a_sound_installation_sound(issued, tmp_path):
     said = run_command(issued, "doctor")
     assert said.returncode == 0, said.stdout + said.stderr
     assert "BAD" not in said.stdout
-    assert re.search("^ok  The log is intact \\(\\d+ entries\\)\\.$", said.stdout, re.MULTILINE)
+    assert re.search(r"^ok  The log is intact \(\d+ entries\)\.$", said.stdout, re.MULTILINE)
 
 
 def test_doctor_warns_about_demo_accounts(issued, tmp_path):
@@ -417,7 +417,7 @@ def test_up_says_that_the_port_is_taken(tmp_path, somebody):
         with running_portal(tmp_path / "first") as running:
             said = up(tmp_path / "data", int(running.url.rpartition(":")[2]))
     assert said.returncode == 1
-    assert re.search("^Port \\d+ is unavailable .* PORT=\\d+$", said.stderr, re.MULTILINE)
+    assert re.search(r"^Port \d+ is unavailable .* PORT=\d+$", said.stderr, re.MULTILINE)
     assert "Traceback" not in said.stderr
     assert "Rensho is running at" not in said.stdout
 

@@ -246,7 +246,7 @@ def test_the_rule_may_be_a_fraction_a_preset_a_number_or_json(given, rule, appro
         return
     with pytest.raises(Conflict) as refused:
         rehearse(given, quorum=rule, approve=approve)
-    assert "Missing" in str(refused.value)
+    assert "Still needed" in str(refused.value)
     assert not given.out.exists()
 
 
@@ -381,7 +381,7 @@ def test_a_letter_that_cannot_be_made_is_no_success(given, monkeypatch):
         raise ValueError("No typeface here has the character U+20000 of “A film”.")
 
     monkeypatch.setattr("portal.letters.issuance.service.render_letter_pdf", fails)
-    with pytest.raises(Conflict, match="The letter could not be created: No typeface .* of “A film”"):
+    with pytest.raises(Conflict, match=r"The letter could not be created: No typeface .* of “A film”"):
         rehearse(given)
     assert not given.out.exists()
 
