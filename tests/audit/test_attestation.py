@@ -109,7 +109,7 @@ def test_a_wrong_time_and_a_forged_signature_are_not_kept(database, key, kind):
         for seconds in (-7_200, 1 << 62):
             assert "clock" in str(attest(witness, wrong_by=seconds)["w"])
         witness.key = FakeWitness(key.vkey, "w", kind).key
-        assert "signature of w is wrong" in str(attest(witness)["w"])
+        assert "signature from w is invalid" in str(attest(witness)["w"])
     assert seen() == {}
 
 

@@ -84,7 +84,7 @@ def test_other_signatures_are_passed_over_and_a_wrong_one_of_ours_is_not():
     both = ours + theirs.split("\n\n")[1]
     assert verify_note(both, [SIGNER.verifier]) == "text\n"
     wrong = SIGNER.sign("another\n").split("\n\n")[1]
-    with pytest.raises(NoteError, match="wrong"):
+    with pytest.raises(NoteError, match="is invalid"):
         verify_note(ours + wrong, [SIGNER.verifier])
     same_name_other_key = Signer(SIGNER.name, b"\x09" * 32)
     assert verify_note(ours + same_name_other_key.sign("text\n").split("\n\n")[1], [SIGNER.verifier])

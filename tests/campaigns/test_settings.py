@@ -91,8 +91,8 @@ def test_recipients_must_be_printable(sqlite_database):
     act = make_house().staff
     for key, lines, message in (
         ("cc", ["Minister \U00020000"], "U+20000"),
-        ("cc", ["x"] * 21, "at most 20"),
-        ("cc", ["x" * 201], "at most 200"),
+        ("cc", ["x"] * 21, "no more than 20 recipients"),
+        ("cc", ["x" * 201], "200 characters or fewer"),
         ("recipients", ["省" * 200] * 3, "do not fit"),
     ):
         with pytest.raises(ValidationError) as error:

@@ -51,7 +51,7 @@ def test_nothing_is_public_until_the_worker_ends_the_embargo(served):
     here = f"/issues/{issued.letter.id}"
     early = unpacked(client_of(app, issued.stage.staff).get(f"{here}/press-kit.zip"))
     assert early["statement.en.txt"].startswith(b"Embargoed until 21 Nov 2026, 19:00 JST")
-    assert "Embargoed until" in client_of(app, issued.member(0)).get(here).text
+    assert "Under embargo" in client_of(app, issued.member(0)).get(here).text
     for at, status in ((AT + HOUR / 2, 404), (AT + HOUR, 200)):
         app.extensions["rensho-worker"]().drain(at)
         for end in ("", "/press", "/press-kit.zip", "/letter.public.pdf"):

@@ -72,7 +72,7 @@ def test_an_exhibit_gets_the_number_under_which_the_letter_names_it(stage, files
     assert waiting(stage) == [1, 2, 4]
     with pytest.raises(ValidationError, match="Correct 1 error") as refused:
         add(stage, files, number=3, data=b"another")
-    assert "entered exhibit 3 meanwhile" in refused.value.problems[0].sentence.render("en")
+    assert "already added exhibit 3" in refused.value.problems[0].sentence.render("en")
     assert add(stage, files, number=3) == made  # the same once more: a form that was sent twice
     assert add(stage, files, data=b"one more").number == 4
 

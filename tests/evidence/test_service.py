@@ -174,7 +174,7 @@ def test_staff_add_and_participants_look_and_download(app):
     assert submit(staff, f"{home}/new", **fields, work="Cloud Story", file=hostile).status_code == 303
     text = text_of(page(one.get(home).text))
     assert "A <b>clip" in text
-    assert "Work concerned: Cloud Story" in text
+    assert "Related work: Cloud Story" in text
     (made,) = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
     assert made.captured_at == datetime(2026, 11, 1, 1, 0, tzinfo=UTC)  # typed in the association's time zone
     answer = one.get(f"/exhibits/{made.id}/file")

@@ -93,7 +93,7 @@ def render_specimen_certificate():
         "stages": stages,
         "timeline": [
             {"words": msg(text, n=1).in_each(("en", "ja")), "at": at}
-            for text in ("Campaign set up", "Vote %(n)s opened")
+            for text in ("Campaign created", "Vote %(n)s opened")
         ],
     }
     return render_certificate_pdf(record)

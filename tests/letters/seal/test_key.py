@@ -75,7 +75,7 @@ def test_health_tells_of_a_lost_file_and_of_the_end(tmp_path):
 def test_staff_reads_it_before_a_vote_opens(site, tmp_path):  # noqa: F811
     """The site's own key is the self-made one; its file is taken away."""
     path = f"/drafts/{site.stage.letter_id}/rounds/new"
-    assert "not found" not in site.get(site.stage.staff, path)
+    assert "Seal file" not in site.get(site.stage.staff, path)
     (tmp_path / "data/keys/seal.p12").unlink()
     page = site.get(site.stage.staff, path)
     assert "not found" in page

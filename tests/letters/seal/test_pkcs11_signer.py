@@ -125,10 +125,10 @@ def test_the_key_cannot_be_taken_out(token):
     [
         ({"module": "/nowhere.so"}, "Cannot load /nowhere.so .* as a PKCS#11 module"),
         ({"module": "/etc/passwd"}, "Cannot load .* as a PKCS#11 module"),
-        ({"token": "Seals"}, "no token “Seals” .* There are: .*“Seal”"),
-        ({"token": ""}, "several tokens: .*RENSHO_SEAL_TOKEN"),
+        ({"token": "Seals"}, "Token “Seals” .* Available tokens: .*“Seal”"),
+        ({"token": ""}, "Several tokens were found: .*RENSHO_SEAL_TOKEN"),
         ({"token": "Empty"}, "has no private key[.]"),
-        ({"key": "Letters"}, "no private key “Letters” .* It holds: “letters”"),
+        ({"key": "Letters"}, "Private key “Letters” .* Available keys: “letters”"),
         ({"token": "Several"}, "several private keys: .*“(old|new)”.*RENSHO_SEAL_KEY"),
         ({"token": "Bare"}, "No certificate for the seal key"),
     ],
@@ -160,7 +160,7 @@ def test_a_house_opens_with_a_token_and_notices_that_it_is_gone(token, tmp_path,
     assert house.sealer.problem(AT) is None
     real = pkcs11_signer.pkcs11.lib(str(token.module))
     monkeypatch.setattr(pkcs11_signer.pkcs11, "lib", lambda _path: Unplugged(real))
-    assert "no token" in str(house.sealer.problem(AT))
+    assert "Token “Curve” (RENSHO_SEAL_TOKEN) not found" in str(house.sealer.problem(AT))
 
 
 class Unplugged:

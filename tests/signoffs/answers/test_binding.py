@@ -103,10 +103,10 @@ def test_the_act_says_which_frame_was_shown(lite):
 
 def test_another_frame_than_the_rounds_is_refused(lite):
     lite.open()
-    with pytest.raises(StaleDataError, match="Addressee"):
+    with pytest.raises(StaleDataError, match="recipient, order of signatories"):
         lite.sign(0, shown=replace(lite.shown(lite.member_ids[0]), frame="sha256:" + "0" * 64))
     lite.carry()
-    with pytest.raises(StaleDataError, match="Addressee"):
+    with pytest.raises(StaleDataError, match="recipient, order of signatories"):
         db.run(
             signoffs.countersign_letter,
             lite.officers[0],

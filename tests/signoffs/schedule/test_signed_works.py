@@ -230,7 +230,7 @@ def test_changes_are_shown_before_countersigning_and_issuing(site, stage):
     stage.withdraw(2)
     for target in (path, f"/rounds/{stage.round.id}/issue"):
         response = site.client(officer).post(target, data=outdated)
-        assert "after you opened this page" in response.text
+        assert "withdrawn its approval or removed works" in response.text
         assert "No longer a signatory" in response.text
     site.post(officer, path)
     path = f"/letters/{stage.letter_id}/issue"
@@ -238,7 +238,7 @@ def test_changes_are_shown_before_countersigning_and_issuing(site, stage):
     assert "Changes since countersigning" not in page
     edit(stage, 0, OLD)
     response = site.client(stage.staff).post(path, data=hidden_fields(page))
-    assert "after you opened this page" in response.text
+    assert "withdrawn its approval or removed works" in response.text
     assert SECRET.title in response.text.partition("Changes since countersigning")[2]
     assert SECRET.title in site.get(stage.staff, f"/rounds/{stage.round.id}")
     with pytest.raises(StaleDataError):

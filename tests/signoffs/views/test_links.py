@@ -146,7 +146,7 @@ def test_a_signer_passes_the_list_and_the_signature_on(site, round_id):
     clerk = Signer(site, "rights@company.example")
     assert "Approve and sign" not in clerk.client.get(clerk.path).text
     assert "cannot sign" in clerk.start(422)
-    assert "Your list of works" in clerk.confirm(clerk.start(task="works")).text
+    assert "Works list" in clerk.confirm(clerk.start(task="works")).text
     assert (
         "Request sent"
         in signer.send(page, f"{vote}/delegate", name="Oda Jun", email="ceo@company.example").text
