@@ -197,7 +197,7 @@ def test_giving_up_ends_the_open_vote(stage):
 
 @pytest.mark.parametrize(
     ("why", "words"),
-    [("superseded", "a newer revision was published"), ("abandoned", "decided not to send this letter")],
+    [("superseded", "A newer revision"), ("abandoned", "decided not to send this letter")],
 )
 def test_a_vote_the_portal_ended_says_why_in_the_readers_language(lite, why, words):
     lite.open()

@@ -255,7 +255,7 @@ def test_sent_back_it_counts_for_nothing(voting):
     assert len(messages("signoffs/heard_returned")) == 1
     with pytest.raises(Conflict, match="sent back"):
         confirm(voting, entered)
-    with pytest.raises(Conflict, match="decided"):
+    with pytest.raises(Conflict, match="already been processed"):
         send_back(voting, entered)
     assert standing(voting) == {}
     assert confirm(voting, enter(voting))

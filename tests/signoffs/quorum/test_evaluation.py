@@ -312,7 +312,7 @@ def test_nested_conditions_are_read_one_way():
         describe_quorum_rule(rule, {voter.member_id: voter.names for voter in roll})
     )
     assert [str(one) for one in verdict.missing] == [
-        "9 more approvals or (2 more approvals and the approval of A Inc. and B Inc.)"
+        "9 more approvals or (2 more approvals and approval from A Inc. and B Inc.)"
     ]
 
 

@@ -104,7 +104,7 @@ def test_the_command_line_says_whether_it_is_proved(lite, key, placed, tmp_path)
     assert status == 0
     assert words.startswith("The answer in this receipt matches the transparency log.\n")
     assert "  Company: Company 1, Inc. / 株式会社第1社\n" in words
-    assert "  Answer: declines\n" in words
+    assert "  Answer: Declined\n" in words
     assert words.count("\n  ok  ") == 4
     assert said(app, file)[0] == 0
     vkey.write_text(load_or_make_signer(tmp_path / "other" / "log.key", key.origin).vkey)

@@ -22,7 +22,7 @@ def test_one_answer_does_not_carry_a_share_of_those_who_answer(site):
     assert run_worker(stage) == "open"
     assert not list_mail("signoffs/quorum_reached")
     for path in (f"/rounds/{stage.round.id}", f"/campaigns/{stage.campaign_id}/board"):
-        assert "Provisional" in site.get(stage.staff, path)
+        assert "Quorum provisionally met" in site.get(stage.staff, path)
     assert stage.carry(1).state == "carried"
 
 

@@ -41,7 +41,7 @@ def test_the_whole_way_to_a_frozen_letter(stage):
     stage.sign(1)
     stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
     assert stage.round.state is RoundState.carried
-    with pytest.raises(Conflict, match="countersigned"):
+    with pytest.raises(Conflict, match="not yet have all required countersignatures"):
         stage.freeze()
     assert stage.countersign(0).state == "open"
     assert stage.countersign(0).signatures == stage.countersign(0).signatures  # twice pressed, once signed
@@ -153,7 +153,7 @@ def test_only_one_vote_at_a_time(stage):
     with pytest.raises(Conflict, match="already open"):
         stage.open()
     stage.carry()
-    with pytest.raises(Conflict, match="carried"):
+    with pytest.raises(Conflict, match="already been approved"):
         stage.open()
 
 
@@ -316,7 +316,7 @@ def test_a_reservation_answered_anew_no_longer_stands(lite):
     lite.sign(2)
     mine = lite.signatories[lite.member_ids[2]]
     one = receipt.signoff.reservation
-    with pytest.raises(Conflict, match="anew"):
+    with pytest.raises(Conflict, match="superseded by your company’s later answer"):
         db.run(signoffs.lift_reservation, mine, reservation_id=one.id, shown=one.digest)
 
 
@@ -441,7 +441,7 @@ def test_readiness_stops_a_round(lite):
     with pytest.raises(ValidationError):
         lite.open(officers_needed=0)
     db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
-    with pytest.raises(Conflict, match="discarded"):
+    with pytest.raises(Conflict, match="was abandoned"):
         lite.open()
 
 

@@ -48,7 +48,7 @@ def test_a_ready_letter_may_be_voted_on():
 @pytest.mark.parametrize(
     ("change", "code", "standing", "word"),
     [
-        ({"abandoned": True}, "letter", Severity.stop, "discarded"),
+        ({"abandoned": True}, "letter", Severity.stop, "was abandoned"),
         ({"revision": None}, "revision", Severity.stop, "no published revision"),
         (
             {"text": (CheckResult("slots", Severity.stop, msg("A place is empty."), "text"),)},
@@ -63,15 +63,15 @@ def test_a_ready_letter_may_be_voted_on():
             "No talks",
         ),
         ({"open_round": True}, "open-round", Severity.stop, "already open"),
-        ({"carried_round": True}, "carried-round", Severity.stop, "carried"),
-        ({"roll": ()}, "roll", Severity.stop, "nobody"),
+        ({"carried_round": True}, "carried-round", Severity.stop, "already been approved"),
+        ({"roll": ()}, "roll", Severity.stop, "until members join"),
         ({"deadline": AT + timedelta(minutes=59)}, "deadline", Severity.stop, "at least one hour"),
-        ({"unsettled": 3}, "claims", Severity.mind, "3 titles stand"),
+        ({"unsettled": 3}, "claims", Severity.mind, "3 shared works"),
         ({"reachable": False}, "rule", Severity.stop, "cannot be met"),
-        ({"seal": SealFacts(AT + timedelta(days=27))}, "seal", Severity.stop, "ends on 18 Dec 2026"),
+        ({"seal": SealFacts(AT + timedelta(days=27))}, "seal", Severity.stop, "expires on 18 Dec 2026"),
         ({"seal": SealFacts(LATER, msg("The file is not there."))}, "seal", Severity.stop, "not there"),
-        ({"officers": 1, "officers_free": 0}, "officers", Severity.stop, "authority is verified: 1"),
-        ({"officers_free": 1}, "officers", Severity.mind, "who remain: 1"),
+        ({"officers": 1, "officers_free": 0}, "officers", Severity.stop, "signing authority (1 available"),
+        ({"officers_free": 1}, "officers", Severity.mind, "cannot countersign (1 available"),
         (
             {"roll": (RollFacts({"en": "Company C"}, False, "submitted"),)},
             "signatories",

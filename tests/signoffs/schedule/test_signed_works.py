@@ -150,7 +150,7 @@ def test_the_member_is_asked_to_confirm_and_the_vote_waits_for_it(site, stage):
     assert OUTSIDER in [recipient for recipient, _ in list_mail("signoffs/works_replaced")]
     assert run_worker(stage) == "open"
     path, me = f"/rounds/{stage.round.id}", site.member(2)
-    assert "signed submission 1, with 2 works" in site.get(me, f"{path}/sign")
+    assert "signed with submission 1 of its list (2 works)" in site.get(me, f"{path}/sign")
     assert "Review it and sign again" in site.client(me).get("/", follow_redirects=True).text
     assert "Signed: submission 1. Not signed: submission 2." in site.get(stage.staff, path)
     stage.sign(2)
