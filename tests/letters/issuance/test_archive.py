@@ -82,7 +82,7 @@ def test_a_copy_is_registered_and_checked_with_and_without_the_register(archived
     given = {"certificate_pem": house.sealer.pem(), "log_vkey": house.log_key.vkey}
     verdict = verify_bytes(copy, proof_text=proofs[1], **given)
     assert verdict.genuine, [str(step.sentence) for step in verdict.steps]
-    assert f"The {len(copy) - len(letter)} appended bytes" in str(verdict.steps[2].sentence)
+    assert f"The {len(copy) - len(letter):,} appended bytes" in str(verdict.steps[2].sentence)
     assert verify_bytes(letter, proof_text=proofs[0], **given).genuine
     for forged, proof in (
         (copy, proofs[0]), (copy + b"\n", proofs[1]), (letter, proofs[1]),

@@ -158,7 +158,7 @@ def test_officers_learn_before_they_sign_that_the_text_names_who_must_not_be(lit
     draft(lite, house)
     lite.sign(1)
     lite.round = db.run(signoffs.close_round, lite.staff, round_id=lite.round.id)
-    with pytest.raises(Conflict, match="The text names X"):
+    with pytest.raises(Conflict, match="X has not agreed to be named"):
         draft(lite, house)
     monkeypatch.setattr(disclosure, "find_disclosures", real)
     draft(lite, house)

@@ -199,7 +199,7 @@ def test_no_number_is_taken_for_a_letter_that_cannot_be_printed(carried, tmp_pat
     monkeypatch.setattr("portal.signoffs.countersign._require_printable", lambda _texts: None)
     carried.countersign()
     house = open_test_installation(tmp_path / "house")
-    with pytest.raises(PortalError, match=r"花子𠀀.*U\+20000"):
+    with pytest.raises(PortalError, match=r"U\+20000.*花子𠀀"):
         db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
     assert (
         db.read(

@@ -41,6 +41,6 @@ def test_an_officer_issues_from_the_status_page(site):
     officer = stage.officers[0]
     assert "Countersign and issue" in site.get(officer, status)
     issued = site.post(officer, f"{status}/issue", page=status).location
-    download = re.search(r'href="([^"]+)">Download the letter', site.get(officer, issued))[1]
+    download = re.search(r'href="([^"]+)">Download letter', site.get(officer, issued))[1]
     assert site.client(officer).get(download).data.startswith(b"%PDF-")
     assert issued in site.get(staff, status)
