@@ -97,7 +97,7 @@ def test_the_sentence_tells_form_from_check_character():
         ("iswc", "T-034.524.680-2", "incorrect check digit"),
         ("isbn", "9784088725094", "incorrect check digit"),
         ("isbn", "97840887250", "wrong length"),
-        ("doi", "hello", "form"),
+        ("doi", "hello", "is not a valid"),
     ):
         with pytest.raises(InvalidIdentifierError, match=words):
             parse_identifier(scheme, text)
