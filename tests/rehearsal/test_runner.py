@@ -207,7 +207,7 @@ def test_below_the_quorum_there_is_no_letter_and_the_sentence_says_what_is_missi
     assert "Quorum not met, so no letter was issued. Still needed:" in run.stderr
     assert re.search(r"Still needed: .*\b1\b", run.stderr), run.stderr
     assert "Traceback" not in run.stderr
-    assert "Sign-offs: 2" in run.stdout
+    assert "Approvals: 2" in run.stdout
     assert "phase" in run.stdout
     assert not list(given.out.rglob("*.*"))
 
