@@ -158,7 +158,7 @@ def test_the_associations_name_adds_no_header_or_sender(compose, name):
 
 
 def test_a_name_that_ends_a_sentence_has_one_full_stop(compose):
-    message = compose("signoffs/request", path="/sign/x")
+    message = compose("signoffs/request", **REQUEST)
     assert "on behalf of Aoba Studio Inc.\n" in get_body(message)
 
 
