@@ -320,7 +320,7 @@ def test_an_embedded_record_that_was_not_logged_is_refused():
     data = seal_pdf(render_stub_pdf(*other), get_test_sealer(), reason="Issued", at=AT)
     verdict = verify(data, make_log_proof(make_log_entry(data, *logged)))
     assert verdict.failed == (S.log,)
-    assert "contradict" in str(verdict.step(S.log).sentence)
+    assert "does not match the embedded record" in str(verdict.step(S.log).sentence)
 
 
 def test_a_seal_that_paints_over_the_page_is_refused():
@@ -392,12 +392,18 @@ def test_entries_about_something_else_are_refused():
     cases = [
         ({"kind": "letters:letter:reserved"}, "not for an issued letter"),
         ({"payload": good | {"editions": {}}}, "does not match the issued file"),
-        ({"payload": good | {"reference": "FCA-2026-0002"}}, "contradict"),
-        ({"payload": good | {"commitment": "sha256:0"}}, "contradict"),
-        ({"payload": good | {"rehearsal": True}}, "contradict"),
-        ({"payload": good | {"editions": {"public": one}}}, "contradict"),
-        ({"payload": good | {"editions": {"addressee": one | {"projection": "sha256:0"}}}}, "contradict"),
-        ({"payload": good | {"editions": {"addressee": one | {"schedule": "sha256:0"}}}}, "contradict"),
+        ({"payload": good | {"reference": "FCA-2026-0002"}}, "does not match the embedded record"),
+        ({"payload": good | {"commitment": "sha256:0"}}, "does not match the embedded record"),
+        ({"payload": good | {"rehearsal": True}}, "does not match the embedded record"),
+        ({"payload": good | {"editions": {"public": one}}}, "does not match the embedded record"),
+        (
+            {"payload": good | {"editions": {"addressee": one | {"projection": "sha256:0"}}}},
+            "does not match the embedded record",
+        ),
+        (
+            {"payload": good | {"editions": {"addressee": one | {"schedule": "sha256:0"}}}},
+            "does not match the embedded record",
+        ),
         ({"payload": []}, "cannot be read"),
     ]
     for change, message in cases:
