@@ -33,7 +33,7 @@ class TokenForm(StepUpForm):
             (scope.value, words.render(current_language())) for scope, words in SCOPE_LABELS.items()
         ],
     )
-    days = IntegerField(_l("Validity (days)"), [InputRequired(), NumberRange(1, 366)], default=90)
+    days = IntegerField(_l("Validity period (days)"), [InputRequired(), NumberRange(1, 366)], default=90)
     client = BooleanField(_l("Use OAuth 2 (client credentials)"))
 
 

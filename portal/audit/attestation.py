@@ -173,7 +173,7 @@ def request_attestations(
 def _store_attestation(session: Session, act: Actor, attestation: Attestation, evidence: bytes) -> None:
     # Do not log this: the entry would create something new to attest every day.
     if abs(attestation.at - act.at) > MAX_CLOCK_SKEW:
-        raise PortalError(msg("The remote and local clocks differ by more than an hour."))
+        raise PortalError(msg("The remote server’s clock differs from this server’s by more than an hour."))
     row = db.dialect_insert(session, LogAttestation).values(
         **vars(attestation), evidence=evidence, asked_at=act.at
     )

@@ -80,7 +80,8 @@ def _find_problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage
             expected, _make_node_reader(frontier)
         ):
             yield msg(
-                "The root hash of the checkpoint at size %(size)s does not match the entries.", size=expected
+                "The root hash of the checkpoint for log size %(size)s does not match the log entries.",
+                size=expected,
             )
         session.expunge(row)
         if len(batch) >= BATCH:
@@ -174,10 +175,12 @@ def _signature_problems(session: Session, key: LogKey) -> Iterator[LazyMessage]:
         try:
             sizes = verify_checkpoint(row.text, *key.verifiers).size, row.size
         except NoteError as error:
-            yield msg("Checkpoint at size %(size)s: %(reason)s", size=row.size, reason=error.sentence)
+            yield msg("Checkpoint for log size %(size)s: %(reason)s", size=row.size, reason=error.sentence)
             continue
         if sizes[0] != sizes[1]:
-            yield msg("The checkpoint stored for size %(size)s states a different size.", size=row.size)
+            yield msg(
+                "The checkpoint stored for log size %(size)s specifies a different size.", size=row.size
+            )
 
 
 def _consistency_problems(session: Session, key: LogKey) -> list[LazyMessage]:

@@ -158,9 +158,9 @@ def resolve_log_origin(path: Path, wanted: str, *, insisted: bool) -> str:
         if checkpoint_file.exists():
             raise NoteError(
                 msg(
-                    "The log has already been signed as %(settled)s and cannot be renamed %(wanted)s. "
-                    "Revert RENSHO_LOG_ORIGIN or RENSHO_REHEARSAL, or create a new installation in "
-                    "another folder (RENSHO_DATA).",
+                    "The log has already been signed under the name %(settled)s and cannot be renamed "
+                    "to %(wanted)s. Revert your change to RENSHO_LOG_ORIGIN or RENSHO_REHEARSAL, or "
+                    "create a new installation in another folder (RENSHO_DATA).",
                     settled=chosen,
                     wanted=wanted,
                 )

@@ -212,7 +212,9 @@ def _create_head(session: Session) -> None:
 def _load_nodes(session: Session, keys: list[tuple[int, int]]) -> dict[tuple[int, int], bytes]:
     nodes = {(row.level, row.place): row.hash for row in db.get_rows(session, LogNode, keys)}
     if len(nodes) != len(set(keys)):
-        raise LogInconsistentError(msg("Log nodes are missing from the database. Restore it from a backup."))
+        raise LogInconsistentError(
+            msg("Log nodes are missing from the database. Restore the database from a backup.")
+        )
     return nodes
 
 
@@ -312,8 +314,8 @@ def require_consistent(session: Session, key: LogKey) -> None:
         if current_size < old.size:
             raise LogInconsistentError(
                 msg(
-                    "The database is older than the published log. It has %(now)s entries, but a signed "
-                    "checkpoint covers %(signed)s. Restore the latest backup.",
+                    "The database is older than the published log. The database has %(now)s entries, "
+                    "but a signed checkpoint covers %(signed)s. Restore the latest backup.",
                     now=current_size,
                     signed=old.size,
                 )
@@ -321,8 +323,8 @@ def require_consistent(session: Session, key: LogKey) -> None:
         if not _extends_checkpoint(session, old, current_size):
             raise LogInconsistentError(
                 msg(
-                    "The log in the database differs from the log signed at %(signed)s entries. Do not "
-                    "sign anything. Compare the database with its backups.",
+                    "The log in the database does not match the signed checkpoint for log size "
+                    "%(signed)s. Do not sign anything. Compare the database with its backups.",
                     signed=old.size,
                 )
             )

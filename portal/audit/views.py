@@ -92,7 +92,10 @@ def opening(position: int) -> ResponseReturnValue:
     entry_opening = db.read(log.get_opening_at, current_actor(), position=_validate_position(position))
     if entry_opening is None:
         raise NotFound(
-            msg("No salt or content to download. The entry is public or its salt has been erased.")
+            msg(
+                "There is no salt or content to download. Either the entry is public or its salt has "
+                "been erased."
+            )
         )
     response = Response(canonical_json(entry_opening), mimetype="application/json")
     response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.opening.json")

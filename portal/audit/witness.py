@@ -56,8 +56,8 @@ class Cosigner:
         if not is_well_formed or identifier != compute_key_id(name, key, kind).hex():
             raise NoteError(
                 msg(
-                    "The key for witness %(name)s is not a cosignature key. Copy it exactly as "
-                    "published (“name+key ID+key”).",
+                    "The key for witness %(name)s is not a cosignature key. Copy the key exactly as the "
+                    "witness publishes it (“name+key ID+key”).",
                     name=name,
                 )
             )

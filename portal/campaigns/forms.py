@@ -16,7 +16,7 @@ ORDER_LABELS: dict[str, Any] = {
     "gojuon": _l("Japanese syllabary order (五十音順)"),
     "alphabetical": _l("Alphabetical by English name"),
     "category": _l("By category"),
-    "associations_first": _l("Associations first, then Japanese syllabary order"),
+    "associations_first": _l("Japanese syllabary order, with associations first"),
 }
 """Labels for `portal.members.names.OrderRule`."""
 

@@ -91,11 +91,14 @@ def _iter_contact_errors(contact: Mapping[str, str]) -> Iterator[FieldError]:
             )
         elif not text.isprintable():
             yield FieldError(
-                f"contact_{key}", msg("This text contains hidden control characters. Retype it.")
+                f"contact_{key}",
+                msg("This text contains hidden control characters. Remove them or retype the text."),
             )
         elif message := check_printable(text):
             yield FieldError(f"contact_{key}", message)
     if contact and not contact.keys() & {"name", "name_ja"}:
-        yield FieldError("contact_name", msg("Enter the person or department that receives replies."))
+        yield FieldError(
+            "contact_name", msg("Enter the name of the person or department that will receive replies.")
+        )
     if "email" in contact and (message := get_email_error(contact["email"])):
         yield FieldError("contact_email", message)

@@ -42,13 +42,14 @@ def plan_participation_merge(session: Session, *, twin_id: str, kept_id: str) ->
         ):
             refusals.append(
                 msg(
-                    "One record is taking part in “%(title)s” and the other has declined. Ask the "
-                    "company to leave or join the campaign so that both records agree.",
+                    "One record shows the company as taking part in “%(title)s” and the other shows "
+                    "that it declined. Ask the company to leave or join the campaign so that the "
+                    "records match.",
                     title=title,
                 )
             )
         elif duplicate.state not in _ACTIVE_STATES:
-            stays.append(msg("Reply to the invitation to “%(title)s”", title=title))
+            stays.append(msg("Response to the invitation to join “%(title)s”", title=title))
         else:
             moves.append(msg("Participation in the campaign “%(title)s”", title=title))
     return MergePlan(tuple(refusals), tuple(moves), tuple(stays))

@@ -39,7 +39,8 @@ def list_recipient_errors(addressee: Mapping[str, Any]) -> list[FieldError]:
         return errors
     if count_printed_lines(addressee.get("recipients", ())) > MAX_BLOCK_LINES:
         message = msg(
-            "The recipients do not fit on the first page. Shorten them or move some to “Copies to”."
+            "The recipients do not fit on the letter’s first page. Shorten their names or move some "
+            "recipients to “Copies to”."
         )
         return [FieldError("recipients", message)]
     return []
@@ -51,7 +52,9 @@ def _iter_entry_errors(addressee: Mapping[str, Any]) -> Iterator[FieldError]:
             yield FieldError(key, msg("Enter no more than %(n)s recipients.", n=MAX_ENTRIES))
         for line in lines[:MAX_ENTRIES]:
             if len(line) > MAX_LENGTH:
-                yield FieldError(key, msg("Each recipient must be %(n)s characters or fewer.", n=MAX_LENGTH))
+                yield FieldError(
+                    key, msg("Use no more than %(n)s characters for each recipient.", n=MAX_LENGTH)
+                )
             elif message := check_printable(line):
                 yield FieldError(key, message)
 

@@ -38,8 +38,8 @@ def check_setting_can_change(session: Session, campaign_id: str) -> None:
     )
     if session.scalar(sa.select(has_vote)):
         message = msg(
-            "You cannot change “Collect works lists” once a vote is open or has passed. Cancel the open "
-            "vote or start a new campaign."
+            "You cannot change “Collect works lists” while a vote is open or after one has passed. "
+            "Cancel the open vote or create a new campaign."
         )
     elif session.scalar(sa.select(sa.exists().where(_LISTS.c.campaign_id == campaign_id))):
         message = msg(

@@ -111,7 +111,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
         return
     print_message(
         msg(
-            "Restored the backup from %(at)s (letters: %(letters)s, files: %(files)s, log entries: "
+            "Restored the backup dated %(at)s (letters: %(letters)s, files: %(files)s, log entries: "
             "%(entries)s).",
             at=f"{result.made_at:%Y-%m-%d %H:%M} UTC",
             letters=result.letters,
@@ -123,15 +123,16 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
         print_message(
             msg(
                 "Before starting the portal, check the log against the latest checkpoint "
-                "(--checkpoint). Do not add to the log if the old installation signed it after the "
-                "backup."
+                "(--checkpoint). Do not add entries if the old installation signed a checkpoint after "
+                "the backup was created."
             )
         )
     if not result.may_sweep:
         print_message(
             msg(
                 "File clean-up is disabled because another installation may be using these files. Once "
-                "it has been retired, delete the “owner” file from the “files” and “passing” folders."
+                "that installation has been retired, delete the “owner” file from the “files” and "
+                "“passing” folders."
             )
         )
     print_message(msg("You can now start the portal. Any queued emails in the backup will be sent."))
@@ -145,7 +146,7 @@ def _read_passphrase(path: Path | None) -> str | None:
 
 def _report_missing_files(digests: tuple[str, ...]) -> None:
     for digest in digests:
-        print_error(msg("Missing or damaged at backup time: %(digest)s", digest=digest))
+        print_error(msg("File was missing or damaged when the backup was created: %(digest)s", digest=digest))
 
 
 def _exit_with_os_error(file: Path, error: OSError) -> None:

@@ -85,8 +85,8 @@ def require_database() -> None:
     if not db.is_schema_at_head(db.get_database()):
         print_error(
             msg(
-                "Run `rensho init` to set up or upgrade the database. To verify a letter without one, "
-                "use --offline."
+                "Run `rensho init` to set up or upgrade the database. To verify a letter without a "
+                "database, use --offline."
             )
         )
         sys.exit(2)

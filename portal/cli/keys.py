@@ -73,8 +73,8 @@ def change_secret() -> None:
     if "RENSHO_SECRET_KEY" in os.environ:
         print_error(
             msg(
-                "The secret key is set in the environment. Move it to RENSHO_SECRET_KEY_ALSO, set a new "
-                "RENSHO_SECRET_KEY and restart all processes."
+                "The secret key is set by an environment variable. Move the current value to "
+                "RENSHO_SECRET_KEY_ALSO, set RENSHO_SECRET_KEY to a new value and restart all processes."
             )
         )
         sys.exit(2)
@@ -110,7 +110,7 @@ def renew_secret() -> None:
             )
         )
         sys.exit(1)
-    print_message(msg("You can remove the old secret key 12 hours after restarting the last process."))
+    print_message(msg("You can remove the old secret key 12 hours after all processes have been restarted."))
 
 
 @group.group("log-key")
@@ -138,7 +138,7 @@ def change_log_key() -> None:
     print_message(msg("The log signing key is now %(key)s. Restart all processes.", key=new_key.vkey))
     print_message(
         msg(
-            "The log is also signed with the old key until you delete %(file)s.",
+            "The log will also be signed with the old key until you delete %(file)s.",
             file=path.with_name(keys.PREVIOUS_SEED_FILE),
         )
     )

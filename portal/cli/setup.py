@@ -50,4 +50,6 @@ def create_setup_notice() -> LazyMessage | None:
     if token is None:
         return None
     url = f"{get_settings().base_url}/setup/{token}"
-    return msg("Set up your portal at %(url)s (valid for %(hours)s hours)", url=url, hours=SETUP_LINK_HOURS)
+    return msg(
+        "Set up your portal at %(url)s (link valid for %(hours)s hours)", url=url, hours=SETUP_LINK_HOURS
+    )

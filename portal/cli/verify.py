@@ -62,7 +62,10 @@ def verify(
             click.echo(line)
     if not result.verdict.finished:
         if not generous:
-            click.echo(msg("To allow more time and memory, add --generous.").render(language), err=True)
+            click.echo(
+                msg("To allow more time and memory for verification, add --generous.").render(language),
+                err=True,
+            )
         sys.exit(EXIT_NOT_CHECKED)
     sys.exit(0 if result.genuine else 1)
 

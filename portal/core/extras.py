@@ -29,7 +29,7 @@ class Extra:
     def install_hint(self) -> LazyMessage:
         """The message that names the feature and gives the pip command."""
         return msg(
-            "%(feature)s is not installed. To add it, run this on the server: %(command)s",
+            "%(feature)s is not installed. To install it, run this command on the server: %(command)s",
             feature=self.feature,
             command=f'pip install "rensho[{self.name}]"',
         )
@@ -50,5 +50,5 @@ PKCS11: Final = Extra("pkcs11", ("pkcs11",), msg("PKCS#11 support"))
 READINGS: Final = Extra(
     "readings",
     ("sudachipy", "sudachidict_small"),
-    msg("The Japanese dictionary (used for reading suggestions and correction checks)"),
+    msg("The Japanese dictionary (used to suggest phonetic spellings and check editorial corrections)"),
 )

@@ -28,12 +28,12 @@ CHANNEL_LABELS: dict[str, Any] = {
     DeliveryChannel.courier: _l("Courier"),
     DeliveryChannel.registered_post: _l("Registered post"),
     DeliveryChannel.web_form: _l("Recipient’s web form"),
-    DeliveryChannel.agent: _l("Service on an agent"),
+    DeliveryChannel.agent: _l("Served on an agent"),
 }
 ASSESSMENT_LABELS: dict[str, Any] = {
     Assessment.met: _l("Met"),
     Assessment.partly: _l("Partly met"),
-    Assessment.refused: _l("Denied"),
+    Assessment.refused: _l("Refused"),
     Assessment.unanswered: _l("Not answered"),
 }
 
@@ -64,7 +64,9 @@ class ConfirmDeliveryForm(Form):
 class FailDeliveryForm(Form):
     """Record that a delivery failed."""
 
-    at = DateTimeLocalField(_l("Date failure was discovered"), [InputRequired(), validate_year], id="fail-at")
+    at = DateTimeLocalField(
+        _l("Date the failure was discovered"), [InputRequired(), validate_year], id="fail-at"
+    )
     note = TextAreaField(_l("Reason for failure"), [InputRequired(), Length(max=8_000)])
 
 
@@ -73,7 +75,7 @@ class ResponseForm(Form):
 
     received_at = DateTimeLocalField(_l("Time received"), [InputRequired(), validate_year])
     from_text = StringField(_l("Respondent"), [InputRequired(), Length(max=500)])
-    summary = TextAreaField(_l("Brief summary"), [InputRequired(), Length(max=8_000)])
+    summary = TextAreaField(_l("Short summary"), [InputRequired(), Length(max=8_000)])
     file = FileField(_l("Original response"))
 
     numbers: tuple[int, ...] = ()
@@ -122,8 +124,8 @@ class MemberAccessForm(Form):
     sight = RadioField(
         _l("Visible to members"),
         choices=[
-            (MemberAccess.standing.value, _l("Demand status only")),
-            (MemberAccess.summaries.value, _l("Demand status, deliveries and response summaries")),
+            (MemberAccess.standing.value, _l("Status of demands only")),
+            (MemberAccess.summaries.value, _l("Status of demands, plus deliveries and response summaries")),
             (MemberAccess.files.value, _l("Everything, including files")),
         ],
     )

@@ -60,7 +60,7 @@ def raise_inquiry(
     """Create an inquiry for the actor's member. Raise `NotFound` unless it takes part in the campaign."""
     require_permission(act, Permission.inquiry_raise)
     if act.member_id is None:
-        raise Forbidden(msg("Only members can submit an inquiry."))
+        raise Forbidden(msg("Only members can submit an enquiry."))
     require_participant(session, act, campaign_id)
     if len(exhibits) > MAX_INQUIRY_EXHIBITS:
         raise ValidationError(
@@ -109,7 +109,7 @@ def forward_inquiry(session: Session, act: Actor, *, inquiry_id: str) -> Inquiry
     """Record that the secretariat forwarded an inquiry to the addressee."""
     require_permission(act, Permission.inquiry_handle)
     row = db.lock_row(session, Inquiry, inquiry_id)
-    row.state = transition(INQUIRY_TRANSITIONS, row.state, InquiryState.forwarded, msg("This inquiry"))
+    row.state = transition(INQUIRY_TRANSITIONS, row.state, InquiryState.forwarded, msg("This enquiry"))
     row.forwarded_at = act.at
     log.append(session, act, "correspondence:inquiry:forwarded", row.id, {"campaign": row.campaign_id})
     return build_inquiry_view(row)
@@ -119,7 +119,7 @@ def answer_inquiry(session: Session, act: Actor, *, inquiry_id: str, answer: str
     """Record the answer to an inquiry and notify the member that raised it."""
     require_permission(act, Permission.inquiry_handle)
     row = db.lock_row(session, Inquiry, inquiry_id)
-    row.state = transition(INQUIRY_TRANSITIONS, row.state, InquiryState.answered, msg("This inquiry"))
+    row.state = transition(INQUIRY_TRANSITIONS, row.state, InquiryState.answered, msg("This enquiry"))
     row.answer = validators.validate_required_text("answer", answer)
     row.answered_at = act.at
     log.append(session, act, "correspondence:inquiry:answered", row.id, {"campaign": row.campaign_id})

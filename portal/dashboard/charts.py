@@ -152,7 +152,12 @@ def _format_date(at: datetime) -> str:
 
 
 def _get_answer_labels() -> tuple[str, str, str, str]:
-    return gettext("Approved"), gettext("Other answers"), gettext("Not answered"), gettext("Not joined")
+    return (
+        gettext("Approved"),
+        gettext("Other answers"),
+        gettext("Not answered"),
+        gettext("Not participating"),
+    )
 
 
 def build_participation_chart(lines: Sequence[CategoryCounts]) -> ChartFigure:
@@ -230,7 +235,9 @@ def _build_map_note(works: WorksStatistics, bases: Mapping[str, int]) -> str:
     worldwide, silent = works.worldwide, works.silent
     missing = sum(not maps.is_on_map(code) for code in {*works.territories, *bases})
     notes = [
-        gettext("Numbers show works claimed per territory. Rings show where members are based."),
+        gettext(
+            "Numbers show how many works are claimed in each territory. Rings show where members are based."
+        ),
         ngettext("%(num)s work is claimed worldwide.", "%(num)s works are claimed worldwide.", worldwide),
         ngettext(
             "%(num)s work has no territory specified.", "%(num)s works have no territory specified.", silent
@@ -285,7 +292,7 @@ def build_timeline_chart(found: Sequence[CampaignEvent]) -> ChartFigure:
         title,
         render_responsive_chart(lambda width: timelines.draw_timeline(events, said=labels, width=width)),
         build_chart_table(
-            [gettext("Time"), gettext("Events")],
+            [gettext("Time"), gettext("Description")],
             [(item.at, _render_message(item.what)) for item in found],
         ),
         "",

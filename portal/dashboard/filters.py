@@ -52,7 +52,7 @@ def build_board_spec(board: CampaignBoard, language: str) -> TableSpec:
             TableFilter("category", msg("Category"), categories),
             TableFilter("vote", msg("Vote"), tuple(VOTE_FILTER_LABELS.items())),
         ),
-        text=msg("Search by name or reading"),
+        text=msg("Search by name or phonetic name"),
     )
 
 

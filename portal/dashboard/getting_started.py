@@ -38,7 +38,7 @@ def list_setup_steps(
         for status in campaigns
     )
     steps = (
-        SetupStep(msg("Name your association"), "members.edit_association", association is not None),
+        SetupStep(msg("Enter your association’s name"), "members.edit_association", association is not None),
         _build_officer_step(session, act),
         # A letter needs no postal address, so an association that sends without one is not asked again.
         SetupStep(

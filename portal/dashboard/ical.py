@@ -68,7 +68,7 @@ def build_round_event(round_: RoundView, moved: Sequence[DeadlineExtension]) -> 
     subject = select_translation(round_.subject, current_language()) or ""
     history = [
         gettext(
-            "Moved from %(earlier)s to %(later)s: %(reason)s",
+            "Deadline extended from %(earlier)s to %(later)s: %(reason)s",
             earlier=format_deadline_text(extension.earlier),
             later=format_deadline_text(extension.later),
             reason=extension.reason,

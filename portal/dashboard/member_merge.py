@@ -83,13 +83,13 @@ def _describe_sso_providers(session: Session, twin_id: str) -> Iterator[LazyMess
 def _describe_inquiries(session: Session, twin_id: str) -> Iterator[LazyMessage]:
     count = correspondence.count_inquiries(session, twin_id)
     if count:
-        yield msg_plural("%(n)s inquiry about AI output", "%(n)s inquiries about AI output", count)
+        yield msg_plural("%(n)s enquiry about AI output", "%(n)s enquiries about AI output", count)
 
 
 def _describe_discussion(session: Session, twin_id: str) -> Iterator[LazyMessage]:
     if count := policy.count_member_contributions(session, twin_id):
         yield msg_plural(
-            "%(n)s comment or proposal on a draft", "%(n)s comments and proposals on drafts", count
+            "%(n)s comment or proposal on a draft", "%(n)s comments or proposals on drafts", count
         )
 
 

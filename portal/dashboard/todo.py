@@ -150,7 +150,7 @@ def _get_vote_step(board: CampaignStatus, round_: signoffs.RoundView) -> TodoIte
             Permission.countersignature_place,
         )
     return TodoItem(
-        msg("The letter is countersigned and ready to issue."),
+        msg("The letter has been countersigned and is ready to be issued."),
         "letters.reserve",
         {"letter_id": round_.letter_id},
         msg("Issue letter"),
@@ -236,7 +236,7 @@ def _list_discussion_todos(session: Session, act: Actor, letter_id: str) -> Iter
         yield TodoItem(
             msg_plural(
                 "The draft has %(n)s open comment or proposal.",
-                "The draft has %(n)s open comments and proposals.",
+                "The draft has %(n)s open comments or proposals.",
                 open_,
             ),
             "drafting.discussion",
@@ -279,8 +279,8 @@ def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStat
         yield _build_campaign_todo(
             board,
             msg_plural(
-                "%(n)s member inquiry needs forwarding.",
-                "%(n)s member inquiries need forwarding.",
+                "%(n)s enquiry from a member needs to be forwarded.",
+                "%(n)s enquiries from members need to be forwarded.",
                 raised,
             ),
             endpoint,
@@ -292,7 +292,7 @@ def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStat
             continue
         reference = entry.issue.reference
         if entry.issue.state in {"sealed", "published"} and not entry.deliveries:
-            sentence = msg("%(reference)s is sealed but not yet delivered.", reference=reference)
+            sentence = msg("%(reference)s has been sealed but not yet delivered.", reference=reference)
             yield _build_campaign_todo(board, sentence, endpoint, label, Permission.delivery_record)
         yield from _list_withdrawal_todos(session, entry.issue)
         if overdue := sum(standing.overdue for standing in entry.demands):
@@ -313,8 +313,8 @@ def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoI
     if gone := supplements.list_unrecorded_withdrawals(session, issue):
         yield TodoItem(
             msg_plural(
-                "%(n)s member has withdrawn from %(reference)s since it was numbered.",
-                "%(n)s members have withdrawn from %(reference)s since it was numbered.",
+                "%(n)s member has withdrawn from %(reference)s since the reference number was assigned.",
+                "%(n)s members have withdrawn from %(reference)s since the reference number was assigned.",
                 len(gone),
                 reference=issue.reference,
             ),

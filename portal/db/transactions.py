@@ -36,7 +36,9 @@ _SERVER_DOWN_STATES = {"57P01", "57P02", "57P03"}
 _READ_ONLY_STATE = "25006"  # Read-only transaction: a failover if we were writing, otherwise a bug.
 _SQLITE_LOCKED = "database is locked"
 _DISK_FULL = "53100"
-_DISK_FULL_MESSAGE = msg("Your changes were not saved because storage is full. Contact the association.")
+_DISK_FULL_MESSAGE = msg(
+    "Your changes were not saved because the portal’s storage is full. Contact the association."
+)
 
 
 def before_commit(session: Session, hook: Callable[[Session], None], *, once_key: str | None = None) -> None:
@@ -204,7 +206,9 @@ def _run_with_retry(
             raise
         if _SQLITE_LOCKED in str(error.orig):
             raise DatabaseBusyError from error
-        raise Conflict(msg("Another user changed this at the same time. Reload the page.")) from error
+        raise Conflict(
+            msg("Another user changed this item at the same time as you. Reload the page.")
+        ) from error
 
 
 @dataclass

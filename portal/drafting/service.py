@@ -555,7 +555,8 @@ def require_editable_text(view: LetterView) -> None:
     if view.supplements and view.revisions:
         raise Conflict(
             msg(
-                "A supplement must use the text of %(reference)s. To change it, create a new letter.",
+                "A supplement must use the same text as %(reference)s. To use different text, create a "
+                "new letter.",
                 reference=view.supplements.reference,
             )
         )

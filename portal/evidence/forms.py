@@ -28,7 +28,7 @@ class ExhibitDescriptionForm(Form):
 
     title_en = StringField(_l("Title (English)"), validators=_limit("title"))
     title_ja = StringField(_l("Title (Japanese)"), validators=_limit("title"))
-    url = StringField(_l("Capture URL"), validators=_limit("url"))
+    url = StringField(_l("Captured from (URL)"), validators=_limit("url"))
     product = StringField(_l("Product and version"), validators=_limit("product"))
     work = StringField(_l("Related work"), validators=_limit("work"))
     prompt = TextAreaField(_l("Prompt"), validators=_limit("prompt"))
@@ -80,7 +80,7 @@ class ExhibitForm(ExhibitDescriptionForm):
 
     file = FileField(_l("File"), validators=[FileRequired(_l("Select the exhibit file."))])
     captured_at = DateTimeLocalField(
-        _l("Capture time"),
+        _l("Time captured"),
         format=["%Y-%m-%dT%H:%M", _WITH_SECONDS],
         validators=[InputRequired(_l("Enter the capture date and time.")), validate_year],
     )
@@ -107,7 +107,7 @@ class BulkExhibitForm(ExhibitForm):
         csrf = False
 
     captured_at = DateTimeLocalField(
-        _l("Capture time"),
+        _l("Time captured"),
         # Times in a brief include seconds, which browsers keep only if the input allows them.
         format=[_WITH_SECONDS, "%Y-%m-%dT%H:%M"],
         validators=[InputRequired(_l("Enter the capture date and time.")), validate_year],

@@ -91,7 +91,7 @@ def build_takedown_notice(
         if line.strip()
     ]
     if not lines:
-        raise ValidationError([FieldError("", msg("Enter at least one work shown in an exhibit."))])
+        raise ValidationError([FieldError("", msg("Enter at least one work that appears in an exhibit."))])
     scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
     matches = works.find_works_by_name(session, act, **scope, names={line for _, line in lines})
     not_owned = works.find_unowned_works(session, campaign_id, member_id, submission_id)
@@ -134,16 +134,19 @@ def _get_rejection_reason(
         )
     unsettled = not_owned.get(matches[0].number)
     if unsettled:
-        return msg("Another member also lists “%(title)s”. Resolve its ownership first.", title=line)
+        return msg(
+            "Another member has also listed “%(title)s”. Resolve the ownership of this work first.",
+            title=line,
+        )
     if unsettled is not None:
         return msg(
-            "“%(title)s” is not listed as this company’s work, so it cannot be included.",
+            "“%(title)s” is not listed as this company’s work, so it cannot be included in the notice.",
             title=line,
         )
     if act.is_staff and matches[0].row.consent is not WorkListing.public:
         return msg(
-            "“%(title)s” is not listed publicly. Because notices are published, only its owner can "
-            "include it.",
+            "“%(title)s” is not listed publicly. Because notices are published, only the owner of this "
+            "work can include it in a notice.",
             title=line,
         )
     return None

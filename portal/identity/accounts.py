@@ -157,8 +157,8 @@ def _is_email_taken(session: Session, email: str, person_id: str) -> bool:
 def _invalid_link_error() -> NotFound:
     return NotFound(
         msg(
-            "This link is invalid or has expired. Only the user who requested it can use it, once and "
-            "within an hour."
+            "This link is invalid or has expired. It can be used only once, within an hour, by the user "
+            "who requested it."
         )
     )
 

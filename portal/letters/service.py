@@ -176,7 +176,7 @@ def publish_issue(session: Session, act: Actor, *, issue_id: str, confirmed: boo
     require_permission(act, Permission.letter_publish)
     require_predecessors_published(session, db.lock_row(session, Issue, issue_id))
     if (until := get_embargo_end(session, issue_id)) is not None and act.at < until:
-        raise Conflict(msg("Cancel the embargo to publish this letter now."))
+        raise Conflict(msg("To publish this letter now, cancel the embargo first."))
     require_publication_confirmed(session, issue_id, confirmed=confirmed)
     return _transition_issue(session, act, issue_id, IssueState.published)
 
@@ -199,7 +199,10 @@ def require_predecessors_published(session: Session, row: Issue) -> None:
     first = queries.get_issue_by_reference(session, reference)
     if first.published_at is None:
         raise Conflict(
-            msg("Publish %(reference)s first, as this supplement contains its text.", reference=reference)
+            msg(
+                "Publish %(reference)s first, because this supplement contains the text of that letter.",
+                reference=reference,
+            )
         )
     for earlier in takewhile(
         lambda earlier: earlier.id != row.id, queries.list_sealed_supplements(session, first)
@@ -231,14 +234,19 @@ def withdraw_issue(
     """
     require_permission(act, Permission.letter_withdraw, about=step_up_binding(issue_id))
     if not reason.strip():
-        raise Conflict(msg("Enter a reason for withdrawal. Anyone who verifies the letter will see it."))
+        raise Conflict(
+            msg(
+                "Enter a reason for withdrawing the letter. The reason will be shown to anyone who verifies "
+                "the letter."
+            )
+        )
     if (row := session.get(Issue, issue_id)) and (error := check_public_text(session, row, reason)):
         raise Conflict(error)
     if not successor:
         return _transition_issue(session, act, issue_id, IssueState.withdrawn, reason.strip())
     if successor not in list_successors(session, act, issue_id=issue_id):
         raise Conflict(
-            msg("The replacement must be a later letter in this campaign that is still in effect.")
+            msg("The replacement must be a later letter from this campaign and must still be in effect.")
         )
     return _transition_issue(session, act, issue_id, IssueState.superseded, reason.strip(), successor)
 

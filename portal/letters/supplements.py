@@ -78,7 +78,11 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
     view = service.get_issue(session, act, issue_id)
     service.require_in_force(view)
     if view.supplements:
-        raise Conflict(msg("Add members to the original letter, %(reference)s.", reference=view.supplements))
+        raise Conflict(
+            msg(
+                "Members can only be added to the original letter, %(reference)s.", reference=view.supplements
+            )
+        )
     campaigns.lock_campaign(session, view.campaign_id)
     row = session.get_one(Issue, issue_id)
     if pending := _find_pending_supplement(session, row):
@@ -152,7 +156,10 @@ def add_notice(session: Session, act: Actor, *, issue_id: str, kind: str, text: 
     if kind == NoticeKind.withdrawal:
         if not (withdrawn := list_unrecorded_withdrawals(session, view)):
             raise Conflict(
-                msg("There are no withdrawals to record. Only a member can withdraw its approval.")
+                msg(
+                    "There are no withdrawals to record. An approval can be withdrawn only by the "
+                    "member that gave it."
+                )
             )
         _append_notice(session, act, row, NoticeKind.withdrawal, texts, withdrawn)
     elif kind != NoticeKind.correction or not texts:

@@ -58,7 +58,7 @@ def add_affiliate(session: Session, act: Actor, *, member_id: str, sister_id: st
     """
     require_permission(act, Permission.member_edit)
     if member_id == sister_id:
-        raise Conflict(msg("Select a different company."))
+        raise Conflict(msg("Select a different company as the affiliate."))
     for company_id in sorted({member_id, sister_id}):
         require_current_member(db.lock_row(session, Member, company_id))
     member_group, affiliate_group = _get_group_id(session, member_id), _get_group_id(session, sister_id)

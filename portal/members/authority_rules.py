@@ -129,7 +129,9 @@ def get_basis_errors(basis: AuthorityBasis, *, staff: bool, files: int, at: date
     if basis.kind not in list_authority_kinds(staff=staff):
         problems.append(FieldError("kind", msg("Select the basis of authority.")))
     if not basis.words.strip():
-        problems.append(FieldError("words", msg("Enter the job title, or who granted the authority.")))
+        problems.append(
+            FieldError("words", msg("Enter the signer’s job title or the person who granted the authority."))
+        )
     elif len(basis.words) > MAX_BASIS_LENGTH:
         problems.append(FieldError("words", msg("Enter no more than %(n)s characters.", n=MAX_BASIS_LENGTH)))
     if basis.kind in DOCUMENTED_KINDS and basis.document_date is None:

@@ -23,7 +23,7 @@ from portal.members.authority_rules import (
 
 ROLE_LABELS: Final[Mapping[Role, tuple[LazyMessage, LazyMessage]]] = {
     Role.viewer: (msg("Viewer"), msg("views drafts and letters")),
-    Role.contributor: (msg("Contributor"), msg("comments and edits works lists")),
+    Role.contributor: (msg("Contributor"), msg("adds comments and edits works lists")),
     Role.signatory: (msg("Signer"), msg("gives the company’s binding approval")),
     Role.manager: (msg("Company admin"), msg("invites and removes the company’s users")),
     Role.case_manager: (msg("Campaign manager"), msg("runs campaigns")),

@@ -27,7 +27,7 @@ def build_member_table_spec(categories: Collection[str], countries: Collection[s
             TableColumn("category", msg("Category")),
             TableColumn("country", msg("Country")),
             TableColumn("weight", msg("Voting weight"), numeric=True, falls=True),
-            TableColumn("reading", msg("Reading (kana)")),
+            TableColumn("reading", msg("Phonetic spelling (kana)")),
         ),
         sort="name",
         choices=(
@@ -39,7 +39,7 @@ def build_member_table_spec(categories: Collection[str], countries: Collection[s
             TableFilter("country", msg("Country"), tuple((country, country) for country in countries)),
             TableFilter("signatory", msg("Signer"), tuple(SIGNATORY_LABELS.items())),
         ),
-        text=msg("Search by name, reading or code"),
+        text=msg("Search by name, phonetic name or code"),
         text_name="search",
     )
 

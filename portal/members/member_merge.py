@@ -110,7 +110,9 @@ def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> lis
     if session.get(Merged, duplicate.id) is not None or session.get(Merged, survivor.id) is not None:
         blockers.append(msg("One of these members has already been merged."))
     elif survivor.left_at is not None:
-        blockers.append(msg("You cannot merge into a member that has left the association."))
+        blockers.append(
+            msg("You cannot merge this record into that of a member that has left the association.")
+        )
     if duplicate.kind is not survivor.kind:
         blockers.append(msg("You cannot merge an association with a company."))
     for name, duplicate_value, survivor_value in (
@@ -121,7 +123,7 @@ def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> lis
             blockers.append(
                 msg(
                     "These companies have different identifiers (%(what)s: %(one)s and %(other)s). "
-                    "Correct the identifier or link them as affiliates.",
+                    "Correct the identifier, or link the companies as affiliates.",
                     what=name,
                     one=duplicate_value,
                     other=survivor_value,
@@ -136,7 +138,7 @@ def _describe_field_moves(duplicate: Member, survivor: Member) -> list[LazyMessa
         "corporate_number": msg("Corporate number (法人番号)"),
         "lei": msg("LEI"),
         "contact_email": msg("Legal department email"),
-        "reading": msg("Reading (kana)"),
+        "reading": msg("Phonetic spelling (kana)"),
         "legal_name": msg("Legal name"),
     }
     messages = [

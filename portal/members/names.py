@@ -183,18 +183,19 @@ def describe_list_position(member: Nameable, rule: OrderRule | str) -> LazyMessa
     initial = _reading_key(reading)[0][:1]
     if rule is OrderRule.category and member.category:
         return msg(
-            "Listed under %(sign)s within its category (reading: %(reading)s).",
+            "Listed under %(sign)s within its category (phonetic name: %(reading)s).",
             sign=initial,
             reading=reading,
         )
-    return msg("Listed under %(sign)s (reading: %(reading)s).", sign=initial, reading=reading)
+    return msg("Listed under %(sign)s (phonetic name: %(reading)s).", sign=initial, reading=reading)
 
 
 def describe_order_rule(rule: OrderRule | str) -> LazyMessage:
     """Return the description of *rule* printed in the letter. Raises `ValueError` for an unknown rule."""
     return {
         OrderRule.gojuon: msg(
-            "Members are listed in Japanese kana order. Names without a kana reading follow alphabetically."
+            "Members are listed in Japanese kana order. Those without a phonetic name follow in "
+            "alphabetical order."
         ),
         OrderRule.alphabetical: msg("Members are listed alphabetically by their Latin-script names."),
         OrderRule.category: msg("Members are listed by category, then in Japanese kana order."),

@@ -132,7 +132,10 @@ def resend_message(session: Session, act: Actor, *, message_id: str) -> str:
         raise Conflict(msg("You can resend an email only if its delivery failed."))
     if row.template in SECRET_LINK_TEMPLATES:
         raise Conflict(
-            msg("Emails with personal links cannot be resent. Send a new one from the original page.")
+            msg(
+                "Emails with personal links cannot be resent. Send a new email from the page where the "
+                "original was sent."
+            )
         )
     moved = sa.select(Message.id).where(
         Message.template == ADDRESS_CHANGED, Message.recipient == row.recipient, Message.id > row.id

@@ -128,7 +128,7 @@ def _describe_retained_data(session: Session, person: identity.PersonView) -> It
             count,
         )
     if _has_signed(session, person.id):
-        yield msg("Job title and signing authority for those records")
+        yield msg("Job title and signing authority associated with the signed records")
     yield msg("Other people’s emails that mention the user (until the retention period ends)")
     yield msg("Log entries (these contain no names)")
 

@@ -62,7 +62,7 @@ RETENTION_RULES: Final = (
     RetentionRule(
         "contributions",
         msg("Author names on comments, proposals and drafts"),
-        msg("To show collaborators who requested each change"),
+        msg("To show others working on the draft who requested each change"),
         until=msg("Until the account is erased (the text remains in the campaign)"),
     ),
     RetentionRule(
@@ -82,20 +82,23 @@ RETENTION_RULES: Final = (
     RetentionRule(
         "files",
         msg("Files generated for download"),
-        msg("To let you download them again"),
+        msg("To let you download the files again"),
         days=7,
         choice=(1, 30),
     ),
     RetentionRule(
         "mails",
-        msg("Sent emails: email address and content (for campaigns, retention runs from the last email)"),
+        msg(
+            "Sent emails: email address and content (for campaign emails, the retention period runs "
+            "from the campaign’s last email)"
+        ),
         msg("To let staff check that a company was notified in time"),
         days=365,
         choice=(90, 3650),
     ),
     RetentionRule(
         "invitations",
-        msg("Answered or expired invitations: name and email address"),
+        msg("Invitations that have been answered or have expired: name and email address"),
         msg("To let staff track invitations and avoid duplicates"),
         days=180,
         choice=(30, 1095),

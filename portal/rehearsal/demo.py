@@ -98,9 +98,9 @@ def check_demo_accounts(act: Actor) -> LazyMessage | None:
     if not emails:
         return None
     return msg(
-        "These demo accounts are enabled and use a public password: %(emails)s. Unless this is a demo, "
-        "disable each with “rensho person disable EMAIL”. If one is the only administrator, add another "
-        "first.",
+        "These demo accounts are enabled and use a publicly known password: %(emails)s. Unless this "
+        "installation is a demo, disable each account with “rensho person disable EMAIL”. If one of "
+        "them is the only administrator, add another administrator first.",
         emails=", ".join(emails),
     )
 
@@ -167,7 +167,7 @@ def create_demo_data(at: datetime, house: Installation) -> str:
     if not db.read(_is_empty_installation, system_actor(at)):
         raise PortalError(
             msg(
-                "The demo cannot run because %(folder)s already has an association, users or "
+                "The demo cannot run because %(folder)s already contains an association, users or "
                 "invitations. Set RENSHO_DATA to another folder and unset DATABASE_URL.",
                 folder=str(house.settings.data_dir),
             )
@@ -401,7 +401,8 @@ def _describe_sign_in(settings: Settings) -> list[LazyMessage]:
             url=f"{settings.base_url}/inbox/authenticator",
         ),
         msg(
-            "To sign a letter without an account, open the email to %(email)s at %(url)s",
+            "To sign a letter without an account, open the email addressed to %(email)s in the test "
+            "inbox at %(url)s",
             email=demo_letter.SIGNER_EMAIL,
             url=f"{settings.base_url}/inbox",
         ),

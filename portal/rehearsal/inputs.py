@@ -229,7 +229,7 @@ def _read_members(path: Path, *, needs_codes: bool = True) -> members.ParsedMemb
     ]
     for row, line in zip(read.rows, read.lines, strict=True):
         if needs_codes and not row.slug:
-            message = msg("Enter a member code (slug) to identify the member’s works list.")
+            message = msg("Enter a member code (slug) so that the member can be matched to its works list.")
             problems.append(FieldError(f"{path}, line {line}", message))
         problems += _check_printable(f"{path}, line {line}", *row.names.values())
     if not read.rows and not problems:
@@ -274,7 +274,10 @@ def _find_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, Path], 
             problems.append(FieldError(str(folder / f"{code}{SUFFIXES[0]}"), message))
             continue
         lists[code] = paths[0]
-        unused = msg("File skipped because “%(name)s” belongs to the same member.", name=paths[0].name)
+        unused = msg(
+            "This file was skipped because the same member already has another file, “%(name)s”.",
+            name=paths[0].name,
+        )
         notices += [prefix_with_path(path, unused) for path in paths[1:]]
     for path in lists.values():
         try:

@@ -321,7 +321,7 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
         context.report.table()
         missing = _join_messages(verdict.missing)
         raise Conflict(msg("Quorum not met, so no letter was issued. Still needed: %(what)s", what=missing))
-    with context.report.phase(msg("Countersign, issue, seal"), 3) as step:
+    with context.report.phase(msg("Countersigning, issuing and sealing"), 3) as step:
         round_ = db.run(signoffs.close_round, context.staff(), round_id=round_id)
         step()
         db.run(
@@ -419,7 +419,7 @@ def _summarize_edition(
     edition: str, record: Mapping[str, Any], result: verification.VerificationResult
 ) -> LazyMessage:
     facts = {
-        "edition": edition,
+        "edition": msg("Public edition") if edition == "public" else msg("Recipient edition"),
         "reference": record["reference"],
         "named": len(record["signatories"]["named"]),
         "total": record["signatories"]["total"],
@@ -427,11 +427,10 @@ def _summarize_edition(
     }
     if record["schedule"] is None:
         return msg(
-            "%(reference)s, %(edition)s edition (%(named)s of %(total)s members named): %(verdict)s", **facts
+            "%(edition)s of %(reference)s (%(named)s of %(total)s members named): %(verdict)s", **facts
         )
     return msg(
-        "%(reference)s, %(edition)s edition (%(named)s of %(total)s members named, %(works)s works): "
-        "%(verdict)s",
+        "%(edition)s of %(reference)s (%(named)s of %(total)s members named, %(works)s works): %(verdict)s",
         works=record["schedule"]["works"],
         **facts,
     )

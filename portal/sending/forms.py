@@ -31,8 +31,8 @@ CUSTOM_THRESHOLD: Final = "custom"
 THRESHOLD_LABELS: Final = {
     "simple majority": _l("More than half"),
     "two thirds": _l("At least two thirds"),
-    "unanimity": _l("Everyone"),
-    CUSTOM_THRESHOLD: _l("Custom rule (see Advanced)"),
+    "unanimity": _l("All signers"),
+    CUSTOM_THRESHOLD: _l("Custom rule (set under “Advanced”)"),
 }
 """Labels for the names in `RULE_PRESETS`, and for the rule builder."""
 

@@ -56,7 +56,7 @@ __all__ = [
     "suggest_signers",
 ]
 
-STALE_REVIEW_MESSAGE: Final = msg("The letter, recipients or signers have changed. Review them again.")
+STALE_REVIEW_MESSAGE: Final = msg("The letter, recipients or signers have changed. Review the details again.")
 ALREADY_SENT_MESSAGE: Final = msg("This letter has already been sent for signature.")
 _COMMENTER_ROLES: Final = frozenset({Role.contributor, Role.manager})
 """The roles needed to join a campaign for a company and comment on its draft."""

@@ -131,7 +131,7 @@ def describe_naming(naming: Naming) -> LazyMessage:
 def describe_listing(listing: Listing) -> LazyMessage:
     """Return a message that explains the effect of a listing choice on the schedule of works."""
     return {
-        Listing.public: msg("Listed in the schedule of each edition that names your company."),
+        Listing.public: msg("Listed in the schedule of works in each edition that names your company."),
         Listing.addressee: msg("Listed in the recipient edition only."),
         Listing.withheld: msg("Not listed in either edition."),
     }[listing]

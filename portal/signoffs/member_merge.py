@@ -22,8 +22,8 @@ def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
     running = [row for row in rounds if tally.build_round_view(session, row).leads_to_letter]
     refusals = tuple(
         msg(
-            "This member is in an ongoing vote on revision %(number)s of “%(subject)s”. Close the vote, "
-            "or issue or abandon the letter, before merging.",
+            "This member is included in an ongoing vote on revision %(number)s of “%(subject)s”. Before "
+            "merging, close the vote, or issue or abandon the letter.",
             number=drafting.load_revision(session, row.revision_id).number,
             subject=get_localized_text(drafting.load_letter(session, row.letter_id).title, "ja"),
         )
@@ -33,8 +33,8 @@ def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
         sa.select(sa.func.count()).select_from(Signoff).where(Signoff.member_id == twin_id)
     )
     summary = msg_plural(
-        "%(n)s answer, under the name used at the time",
-        "%(n)s answers, under the name used at the time",
+        "%(n)s answer, recorded under the member’s name at the time",
+        "%(n)s answers, recorded under the member’s name at the time",
         signed or 0,
     )
     return MergePlan(refusals, (), (summary,) if signed else ())

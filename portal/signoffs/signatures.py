@@ -39,7 +39,7 @@ def prepare_signature_image(data: bytes) -> bytes:
         raise ValidationError([FieldError("", message)]) from error
     if image is None:
         raise ValidationError(
-            [FieldError("", msg("The signature is blank. Draw it, or choose another image."))]
+            [FieldError("", msg("The signature is blank. Draw your signature or choose another image."))]
         )
     return image
 

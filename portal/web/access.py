@@ -142,7 +142,7 @@ def _require_same_seat() -> None:
     user, form_seat_id = get_signed_in_user(), request.form.get(SEAT_FIELD)
     if user.seat_id is None:
         raise StaleDataError(
-            msg("Select an organisation to continue. None is selected, or your access has ended.")
+            msg("No organisation is selected, or your access has ended. Select an organisation to continue.")
         )
     if form_seat_id is not None and form_seat_id != user.seat_id:
         current_label, form_label = (
@@ -193,7 +193,7 @@ def reject_malformed_request() -> None:
     """
     settings: Settings = current_app.extensions["rensho-settings"]
     if request.endpoint not in PROBE_ENDPOINTS and _get_host_name() not in settings.hosts:
-        raise PortalError(msg("This portal is only available at %(address)s.", address=settings.base_url))
+        raise PortalError(msg("This portal is available only at %(address)s.", address=settings.base_url))
     if any(isinstance(value, int) and abs(value) >> 63 for value in (request.view_args or {}).values()):
         raise NotFound
     view = current_app.view_functions.get(request.endpoint or "")

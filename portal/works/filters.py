@@ -42,7 +42,7 @@ WORKS_TABLE: Final = TableSpec(
     choices=(
         TableFilter("kind", msg("Type"), tuple((kind.value, word) for kind, word in KIND_LABELS.items())),
     ),
-    text=msg("Search by title, reading or code"),
+    text=msg("Search by title, phonetic title or code"),
 )
 REMARKED_WORKS_TABLE: Final = replace(
     WORKS_TABLE,
@@ -74,7 +74,7 @@ MEMBER_LISTS_TABLE: Final = TableSpec(
             ),
         ),
     ),
-    text=msg("Search by name or reading"),
+    text=msg("Search by name or phonetic name"),
 )
 
 

@@ -79,7 +79,7 @@ class WorkForm(Form):
 
     version = IntegerField(widget=HiddenInput(), validators=[InputRequired()])
     title = StringField(_l("Work title"), validators=[InputRequired(_l("Enter a title.")), Length(max=500)])
-    reading = StringField(_l("Reading (kana)"), validators=[Optional(), Length(max=500)])
+    reading = StringField(_l("Phonetic spelling (kana)"), validators=[Optional(), Length(max=500)])
     title_ja = StringField(_l("Japanese title"), validators=[Optional(), Length(max=500)])
     title_en = StringField(_l("English title"), validators=[Optional(), Length(max=500)])
     romanised = StringField(_l("Romanised title"), validators=[Optional(), Length(max=500)])
@@ -132,7 +132,7 @@ class WorkForm(Form):
         titles = (self.title.data or "", self.title_ja.data or "")
         japanese_title = next((title for title in titles if readings.is_japanese(title)), "")
         reading = readings.suggest_reading(japanese_title)
-        return _("Check the suggested reading: %(reading)s.", reading=reading) if reading else None
+        return _("Check the suggested phonetic title: %(reading)s.", reading=reading) if reading else None
 
     def cells(self) -> dict[WorkField, str]:
         """Return the values as cell texts, as they would appear in a file."""

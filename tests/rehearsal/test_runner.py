@@ -105,7 +105,7 @@ def test_it_says_phases_counts_and_seconds_without_control_characters_in_a_log(d
     assert "Approvals: 4" in lines
     assert re.search(r"phase.*count.*seconds", run.stdout)
     assert re.search(r"Joint works\W+1\W+\d+\.\d\d", run.stdout)
-    assert re.search(r"FCA-R-\S+, public edition", run.stdout)
+    assert re.search(r"Public edition of FCA-R-\S+", run.stdout)
     assert "(4 of 4 members named, 5 works): This file is a genuine rehearsal copy." in run.stdout
 
 

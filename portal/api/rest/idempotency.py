@@ -55,7 +55,7 @@ def run_idempotently(
             [
                 FieldError(
                     "Idempotency-Key",
-                    msg("This key was already used for a different request. Use a new key."),
+                    msg("This idempotency key has already been used for a different request. Use a new key."),
                 )
             ]
         )

@@ -95,6 +95,9 @@ def _find_invalid_values(value: object, path: tuple[str, ...]) -> Iterator[Field
         for key, item in value.items() if isinstance(value, dict) else enumerate(value):
             yield from _find_invalid_values(item, (*path, str(key)))
     elif isinstance(value, str) and _CONTROL.search(value):
-        yield FieldError(".".join(path), msg("This text contains hidden control characters. Retype it."))
+        yield FieldError(
+            ".".join(path),
+            msg("This text contains hidden control characters. Remove them or retype the text."),
+        )
     elif isinstance(value, datetime) and not 1990 <= value.year <= 2100:
         yield FieldError(".".join(path), msg("Enter a date between 1990 and 2100."))

@@ -40,7 +40,7 @@ SCOPE_LABELS: Final[Mapping[Scope, LazyMessage]] = {
     Scope.rounds_read: msg("View votes and see who has answered"),
     Scope.rounds_write: msg("Open, extend, close and cancel votes"),
     Scope.requests_write: msg("Send letters for signature and choose signers"),
-    Scope.deliveries_read: msg("View deliveries, responses and inquiries"),
+    Scope.deliveries_read: msg("View deliveries, responses and enquiries"),
     Scope.deliveries_write: msg("Record deliveries and responses"),
-    Scope.log_read: msg("View the log and email recipients"),
+    Scope.log_read: msg("View log entries and the list of email recipients"),
 }

@@ -244,7 +244,7 @@ def record_response(
     require_permission(act, Permission.response_record)  # Check before storing the file.
     assessed = {item.demand: item.assessment for item in body.assessed}
     if len(assessed) < len(body.assessed):
-        raise ValidationError([FieldError("assessed", msg("Assess each demand only once."))])
+        raise ValidationError([FieldError("assessed", msg("Specify only one outcome for each demand."))])
     values = body.model_dump() | {"assessed": assessed, "file": _store_attachment(body.file, house)}
     return LetterResponse.of(correspondence.record_response(session, act, issue_id=issue_id, **values))
 
@@ -269,7 +269,7 @@ def list_demands(
     return paging.page(demands, lambda demand: f"{demand.issue_id}-{demand.number:04}")
 
 
-@api.at("GET /campaigns/{campaign_id}/inquiries", READ, msg("List member inquiries"))
+@api.at("GET /campaigns/{campaign_id}/inquiries", READ, msg("List members’ enquiries"))
 def list_inquiries(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Inquiry]:

@@ -274,7 +274,7 @@ def list_staff(session: Session, act: Actor, paging: Paging) -> Page[Seat]:
     return paging.page(_list_seat_models(session, act, None))
 
 
-@api.at("GET /authorities", READ, msg("List signing authority requests"))
+@api.at("GET /authorities", READ, msg("List requests to verify signing authority"))
 def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Authority]:
     """List the claims of authority, oldest first, including those of seats that have ended."""
     authorities = [

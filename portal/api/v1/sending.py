@@ -78,8 +78,8 @@ def _reject_step_up() -> Iterator[None]:
     except StepUpRequiredError as error:
         raise Conflict(
             msg(
-                "At the Strict assurance level, you must invite new signers before sending them "
-                "requests through the API."
+                "At the Strict assurance level, new signers must be invited before you can send them "
+                "signature requests through the API."
             )
         ) from error
 

@@ -153,10 +153,10 @@ def _iter_inquiry_events(session: Session, act: Actor, inquiry: InquiryView) -> 
     member_names = " / ".join(members.get_member(session, act, member_id=inquiry.member_id).names.values())
     files = tuple(service.get_inquiry_exhibits(session, act, inquiry_id=inquiry.id).values())
     yield _ChronologyEntry(
-        inquiry.raised_at, msg("Inquiry submitted"), (member_names, inquiry.text, inquiry.url), files
+        inquiry.raised_at, msg("Enquiry submitted"), (member_names, inquiry.text, inquiry.url), files
     )
-    yield _ChronologyEntry(inquiry.forwarded_at, msg("Inquiry forwarded"), (member_names,))
-    yield _ChronologyEntry(inquiry.answered_at, msg("Inquiry answered"), (member_names, inquiry.answer))
+    yield _ChronologyEntry(inquiry.forwarded_at, msg("Enquiry forwarded"), (member_names,))
+    yield _ChronologyEntry(inquiry.answered_at, msg("Enquiry answered"), (member_names, inquiry.answer))
 
 
 def _get_attachment_path(file: Attachment) -> str:

@@ -107,10 +107,10 @@ def build_regulator_letter(case: EscalationCase) -> Document:
     request = [
         msg(
             "We ask you to investigate the conduct described in the enclosed letter, seek an "
-            "explanation from %(addressee)s and take measures within your powers.",
+            "explanation from %(addressee)s and take such measures as are within your powers.",
             **case.who,
         ),
-        msg("The association makes this request in its own name and can provide the exhibits on request."),
+        msg("The association makes this request in its own name and can provide the exhibits if required."),
     ]
     to = (msg("Recipient"), [msg("(Insert the ministry or authority and the department.)")])
     parts = [
@@ -141,14 +141,19 @@ _TERMS: Final[Sequence[DocumentPart]] = (
     ),
     (
         msg("Remuneration"),
-        [msg("Each member agrees its remuneration individually and does not disclose it to other members.")],
+        [
+            msg(
+                "Each member agrees its remuneration individually and does not disclose the amount to other "
+                "members."
+            )
+        ],
     ),
     (
         msg("Governing law and disputes"),
         [msg("(Insert the governing law and the court or arbitration forum.)")],
     ),
     (
-        msg("No binding effect"),
+        msg("Non-binding effect"),
         [msg("This term sheet is not binding. Each member is free to decide whether to grant a licence.")],
     ),
 )
@@ -162,7 +167,8 @@ _GENERAL_SCOPE: Final[DocumentPart] = (
 def build_term_sheet(case: EscalationCase, mandators: Sequence[Text]) -> Document:
     """Build a licence term sheet for the members that gave the mandate. It has no common price."""
     parties = msg(
-        "%(association)s negotiates with %(addressee)s on behalf of these members only:", **case.who
+        "%(association)s is negotiating with %(addressee)s on behalf of the following members only:",
+        **case.who,
     )
     terms = _TERMS if case.from_template else (_GENERAL_SCOPE, *_TERMS[3:])
     parts = [(msg("Parties"), [parties, *map(multilingual_message, mandators)]), *terms]
@@ -233,7 +239,9 @@ def _build_supporters_part(case: EscalationCase) -> DocumentPart:
     if unnamed := case.sequel.total - len(names):
         paragraphs.append(
             msg_plural(
-                "%(n)s member is counted but not named.", "%(n)s members are counted but not named.", unnamed
+                "%(n)s member is included in the total but not named.",
+                "%(n)s members are included in the total but not named.",
+                unnamed,
             )
         )
     return msg("Supporting members"), paragraphs

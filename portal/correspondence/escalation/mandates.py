@@ -28,9 +28,9 @@ from portal.correspondence.visibility import require_participant
 from portal.members import service as members
 
 MANDATE_WORDING: Final = msg(
-    "We authorise the association to negotiate the framework of a licence with the recipient in this "
-    "campaign, in our name. It may not agree prices, conclude a contract or settle on our behalf. We "
-    "remain free to negotiate independently and may revoke this mandate at any time."
+    "We authorise the association to negotiate, in our name, the framework of a licence with the "
+    "recipient in this campaign. The association may not agree prices, conclude a contract or settle on "
+    "our behalf. We remain free to negotiate independently and may revoke this mandate at any time."
 )
 _NO_MANDATE: Final = msg(
     "No member has granted a mandate to negotiate. Signers can grant one on the “Correspondence” page."

@@ -104,7 +104,7 @@ def sight(campaign_id: str) -> ResponseReturnValue:
         campaign_id=campaign_id,
         sight=MemberAccess(form.sight.data),
     )
-    return flash_and_redirect(msg("Member visibility saved."), ".index", campaign_id=campaign_id)
+    return flash_and_redirect(msg("Visibility setting saved."), ".index", campaign_id=campaign_id)
 
 
 @route(bp, "/issues/<issue_id>/deliveries/new", Permission.delivery_record, methods=("GET", "POST"))
@@ -287,7 +287,7 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
                 exhibits=[*filter(None, map(_store_upload, form.exhibits.data or ()))],
             )
             return flash_and_redirect(
-                msg("Inquiry sent to the association."), ".inquiry", inquiry_id=created.id
+                msg("Enquiry sent to the association."), ".inquiry", inquiry_id=created.id
             )
         except ValidationError as error:
             problems = error.problems
@@ -330,7 +330,7 @@ def inquiry_exhibit(inquiry_id: str, number: int) -> ResponseReturnValue:
 def forward(inquiry_id: str) -> ResponseReturnValue:
     """Record that an inquiry was forwarded to the addressee."""
     db.run(service.forward_inquiry, current_actor(), inquiry_id=inquiry_id)
-    return flash_and_redirect(msg("Inquiry marked as forwarded."), ".inquiry", inquiry_id=inquiry_id)
+    return flash_and_redirect(msg("Enquiry marked as forwarded."), ".inquiry", inquiry_id=inquiry_id)
 
 
 @route(bp, "/inquiries/<inquiry_id>/answer", Permission.inquiry_handle, methods=("POST",))

@@ -187,9 +187,15 @@ def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
     """Return the participation item. A member that declined may still join; one that left may not."""
     state = steps.own.state.value
     labels: dict[str, tuple[LazyMessage, LazyMessage | None]] = {
-        "invited": (msg("This does not commit your company to anything."), msg("Respond to invitation")),
+        "invited": (
+            msg("Taking part does not commit your company to anything."),
+            msg("Respond to invitation"),
+        ),
         "joined": (msg("Your company is taking part."), None),
-        "declined": (msg("Your company has declined but can still take part."), msg("View or change")),
+        "declined": (
+            msg("Your company has declined the invitation but can still take part."),
+            msg("View or change answer"),
+        ),
         "left": (msg("Your company has left this campaign."), None),
     }
     text, action = labels[state]
@@ -206,7 +212,7 @@ def _describe_works_status(steps: MemberChecklist) -> LazyMessage:
     if steps.submission is None:
         return msg("Upload a CSV or Excel file listing the works this letter covers.")
     if steps.submission.state == "returned":
-        return msg("The association has returned your list. Correct it and resubmit.")
+        return msg("The association has returned your works list. Correct the list and resubmit it.")
     if steps.claims:
         return msg_plural(
             "%(n)s work is also listed by another member. State who owns it.",
@@ -219,10 +225,10 @@ def _describe_works_status(steps: MemberChecklist) -> LazyMessage:
 def _build_draft_link(steps: MemberChecklist) -> dict[str, Any]:
     """Return a link to the latest revision, or to the changes since the one that the member signed."""
     if steps.revision is None or steps.own.state != "joined":
-        return {"href": None, "action": msg("Read")}
+        return {"href": None, "action": msg("Read draft")}
     revision_id = steps.revision.id
     if steps.signed is None or steps.signed == revision_id:
-        return {"href": url_for("drafting.revision", revision_id=revision_id), "action": msg("Read")}
+        return {"href": url_for("drafting.revision", revision_id=revision_id), "action": msg("Read draft")}
     href = url_for("drafting.changes", revision_id=revision_id, since=steps.signed)
     return {"href": href, "action": msg("Review changes since you signed")}
 
@@ -238,7 +244,7 @@ def _describe_draft_status(steps: MemberChecklist) -> LazyMessage:
             "The association has replied to %(n)s of your comments.",
             steps.answered,
         )
-    return msg("The latest is revision %(n)s.", n=steps.revision.number)
+    return msg("The latest draft is revision %(n)s.", n=steps.revision.number)
 
 
 def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
@@ -251,18 +257,20 @@ def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
         text = msg("The letter is being revised. We will contact you about the next vote.")
         return {**task, "href": href, "action": msg("View"), "text": text}
     if ballot.has_unsigned_list:
-        text = msg("Your works list has changed since your company signed. Review it and sign again.")
+        text = msg("Your works list has changed since your company signed. Review the list and sign again.")
         return {**task, "state": "now", "href": href, "action": msg("Review and sign"), "text": text}
     if ballot.answered or (ballot.stands is not None and not ballot.round.takes_acts(datetime.now(UTC))):
         return {
             **task,
             "state": "done",
             "href": href,
-            "action": msg("View or change") if ballot.round.takes_acts(datetime.now(UTC)) else msg("View"),
+            "action": msg("View or change answer")
+            if ballot.round.takes_acts(datetime.now(UTC))
+            else msg("View"),
             "text": msg("Your company has answered."),
         }
     if ballot.round.takes_acts(datetime.now(UTC)):
-        text = msg("Open until %(date)s.", date=format_deadline_text(ballot.round.deadline))
+        text = msg("The vote is open until %(date)s.", date=format_deadline_text(ballot.round.deadline))
         return {**task, "state": "now", "href": href, "action": msg("Review and sign"), "text": text}
     return {
         **task,

@@ -142,8 +142,9 @@ def require_cleared_text(session: Session, letter_id: str, document: Document) -
     if blocked:
         raise Conflict(
             msg_plural(
-                "%(n)s paragraph needs competition law review by counsel before members can see it.",
-                "%(n)s paragraphs need competition law review by counsel before members can see them.",
+                "Counsel must review %(n)s paragraph for competition law concerns before members can see it.",
+                "Counsel must review %(n)s paragraphs for competition law concerns before members can "
+                "see them.",
                 len(blocked),
             )
         )

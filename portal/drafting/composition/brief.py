@@ -311,7 +311,8 @@ def _parse_jurisdictions(reader: BriefFieldReader, value: Mapping[str, Any]) -> 
         reader.refuse(
             "jurisdictions",
             msg(
-                "Choose one or more of these, without duplicates: %(names)s.", names=", ".join(JURISDICTIONS)
+                "Choose one or more of these values, without duplicates: %(names)s.",
+                names=", ".join(JURISDICTIONS),
             ),
         )
     return codes or JURISDICTIONS[:1]
@@ -398,7 +399,7 @@ def _parse_fact(
     if basis is FactBasis.observed and not exhibits:
         reader.refuse(
             f"{where}.exhibits",
-            msg("Add an exhibit for this fact, or state it as the members’ belief."),
+            msg("Add an exhibit that supports this fact, or state the fact as the members’ belief."),
         )
     return Fact(reader.text(value, "text", f"{where}.text"), basis, tuple(exhibits))
 
@@ -419,7 +420,7 @@ def _parse_exhibit(reader: BriefFieldReader, value: Mapping[str, Any], n: int, l
         number = lowest
         reader.refuse(
             f"{where}.number",
-            msg("Number the exhibits consecutively. This should be exhibit %(n)s.", n=lowest),
+            msg("Number the exhibits consecutively. This one should be number %(n)s.", n=lowest),
         )
     sha256 = reader.line(value, "sha256", f"{where}.sha256")
     if sha256 is not None and not re.fullmatch(r"sha256:[0-9a-f]{64}", sha256):

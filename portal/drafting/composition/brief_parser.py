@@ -92,7 +92,9 @@ class BriefFieldReader:
     ) -> list[Mapping[str, Any]]:
         items, where = value.get(key, []), f"{within}{key}"
         if not isinstance(items, list) or not all(isinstance(item, Mapping) for item in items):
-            self.refuse(where, msg("This must be a list. Put [[%(key)s]] before each entry.", key=where))
+            self.refuse(
+                where, msg("This value must be a list. Put [[%(key)s]] before each entry.", key=where)
+            )
             return []
         if len(items) < least:
             self.refuse(where, msg("Add at least one entry."))

@@ -166,7 +166,7 @@ def check_clause_usable(clause: Clause, on: date) -> LazyMessage | None:
         return msg("This clause cannot be used before %(day)s.", day=lazy_date(clause.valid_from))
     if clause.valid_until is not None and on > clause.valid_until:
         return msg(
-            "This clause was valid until %(day)s and needs updating.", day=lazy_date(clause.valid_until)
+            "This clause was valid until %(day)s and needs to be updated.", day=lazy_date(clause.valid_until)
         )
     return None
 

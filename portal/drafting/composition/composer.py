@@ -218,7 +218,10 @@ class _Composer:
                 if other in self.used[clause_id].not_with and not (
                     clause_id > other and clause_id in self.used[other].not_with
                 ):
-                    self.refuse(clause_id, msg("This clause cannot be used with “%(id)s”.", id=other))
+                    self.refuse(
+                        clause_id,
+                        msg("This clause cannot be used together with the clause “%(id)s”.", id=other),
+                    )
 
     # --- Sections ---
 
@@ -234,7 +237,8 @@ class _Composer:
             self.refuse(
                 section,
                 msg(
-                    "The library has no “%(purpose)s” clause for this letter type in “%(jurisdiction)s”.",
+                    "The clause library has no “%(purpose)s” clause for this letter type in the "
+                    "jurisdiction “%(jurisdiction)s”.",
                     purpose=purpose.value,
                     jurisdiction=under,
                 ),
@@ -328,7 +332,7 @@ class _Composer:
                 self.refuse(
                     f"frames[{n}]",
                     msg(
-                        "No clause rebuts “%(argument)s” in the selected jurisdictions.",
+                        "No clause rebuts the argument “%(argument)s” in the selected jurisdictions.",
                         argument=ARGUMENT_LABELS.get(frame, frame),
                     ),
                 )

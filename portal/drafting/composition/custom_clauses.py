@@ -79,7 +79,7 @@ def _check_identity(clause: Clause) -> Iterator[FieldError]:
     if not ID.fullmatch(clause.id) or len(clause.id) > MAX_ID:
         yield FieldError(
             "id",
-            msg("Use hyphen-separated lower-case letters and digits, for example us-voice."),
+            msg("Use only lower-case letters and digits, with hyphens between words, for example us-voice."),
         )
     beginning = f"{clause.jurisdiction}-frame-"
     if clause.purpose is ClausePurpose.frame and not clause.id.startswith(beginning):
@@ -107,7 +107,9 @@ def _check_texts(clause: Clause) -> Iterator[FieldError]:
             yield FieldError(where, error)
         for required in clause.keep.get(language, ()):
             if required not in words:
-                yield FieldError(f"keep_{language}", msg("“%(words)s” is not in the text.", words=required))
+                yield FieldError(
+                    f"keep_{language}", msg("“%(words)s” does not appear in the clause text.", words=required)
+                )
 
 
 def _check_metadata(clause: Clause, known: Collection[str]) -> Iterator[FieldError]:

@@ -80,8 +80,8 @@ class PassageChanged(Conflict):
     def __init__(self, then: str, now: str | None, wanted: str) -> None:
         super().__init__(
             msg(
-                "The proposal was not applied because the paragraph has changed. Accept it with changes "
-                "or decline it."
+                "The proposal was not applied because the paragraph has changed. Accept the proposal "
+                "with changes or reject it."
             )
         )
         self.then, self.now, self.wanted = then, now, wanted
@@ -156,7 +156,7 @@ def _validate_change(text: ParsedText, change: TextChange) -> None:
         # Strip first: one imported change may leave a space that another one removes.
         problem = (check_block_text if change.place[1] else check_heading_text)(after.strip())
     if change.kind is ChangeKind.reword and before == after and change.deadline is None:
-        problem = msg("This is the same as the current wording.")
+        problem = msg("The proposed wording is the same as the current wording.")
     if problem is not None:
         raise ValidationError([FieldError("text", problem)])
 
@@ -258,7 +258,7 @@ def adapt_proposal(
     place = track_passage(change.place, (published.sections, working.sections))
     source = None if place is None else get_passage_source(working, place)
     if change.kind not in {ChangeKind.reword, ChangeKind.insert} or len(change.blocks) > 1:
-        raise Conflict(msg("This proposal cannot be edited. Accept or decline it."))
+        raise Conflict(msg("This proposal cannot be edited. Accept it as it is or reject it."))
     if place is None or source is None or source != instead_of:
         raise _make_conflict(change, published, working)
     if change.kind is ChangeKind.reword:

@@ -64,7 +64,10 @@ def open_docx(data: bytes, *, allow_linked: bool = False) -> DocxParts:
         raise make_file_error(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
     if data.startswith(b"\xd0\xcf\x11\xe0"):
         raise make_file_error(
-            msg("Password-protected and .doc files are not supported. Save as .docx without a password.")
+            msg(
+                "Password-protected files and .doc files are not supported. Save the file as .docx "
+                "without a password."
+            )
         )
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
@@ -81,7 +84,7 @@ class _Package:
         if len(self._names) > MAX_PARTS or len(set(self._names)) != len(self._names):
             raise make_file_error(msg("The file’s internal structure is invalid or too complex."))
         if any(info.flag_bits & 1 for info in archive.infolist()):
-            raise make_file_error(msg("The file is password-protected. Save it without a password."))
+            raise make_file_error(msg("The file is password-protected. Remove the password and try again."))
 
     def opened(self) -> DocxParts:
         self._refuse_macros()
@@ -133,7 +136,7 @@ class _Package:
         if any("macroEnabled" in kind or "vbaProject" in kind for kind in kinds) or any(
             name.lower().endswith("vbaproject.bin") for name in self._names
         ):
-            raise make_file_error(msg("The file contains macros. Save it as .docx without macros."))
+            raise make_file_error(msg("The file contains macros. Save it as a .docx file without macros."))
 
     def _relations(self, part: str) -> Iterator[tuple[str, str]]:
         """Yield (type, path) for each internal relationship of *part*.

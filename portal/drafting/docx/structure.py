@@ -95,8 +95,8 @@ NOTE_MARK: Final = "\ufffc"
 def render_return_instructions(language: str, revision: int) -> str:
     """Return the instruction for returning the file, which starts each language's part."""
     return msg(
-        "Edit and comment with Track Changes on. Then open revision %(n)s in the portal and select "
-        "“Upload edited Word file”.",
+        "Turn on Track Changes before you edit or comment. When you have finished, open revision %(n)s "
+        "in the portal and select “Upload edited Word file”.",
         n=revision,
     ).render(language)
 

@@ -59,12 +59,12 @@ class ClauseForm(Form):
     text_ja = _make_text_field(_l("Japanese text"), "ja")
     keep_en = _make_keep_field(_l("Required phrases (English)"), "en")
     keep_ja = _make_keep_field(_l("Required phrases (Japanese)"), "ja")
-    citation = StringField(_l("Provision or judgment"), [Optional(), Length(max=MAX_NOTE)])
+    citation = StringField(_l("Legal provision or judgment"), [Optional(), Length(max=MAX_NOTE)])
     source = StringField(_l("Legal source"), [Optional(), Length(max=MAX_NOTE)])
     source_url = StringField(_l("Source URL"), [Optional(), Length(max=MAX_NOTE)])
     contested_by = StringField(_l("Drafting note"), [Optional(), Length(max=MAX_NOTE)])
-    valid_from = DateField(_l("First valid date"), [Optional(), validate_year])
-    valid_until = DateField(_l("Last valid date"), [Optional(), validate_year])
+    valid_from = DateField(_l("Valid from"), [Optional(), validate_year])
+    valid_until = DateField(_l("Valid to"), [Optional(), validate_year])
     optional = RadioField(_l("Included in"), default="yes")
     order = IntegerField(
         _l("Order among clauses with the same purpose"), [InputRequired(), NumberRange(0, 999)], default=50

@@ -46,7 +46,7 @@ class WizardStartForm(Form):
 class BriefUploadForm(Form):
     """A saved TOML brief. The overview renders this form, and ``drafting.new`` handles it."""
 
-    file = FileField(_l("Saved answers (TOML file)"), render_kw={"required": True, "accept": ".toml"})
+    file = FileField(_l("Brief (TOML file)"), render_kw={"required": True, "accept": ".toml"})
 
 
 def build_step_form(groups: Iterable[QuestionGroup], version: int, language: str) -> Form:

@@ -53,7 +53,8 @@ LOSS_MESSAGES: Final[Mapping[Loss, LazyMessage]] = {
     Loss.hidden_text: msg("Hidden text was removed."),
     Loss.comments: msg("Comments were removed."),
     Loss.preamble: msg(
-        "Lines above the letter were removed. The date, sender and recipients are added automatically."
+        "Lines above the body of the letter were removed. The date, sender and recipients are added "
+        "automatically."
     ),
     Loss.header: msg("Headers and footers were removed."),
     Loss.image: msg("Images and drawings were removed."),

@@ -56,7 +56,11 @@ def import_file(data: bytes, name: str, language: str | None = None) -> Imported
         raise make_file_error(msg("The file is larger than %(most)s MB.", most=MAX_BYTES // 2**20))
     if other := next((kind for start, kind in _OTHER_FORMATS.items() if data.startswith(start)), None):
         raise make_file_error(
-            msg("%(kind)s files cannot be imported. Save as .docx or paste the text.", kind=other)
+            msg(
+                "%(kind)s files cannot be imported. Save the file as a Word document (.docx) or paste "
+                "the text.",
+                kind=other,
+            )
         )
     if data and (suffix in {".docx", ".doc"} or data.startswith((b"PK\3\4", b"\xd0\xcf\x11\xe0"))):
         return build_letter(read_docx(open_docx(data, allow_linked=True)), language)
@@ -114,7 +118,7 @@ def build_letter(body: Body, language: str | None = None) -> ImportedLetter:
         words = " ".join([text.subject, *(to_plain_text(entry.text) for entry in parts.entries)])
         texts = {language or detect_language(words): text}
     if not any(text.subject or text.sections for text in texts.values()):
-        sentences = [msg("No text found to import."), *(n.message for n in summarize_losses(body.losses))]
+        sentences = [msg("There is no text to import."), *(n.message for n in summarize_losses(body.losses))]
         raise ValidationError([FieldError("file", sentence) for sentence in sentences], sentences[0])
     if any(len(text_to_source(text, code)) > MAX_SOURCE for code, text in texts.items()):
         raise make_file_error(msg("The letter must be %(most)s characters or fewer.", most=MAX_TOTAL))

@@ -27,14 +27,18 @@ CHECKS: Final[tuple[tuple[str, LazyMessage, CheckFunction], ...]] = (
     ("demands", msg("The demands form a short, numbered list."), content_checks.check_demand_count),
     ("concrete", msg("Each demand asks for a specific action."), content_checks.check_concrete_demands),
     ("talks", msg("The letter invites the recipient to negotiate."), content_checks.check_talks_offer),
-    ("facts", msg("Each fact has an exhibit or is stated as a belief."), consistency_checks.check_facts),
+    (
+        "facts",
+        msg("Each fact is supported by an exhibit or stated as a belief."),
+        consistency_checks.check_facts,
+    ),
     ("exhibits", msg("All cited exhibits have been added."), consistency_checks.check_exhibits),
     ("annexes", msg("All cited annexes are attached."), annex_checks.check_annex_references),
     ("slots", msg("All placeholders are filled in."), consistency_checks.check_placeholders),
     ("languages", msg("Translations are complete."), consistency_checks.check_translations),
     (
         "numbers",
-        msg("Dates, article numbers and amounts match across languages."),
+        msg("Dates, article numbers and amounts are the same in every language."),
         consistency_checks.check_quantities,
     ),
     (

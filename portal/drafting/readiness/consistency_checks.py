@@ -46,7 +46,7 @@ def check_facts(reading: CheckContext) -> Iterator[CheckResult]:
                 and passage.place not in with_exhibits
                 and not matches_pattern("belief", passage)
             ):
-                sentence = msg("Cite an exhibit, or state this as the members’ belief.")
+                sentence = msg("Cite an exhibit for this fact, or state it as the members’ belief.")
                 yield passage.item("facts", Severity.mind, sentence)
 
 
@@ -71,7 +71,7 @@ def check_placeholders(reading: CheckContext) -> Iterator[CheckResult]:
 
 
 def _describe_placeholder(match: re.Match[str]) -> LazyMessage:
-    return msg("Fill in “%(words)s”.", words=match[0])
+    return msg("Fill in the placeholder “%(words)s”.", words=match[0])
 
 
 # --- Languages ---
@@ -131,7 +131,9 @@ def check_quantities(reading: CheckContext) -> Iterator[CheckResult]:
     for scope, passage in passages:
         for figure in passage.figures:
             if any((scope, language, figure.key) not in found for language in languages):
-                sentence = msg("“%(words)s” is missing from the other language.", words=figure.written)
+                sentence = msg(
+                    "“%(words)s” is missing from the text in the other language.", words=figure.written
+                )
                 yield passage.item("numbers", Severity.mind, sentence)
 
 
@@ -152,7 +154,8 @@ def check_hedges(reading: CheckContext) -> Iterator[CheckResult]:
         for words in passage.source.keep.get(passage.language, ()) if passage.source else ():
             if normalize_for_matching(words) not in passage.text:
                 sentence = msg(
-                    "“%(words)s” was removed. Without it, the letter overstates the law.",
+                    "The phrase “%(words)s” has been removed. Without it, the letter overstates the "
+                    "legal position.",
                     words=words,
                 )
                 yield passage.item("hedges", Severity.mind, sentence)
@@ -294,8 +297,8 @@ def _describe_hold(text: str, language: str, inputs: ReadinessInput) -> LazyMess
         return msg("Counsel rejected this wording: %(reason)s", reason=inputs.refused[text])
     meaning = CONCERN_LABELS[findings[0].concerns[0]]
     if text in inputs.asked:
-        return msg("This could be read as %(meaning)s. Counsel must review it.", meaning=meaning)
-    return msg("This could be read as %(meaning)s. Consider checking with counsel.", meaning=meaning)
+        return msg("This wording could be read as %(meaning)s. Counsel must review it.", meaning=meaning)
+    return msg("This wording could be read as %(meaning)s. Consider checking with counsel.", meaning=meaning)
 
 
 def check_flagships(reading: CheckContext) -> Iterator[CheckResult]:

@@ -45,7 +45,7 @@ def check_sender(reading: CheckContext) -> Iterator[CheckResult]:
         named = any(name in passage.text for passage in candidates for name in names)
         return named and any(matches_pattern("elements.sender", passage) for passage in candidates)
 
-    sentence = msg("The letter does not identify the sender and who it represents.")
+    sentence = msg("The letter does not say who the sender is and who it represents.")
     yield from _warn_if_missing(reading, "sender", sentence, has)
 
 
@@ -93,7 +93,7 @@ def check_example(reading: CheckContext) -> Iterator[CheckResult]:
         return any(passage.exhibits for passage in passages if not passage.is_demand)
 
     yield from _warn_if_missing(
-        reading, "example", msg("The letter includes no observed fact supported by an exhibit."), has
+        reading, "example", msg("The letter does not include an observed fact supported by an exhibit."), has
     )
 
 
@@ -113,7 +113,7 @@ def check_law(reading: CheckContext) -> Iterator[CheckResult]:
                 for figure in passage.figures
             )
 
-        sentence = msg("The letter cites no provision of %(law)s.", law=LAW_NAMES[jurisdiction])
+        sentence = msg("The letter does not cite any provision of %(law)s.", law=LAW_NAMES[jurisdiction])
         yield from _warn_if_missing(reading, "law", sentence, has)
 
 
@@ -144,7 +144,7 @@ def check_counter_arguments(reading: CheckContext) -> Iterator[CheckResult]:
         sentence = (
             msg("The recipient’s arguments are not addressed.")
             if wanted == "any"
-            else msg("An argument in the brief is not addressed: %(frame)s.", frame=wanted)
+            else msg("The letter does not address this argument from the brief: %(frame)s.", frame=wanted)
         )
         yield from _warn_if_missing(reading, "frame", sentence, has)
 

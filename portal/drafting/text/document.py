@@ -217,7 +217,7 @@ def check_line(text: str, max_characters: int) -> LazyMessage | None:
     if code_point is not None:
         return msg("Remove the invisible or control character (%(code)s).", code=code_point)
     if text != text.strip():
-        return msg("Remove the space at the start or end.")
+        return msg("Remove the space at the start or end of the text.")
     return None
 
 

@@ -97,7 +97,10 @@ _UNSUPPORTED_MARKUP: Final[tuple[tuple[re.Pattern[str], LazyMessage], ...]] = (
         re.compile(r"\[[^\[\]]*+\]\([^()]*+[()]"),
         msg("Links and images are not supported. Enter the URL as plain text."),
     ),
-    (re.compile(r"^\s*[-+•]\s"), msg("Only numbered demands can be lists. Rewrite this as a paragraph.")),
+    (
+        re.compile(r"^\s*[-+•]\s"),
+        msg("Lists can be used only for numbered demands. Rewrite this list as a paragraph."),
+    ),
     (
         re.compile(r"`[^`]+`|^\s*>\s|^\s*\|.*\|\s*$"),
         msg("A paragraph can only contain text, *emphasis* and footnotes."),
@@ -113,7 +116,10 @@ def check_marks(source: str) -> LazyMessage | None:
             return sentence
     left = _MARK.sub("", source)
     if _UNCLOSED_MARKUP.search(left):
-        return msg("Close the emphasis (*) or footnote (^[). For an asterisk, type \\* instead.")
+        return msg(
+            "Add the closing * for the emphasis or the closing ] for the footnote. To show an asterisk, "
+            "type \\* instead."
+        )
     if "^[]" in source:
-        return msg("A footnote is empty.")
+        return msg("A footnote is empty. Enter its text or delete it.")
     return None

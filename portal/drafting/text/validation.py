@@ -113,8 +113,8 @@ def _find_id_errors(sections: Sequence[Section], language: str) -> Iterator[Fiel
             yield FieldError(
                 where,
                 msg(
-                    "Use up to 40 lower-case letters, digits and hyphens for a section ID, for example "
-                    "{#facts}."
+                    "A section ID must be 40 characters or fewer and contain only lower-case letters, "
+                    "digits and hyphens, for example {#facts}."
                 ),
             )
         if uses[section.id] > 1:
@@ -136,6 +136,7 @@ def _find_numbering_errors(sections: Sequence[Section], language: str) -> Iterat
                 continue
             if block.number != expected:
                 yield FieldError(
-                    where, msg("Number the demands consecutively. This should be demand %(n)s.", n=expected)
+                    where,
+                    msg("Number the demands consecutively. This demand should be number %(n)s.", n=expected),
                 )
             expected += 1

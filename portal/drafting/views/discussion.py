@@ -200,7 +200,7 @@ def decline(proposal_id: str) -> ResponseReturnValue:
         proposal_id=proposal_id,
         reason=request.form.get("reason", ""),
     )
-    return _redirect_back(msg("Proposal declined. The author will see your reason."))
+    return _redirect_back(msg("Proposal rejected. The author will see your reason."))
 
 
 @route(bp, "/proposals/<proposal_id>/accept", Permission.proposal_decide, methods=("POST",))
@@ -213,7 +213,9 @@ def accept(proposal_id: str) -> ResponseReturnValue:
     return _redirect_back(_ACCEPTED_MESSAGE)
 
 
-_ACCEPTED_MESSAGE: Final = msg("Draft updated. Check whether other languages need the same change.")
+_ACCEPTED_MESSAGE: Final = msg(
+    "Draft updated. Check whether the same change is needed in the other languages."
+)
 
 
 class AdaptForm(Form):
@@ -310,7 +312,7 @@ def rules(campaign_id: str) -> ResponseReturnValue:
             policy.set_discussion_rules, act, campaign_id=campaign_id, shared=shared, named=form.named.data
         )
         return flash_and_redirect(
-            msg("Settings saved. They also apply to existing comments and proposals."),
+            msg("Settings saved. The new settings also apply to existing comments and proposals."),
             ".letters",
             campaign_id=campaign_id,
         )

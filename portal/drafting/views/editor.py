@@ -99,7 +99,7 @@ def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseRet
     if "languages" in request.form:
         _save_languages(act, view, form)
     is_valid = not _find_publish_errors(view.id)
-    message = msg("Draft saved and ready to publish.") if is_valid else msg("Saved.")
+    message = msg("Draft saved and ready to publish.") if is_valid else msg("Draft saved.")
     return flash_and_redirect(message, "drafting.edit", letter_id=view.id)
 
 
@@ -262,7 +262,9 @@ def publish(letter_id: str) -> ResponseReturnValue:
     copy = db.read(service.get_working_copy, act, letter_id=letter_id)
     form, problems, conflict = PublishForm(), _find_publish_errors(letter_id), None
     required = (
-        [DataRequired(_l("Describe what changed and why. Members will see this."))] if view.revisions else []
+        [DataRequired(_l("Describe what changed and why. Members will see this summary."))]
+        if view.revisions
+        else []
     )
     if form.validate_on_submit({"note": required}) and not problems:
         try:

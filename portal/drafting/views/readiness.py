@@ -101,4 +101,4 @@ def decide_wording(hold_id: str) -> ResponseReturnValue:
 
 
 def _describe_decision(*, clear: bool) -> LazyMessage:
-    return msg("Wording cleared.") if clear else msg("Wording rejected.")
+    return msg("Wording cleared for use.") if clear else msg("Wording rejected.")

@@ -13,8 +13,8 @@ from portal.drafting.wizard.fields import QuestionGroup, QuestionKind, WizardQue
 _MISSING_ANSWERS: Final[Mapping[str, LazyMessage]] = {
     "languages": msg("Select at least one language."),
     "fields": msg("Enter the industries your members work in."),
-    "about": msg("Enter the note in every language of the letter, or leave it blank."),
-    "delivery": msg("Enter how you will send the letter."),
+    "about": msg("Describe the association in every language of the letter, or leave the description blank."),
+    "delivery": msg("Enter the delivery method for the letter."),
     "addressee.agent.names": msg("Enter the agent’s name or clear the agent’s details."),
     "addressee.agent.address": msg("Enter the agent’s address or clear the agent’s details."),
     "product.names": msg("Enter the product name."),
@@ -22,7 +22,7 @@ _MISSING_ANSWERS: Final[Mapping[str, LazyMessage]] = {
     "product.launched": msg("Enter the product’s release date."),
     "facts.text": msg("Describe what happened."),
     "demands.text": msg("Enter your demand in every language of the letter."),
-    "channel": msg("Enter where members should send their claims."),
+    "channel": msg("Enter a contact point for members’ claims."),
 }
 """Messages for empty answers, keyed by the question's path without row number and language."""
 
@@ -33,8 +33,10 @@ _PARSER_ERRORS: Final[Mapping[str, LazyMessage]] = {
     ),
     "facts": msg("Add at least one fact."),
     "demands": msg("Add at least one demand."),
-    "demands[]": msg("Select a demand or write your own, not both."),
-    "facts[].exhibits": msg("Add or select an exhibit, or state this as the members’ belief."),
+    "demands[]": msg("Either select a demand or write your own, but not both."),
+    "facts[].exhibits": msg(
+        "Add or select an exhibit for this fact, or state the fact as the members’ belief."
+    ),
 }
 """Messages that replace any error at a path. Row numbers are omitted."""
 

@@ -47,27 +47,27 @@ LAW_LABELS: Final[Mapping[str, LazyMessage]] = {
 }
 TONE_CHOICES: Final[Mapping[Tone, LazyMessage]] = {
     Tone.request: msg("Request letter (要望書): the usual first letter"),
-    Tone.notice: msg("Formal notice (申入書): calls on the company to act"),
+    Tone.notice: msg("Formal notice (申入書): a letter calling on the company to act"),
     Tone.warning: msg("Warning letter (警告書): the last letter before further action"),
 }
 PUBLICATION_CHOICES: Final[Mapping[Publication, LazyMessage]] = {
     Publication.nothing: msg("Nothing"),
     Publication.letter: msg("The letter, without the members’ names"),
-    Publication.names: msg("The letter, with the names of members who agree"),
+    Publication.names: msg("The letter, with the names of members that agree to be named"),
 }
 BASIS_CHOICES: Final[Mapping[FactBasis, LazyMessage]] = {
-    FactBasis.observed: msg("We observed it, and an exhibit shows it"),
-    FactBasis.belief: msg("Members believe it (stated as a belief)"),
+    FactBasis.observed: msg("Observed and supported by an exhibit"),
+    FactBasis.belief: msg("Members’ belief (stated as such in the letter)"),
 }
 DEMAND_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "stop-training": msg("Stop training on members’ works without permission"),
-    "filter-outputs": msg("Filter outputs"),
+    "stop-training": msg("Stop using members’ works for AI training without permission"),
+    "filter-outputs": msg("Filter the product’s outputs"),
     "remove-outputs": msg("Remove the outputs shown in the exhibits"),
     "disclose-sources": msg("Disclose training data sources"),
     "eu-training-summary": msg("Publish the summary of training content (EU)"),
     "uk-training-location": msg("Disclose where the model was trained (UK)"),
     "preserve-evidence": msg("Preserve records"),
-    "delete-copies": msg("Delete the copies and retrain the model"),
+    "delete-copies": msg("Delete copies of members’ works and retrain the model"),
     "answer-claims": msg("Name a contact and respond to members’ claims"),
     "answer-claims-by-channel": msg("Respond to claims sent to a designated contact point"),
     "talk-licences": msg("Name a contact for licensing talks"),
@@ -205,7 +205,7 @@ def _ask_flagship(builder: QuestionBuilder, row: str) -> Iterable[WizardQuestion
         msg("Member"),
         options=(("", EMPTY_CHOICE_LABEL), *options.items()),
         needed=True,
-        hint=msg("The member is named only if it consents when signing."),
+        hint=msg("The member is named in the letter only if it gives consent when signing."),
     )
     yield builder.one(
         f"{row}.works",
@@ -245,7 +245,7 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                         if language in ERROR_FIELD_LABELS
                     ),
                 ),
-                hint=msg("This language appears first in a multilingual letter."),
+                hint=msg("In a multilingual letter, the recipient’s language appears first."),
             ),
         ),
     )
@@ -257,7 +257,10 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 msg("Agent’s name"),
                 needed=False,
                 optional=True,
-                hint=msg("Complete this if the company has an agent for legal notices."),
+                hint=msg(
+                    "Complete this field if the company has an agent that accepts legal notices on its "
+                    "behalf."
+                ),
             ),
             *builder.texts(
                 "addressee.agent.address",
@@ -301,7 +304,7 @@ def _ask_facts(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     )
 
     def fact(row: str) -> Iterable[WizardQuestion]:
-        yield from builder.texts(f"{row}.text", msg("Events"), kind=QuestionKind.text)
+        yield from builder.texts(f"{row}.text", msg("What happened"), kind=QuestionKind.text)
         yield builder.one(
             f"{row}.basis",
             QuestionKind.one,
@@ -423,12 +426,12 @@ def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
         msg("Claims about individual outputs"),
         builder.texts(
             "channel",
-            msg("Where members should send claims"),
+            msg("Contact point for members’ claims"),
             optional=True,
             needed=False,
             hint=msg(
-                "Required only if a demand refers to it. For example, “the form for rightholders on "
-                "your website”."
+                "Required only if a demand refers to a contact point. For example, “the form for "
+                "rightholders on your website”."
             ),
         ),
     )
@@ -446,7 +449,7 @@ def _ask_tone(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 QuestionKind.many,
                 msg("Letter languages"),
                 builder.part.get("languages", list(builder.languages)),
-                hint=msg("You will enter text only in the languages you select."),
+                hint=msg("In later steps, you will enter text only in the languages you select here."),
                 options=language_options,
                 needed=True,
             ),

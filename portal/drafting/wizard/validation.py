@@ -138,11 +138,12 @@ def _locate_error(
         return problem
     if where == "channel":
         return FieldError(
-            where, msg("One of your demands needs a contact point for members’ claims. Enter one.")
+            where, msg("Enter a contact point for members’ claims. One of your demands refers to it.")
         )
     if where.startswith("demands["):
         return FieldError(
-            where, msg("This demand is not available in the selected jurisdictions. Select another.")
+            where,
+            msg("This demand is not available for the selected jurisdictions. Select a different demand."),
         )
     clause = next((clause for clause in clauses if clause.id == where), None)
     if clause is not None and set(clause.not_with) & {*demands, *brief.clauses}:

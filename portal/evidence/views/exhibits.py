@@ -89,7 +89,7 @@ def edit(exhibit_id: str) -> ResponseReturnValue:
             problems = error.problems
         else:
             message = msg(
-                "Exhibit %(n)s saved. Votes already opened keep the earlier version.",
+                "Exhibit %(n)s saved. Votes that have already been opened still use the earlier version.",
                 n=exhibit.number,
             )
             return flash_and_redirect(message, "evidence.index", campaign_id=exhibit.campaign_id)
@@ -101,7 +101,10 @@ def edit(exhibit_id: str) -> ResponseReturnValue:
 def remove(exhibit_id: str) -> ResponseReturnValue:
     """Remove an exhibit."""
     exhibit = db.run(service.remove_exhibit, current_actor(), exhibit_id=exhibit_id)
-    message = msg("Exhibit %(n)s removed. Votes already opened still include it.", n=exhibit.number)
+    message = msg(
+        "Exhibit %(n)s removed. It is still included in votes that have already been opened.",
+        n=exhibit.number,
+    )
     return flash_and_redirect(message, "evidence.index", campaign_id=exhibit.campaign_id)
 
 

@@ -131,7 +131,9 @@ def _is_email_limit_reached(session: Session, act: Actor, person_id: str) -> boo
 
 
 def _invalid_link_error() -> NotFound:
-    return NotFound(msg("This link is invalid, already used or more than 30 minutes old. Request a new one."))
+    return NotFound(
+        msg("This link is invalid, has already been used or is more than 30 minutes old. Request a new link.")
+    )
 
 
 def read_reset_link(session: Session, act: Actor, *, token: str) -> ResetView:

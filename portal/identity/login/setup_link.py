@@ -14,7 +14,8 @@ from portal.identity import challenges
 
 SETUP_LINK_HOURS: Final = 24
 INVALID_SETUP_LINK: Final = msg(
-    "This setup link has expired or been used. If setup is incomplete, run “rensho init” for a new link."
+    "This setup link has expired or has already been used. If setup is incomplete, run “rensho init” to "
+    "get a new link."
 )
 _KIND: Final = "setup"
 

@@ -209,7 +209,14 @@ def set_up_app(session: Session, act: Actor, *, token: str, offer: FactorOffer, 
     step = totp.verify_totp_code(offer.secret, code, act.at, 0)
     if step is None:
         raise ValidationError(
-            [FieldError("new_code", msg("Incorrect code. Check your phone’s time settings."))]
+            [
+                FieldError(
+                    "new_code",
+                    msg(
+                        "The code is incorrect. Check that the time on your phone is correct, then try again."
+                    ),
+                )
+            ]
         )
     store_totp_secret(session, act, person_id=person_id, secret=offer.secret, step=step)
     store_recovery_codes(session, act, person_id=person_id, recovery=offer.recovery)
@@ -257,7 +264,10 @@ def _check_factor_removable(factors: EnrolledFactors, *, needed: bool) -> None:
         return
     if needed:
         raise Conflict(
-            msg("Two-step verification is required. Add another passkey or authenticator app first.")
+            msg(
+                "Two-step verification is required for your account. Add another passkey or an "
+                "authenticator app before removing this method."
+            )
         )
     if factors.password_short:
         raise Conflict(msg("Choose a longer password before turning off two-step verification."))
@@ -351,7 +361,9 @@ def create_registration_options(session: Session, act: Actor, *, session_id: str
 
 def passkeys_unavailable_message() -> LazyMessage:
     """Return the message that explains why passkeys are unavailable."""
-    return msg("Passkeys require localhost or HTTPS with a domain name. Use an authenticator app instead.")
+    return msg(
+        "Passkeys work only over HTTPS with a domain name, or on localhost. Use an authenticator app instead."
+    )
 
 
 def add_passkey(

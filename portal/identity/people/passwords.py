@@ -78,7 +78,7 @@ def get_password_error(
     if len(set(text.casefold())) < 5 or _is_run(text):
         return msg("Choose a password that is not just repeated or sequential characters.")
     if text.casefold() in load_breached_passwords() or not _has_enough_unpredictable_chars(text, context):
-        return msg("This password is too easy to guess. Add some less common words.")
+        return msg("This password is too easy to guess. Add a few uncommon words.")
     return None
 
 

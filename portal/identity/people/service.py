@@ -132,7 +132,7 @@ def create_person(
     if problems:
         raise ValidationError(problems)
     if find_person(session, email) is not None:
-        raise Conflict(msg("This email address already has an account. Sign in instead."))
+        raise Conflict(msg("An account already exists for this email address. Sign in instead."))
     row = Person(
         id=new_id(),
         email=email.strip(),

@@ -14,7 +14,10 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 REASONS: Final[Mapping[str, LazyMessage]] = {
     # Callback
-    "state": msg("This sign-in request is from another browser, more than 10 minutes old or already used."),
+    "state": msg(
+        "This sign-in request was started in another browser, is more than 10 minutes old or has "
+        "already been used."
+    ),
     "parameters": msg("A required parameter in the response is missing or duplicated."),
     "response-iss": msg("The response names a different identity provider (iss)."),
     "cancelled": msg("Sign-in was cancelled at your company’s identity provider."),
@@ -56,24 +59,26 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
     "unknown": msg("This company account is not linked to a portal account."),
     "known-address": msg("An account with this email address already exists."),
     "other-person": msg("This company account is linked to another user."),
-    "other-provider": msg("This account was linked through another identity provider."),
+    "other-provider": msg("This account is linked through a different identity provider."),
     "no-seat": msg("This account has no access to the company that uses this identity provider."),
     "person-disabled": msg("This account is disabled."),
     "provider-disabled": msg("This identity provider has been disabled."),
     "invitation": msg("The invitation is for another company or is no longer valid."),
-    "signed-in-as-other": msg("Another user is now signed in on this browser."),
+    "signed-in-as-other": msg("Another user is now signed in using this browser."),
 }
 """Error messages by reason code."""
 
 ADVICE: Final[Mapping[str, LazyMessage]] = {
-    "state": msg("Try signing in again in this browser."),
+    "state": msg("Use this browser to sign in again."),
     "cancelled": msg("Try again, or sign in with your password."),
     "unknown": msg(
         "Sign in with your password and link your company account under “Your account”. If you are a "
-        "new user, open your invitation link and accept with your company account."
+        "new user, open your invitation link and accept the invitation using your company account."
     ),
     "known-address": msg("Sign in with your password, then link your company account under “Your account”."),
-    "other-person": msg("Sign in as that user, or unlink the company account from that user first."),
+    "other-person": msg(
+        "Sign in as the user linked to this company account, or unlink it from that user first."
+    ),
     "no-seat": msg("Contact your company admin."),
     "person-disabled": msg("Contact the association."),
     "provider-disabled": msg("Sign in with your password."),

@@ -66,7 +66,12 @@ def unlink_account(session: Session, act: Actor, *, link_id: str) -> None:
         raise NotFound
     person = session.get_one(Person, row.person_id, with_for_update=True)
     if not _has_other_sign_in_method(session, person, row.id):
-        raise Conflict(msg("This is your only sign-in method. Set a password before unlinking it."))
+        raise Conflict(
+            msg(
+                "This company account is your only sign-in method. Set a password before you unlink the "
+                "account."
+            )
+        )
     provider = session.get_one(OidcProvider, row.provider_id)
     providers.revoke_provider_sessions(session, act, provider_id=row.provider_id, person_id=person.id)
     session.delete(row)

@@ -388,7 +388,9 @@ def _link_signed_in(session: Session, act: Actor, arrival: _CallbackContext, per
         OidcIdentity.provider_id == row.id, OidcIdentity.person_id == act.person_id
     )
     if session.scalar(existing_link) is not None:
-        raise Conflict(msg("You have already linked another account from this company. Unlink it first."))
+        raise Conflict(
+            msg("You have already linked another account from this company. Unlink that account first.")
+        )
     _create_link(session, act, row, session.get_one(Person, act.person_id), claims)
 
 

@@ -121,7 +121,7 @@ def _validate_provider(
         problems.append(FieldError("domains", msg("Enter at least one email domain.")))
     if max_age is not None and not timedelta(minutes=1) <= max_age <= timedelta(days=30):
         problems.append(
-            FieldError("max_age", msg("Enter a number of hours from 1 to 720, or leave this blank."))
+            FieldError("max_age", msg("Enter a number of hours from 1 to 720, or leave this field blank."))
         )
     return tuple(dict.fromkeys(key for _, key in keys if key)), problems
 

@@ -220,7 +220,8 @@ def address() -> ResponseReturnValue:
             problems, refusal = _collect_form_errors(form, error), error
         else:
             return flash_and_redirect(
-                msg("Open the confirmation link sent to your new email address."), "identity.account"
+                msg("Open the confirmation link that we have sent to your new email address."),
+                "identity.account",
             )
     page = render_template("identity/address.html", form=form, problems=problems)
     return add_retry_after((page, 422 if request.method == "POST" else 200), refusal)
@@ -258,7 +259,7 @@ EVENT_LABELS: dict[identity.EventKind, LazyMessage] = {
     _KIND.second_failed: msg("Two-step verification failed (password correct)"),
     _KIND.password_changed: msg("Password changed"),
     _KIND.reset_asked: msg("Password reset requested"),
-    _KIND.password_reset: msg("Password reset by email link"),
+    _KIND.password_reset: msg("Password reset using an emailed link"),
     _KIND.email_asked: msg("Email address change requested"),
     _KIND.email_changed: msg("Email address changed"),
     _KIND.sessions_ended: msg("Sessions ended"),

@@ -157,7 +157,7 @@ def oidc_callback(provider_id: str) -> ResponseReturnValue:
     )
     if result.again and result.entered is not None:
         store_session_token(result.entered.token)
-        message = msg("You are signed in again. Return to the previous page or continue here.")
+        message = msg("You have signed in again. Return to the previous page or continue from here.")
         return flash_and_redirect(message, "identity.second_factor")
     if result.entered is None:
         return flash_and_redirect(msg("Company account linked."), "identity.company_links")

@@ -26,11 +26,13 @@ FOLDERS: Final[Mapping[str, LazyMessage]] = {
     ),
     "addressee": msg("Recipient edition. Share it only with the recipient."),
     "exhibits": msg("Original files of the exhibits enclosed with the letter."),
-    "own": msg("Your company’s receipt, with what it approved and proof that its answer was logged."),
+    "own": msg(
+        "Your company’s receipt, showing what your company approved, with proof that its answer was logged."
+    ),
     "checking": msg("Files for verifying either edition offline."),
     "association": msg(
-        "Approval records and exhibits, for the association’s files and court use only. Do not share "
-        "them. They identify members that asked not to be named."
+        "Approval records and exhibits, for the association’s records and for use in court only. Do not "
+        "share these files, as they identify members that asked not to be named."
     ),
 }
 FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
@@ -58,7 +60,7 @@ FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
     (r"association/certificate\.pdf", msg("Certificate of approval")),
     (r"association/receipts/.*", msg("Member’s approval receipt")),
     (r"(association/)?exhibits/.*", msg("Original exhibit file")),
-    (r"own/receipt\.pdf", msg("Printable receipt with the machine-readable file embedded")),
+    (r"own/receipt\.pdf", msg("Printable receipt with an embedded machine-readable copy")),
     (r"own/receipt(\.proof)?\.json", msg("Machine-readable receipt, for use with rensho verify-receipt")),
 )  # fmt: skip
 
@@ -117,13 +119,13 @@ _STEPS: Final = (
         "Windows: certutil -hashfile public\\letter.public.pdf SHA256)."
     ),
     msg(
-        "Keys can be forged too. Get the seal certificate and log key directly from the association and "
-        "compare them with the files in checking/."
+        "The keys in this bundle could themselves have been forged. Get the seal certificate and log "
+        "key directly from the association and compare them with the files in checking/."
     ),
     msg(
-        "Upload the PDF on the portal’s “Verify a letter” page, or verify it offline with the free "
-        "software: rensho verify --offline --key checking/log.vkey --cert checking/seal.pem --proof "
-        "checking/letter.tlog-proof public/letter.public.pdf"
+        "Upload the PDF to the portal’s “Verify a letter” page, or verify it offline using the free "
+        "Rensho software: rensho verify --offline --key checking/log.vkey --cert checking/seal.pem "
+        "--proof checking/letter.tlog-proof public/letter.public.pdf"
     ),
     msg(
         "A PDF reader that supports signatures should show exactly one signature, covering the whole "

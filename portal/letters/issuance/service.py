@@ -217,7 +217,7 @@ def preview_issue(session: Session, act: Actor, *, letter_id: str) -> IssuePrevi
     drafting.load_letter(session, letter_id)
     round_ = tally.find_carried_round(session, letter_id)
     if round_ is None:
-        raise Conflict(msg("The letter has not been approved, or an officer has returned it."))
+        raise Conflict(msg("The letter has not been approved, or an officer has returned it to drafting."))
     signoffs = tally.current_signoffs(session, round_.id, act.at)
     counted = tally.filter_approvals(round_.rule, signoffs)
     consents = [get_naming_consent(signoff) for signoff in counted]

@@ -41,8 +41,8 @@ def get_fix(found: Disclosure) -> str:
 def _describe_risk(found: Disclosure) -> LazyMessage:
     if found.effect is Effect.omitted:
         return msg(
-            "Exhibit %(n)s mentions %(name)s. This text is omitted from editions in which the name is "
-            "withheld.",
+            "Exhibit %(n)s mentions %(name)s. The text containing the name will be omitted from any "
+            "edition in which that name is withheld.",
             n=found.exhibit,
             name=found.term,
         )
@@ -55,12 +55,12 @@ def _describe_risk(found: Disclosure) -> LazyMessage:
         )
     if found.kind is TermKind.company:
         return msg(
-            "The letter mentions %(name)s, so it can be issued only if that member approves it and "
+            "The letter mentions %(name)s. It can be issued only if that member approves the letter and "
             "agrees to be named publicly.",
             name=found.term,
         )
     return msg(
-        "The letter mentions the work “%(name)s”. It cannot be issued if the owner signs without agreeing to "
-        "list this work publicly.",
+        "The letter mentions the work “%(name)s”. The letter cannot be issued if the work’s owner signs "
+        "without agreeing to list the work publicly.",
         name=found.term,
     )

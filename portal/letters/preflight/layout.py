@@ -177,7 +177,7 @@ def _describe_layout_error(
     """Return the finding for a layout error, pointing to the entered text that the error quotes."""
     text = str(getattr(error, "text", ""))
     if not text:  # The letterhead is the only block that grows with its content and quotes none of it.
-        message = msg("The association’s name and address do not fit on one page. Shorten them.")
+        message = msg("The association’s name and postal address do not fit on one page. Shorten them.")
         return Finding("too-tall", message, True, "association")
     sources = (source for source in _iter_entered_texts(full, works) if text in source[0])
     _, fix, target = next(sources, ("", "text", ""))

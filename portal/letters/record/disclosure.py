@@ -63,13 +63,13 @@ class Disclosure:
             )
         if self.kind is TermKind.company:
             return msg(
-                "%(name)s has not agreed to be named in %(edition)s but appears in this text: "
-                "“%(passage)s” Remove the name in a new revision and hold a new vote.",
+                "%(name)s has not agreed to be named in %(edition)s, but its name appears in this text: "
+                "“%(passage)s”. Remove the name in a new revision and hold a new vote.",
                 **params,
             )
         return msg(
-            "The work “%(name)s” cannot be listed in %(edition)s but appears in this text: "
-            "“%(passage)s” Remove the title in a new revision and hold a new vote.",
+            "The work “%(name)s” cannot be listed in %(edition)s, but its title appears in this text: "
+            "“%(passage)s”. Remove the title in a new revision and hold a new vote.",
             **params,
         )
 

@@ -51,14 +51,14 @@ class RegisterNotice:
         detail = {
             "correction": msg("Correction: %(text)s", text=text),
             "withdrawal": msg_plural(
-                "The association no longer speaks for %(n)s member that withdrew. %(text)s",
-                "The association no longer speaks for %(n)s members that withdrew. %(text)s",
+                "The association no longer speaks for %(n)s member that has withdrawn. %(text)s",
+                "The association no longer speaks for %(n)s members that have withdrawn. %(text)s",
                 self.members,
                 text=text,
             ),
             "unnaming": msg(
-                "A member’s name was removed from the public page at its request. Its approval and the "
-                "sealed file are unchanged."
+                "A member’s name has been removed from the public page at that member’s request. The "
+                "member’s approval and the sealed file are unchanged."
             ),
         }[self.kind]
         return msg(
@@ -164,7 +164,8 @@ class LetterAddenda:
                 yield msg("Supplement %(reference)s is no longer in effect.", **params)
             elif supplement.sequel is None:
                 yield msg(
-                    "Supplement %(reference)s has been issued but not published, so it is not counted here.",
+                    "Supplement %(reference)s has been issued but not published, so the members it adds "
+                    "are not counted here.",
                     **params,
                 )
             else:

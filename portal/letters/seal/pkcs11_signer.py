@@ -127,8 +127,8 @@ def _open_session(token: Pkcs11Token) -> Iterator[tuple[Any, Any]]:
         except pkcs11.PinLocked as error:
             raise SealKeyError(
                 msg(
-                    "The seal token is locked after too many incorrect PINs. Unlock it with the "
-                    "manufacturer’s tools."
+                    "The seal token has been locked after too many incorrect PIN attempts. Unlock it "
+                    "with the manufacturer’s tools."
                 )
             ) from error
         except pkcs11.PKCS11Error as error:
@@ -138,8 +138,8 @@ def _open_session(token: Pkcs11Token) -> Iterator[tuple[Any, Any]]:
 
 
 _WRONG_PIN: Final = msg(
-    "The seal token rejected the PIN in RENSHO_SEAL_PASSPHRASE. Correct it before restarting, as "
-    "repeated failures lock the token."
+    "The seal token rejected the PIN in RENSHO_SEAL_PASSPHRASE. Correct the PIN before restarting, as "
+    "repeated failures will lock the token."
 )
 
 
@@ -174,7 +174,10 @@ _TOKEN_ERRORS: Final = (
 _KEY_ERRORS: Final = (
     msg("The seal token has no private key."),
     msg("Private key “%(name)s” (RENSHO_SEAL_KEY) not found on the seal token. Available keys: %(names)s."),
-    msg("The seal token has several private keys: %(names)s. Set RENSHO_SEAL_KEY to the one to use."),
+    msg(
+        "The seal token has several private keys: %(names)s. Set RENSHO_SEAL_KEY to the key that you "
+        "want to use."
+    ),
 )
 """Error messages for three cases: none at all, none with that label, and more than one."""
 

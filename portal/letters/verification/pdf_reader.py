@@ -187,7 +187,7 @@ class SealedPdf:
         if reader.xrefs.refs_freed_in_revision(1) or _get_trailer_refs(reader) != _get_trailer_refs(first):
             return msg("Parts of the letter were altered during sealing.")
         if any(isinstance(reader.get_object(ref), generic.StreamObject) for ref in new_here - original_refs):
-            return msg("Unexpected content was added with the seal.")
+            return msg("Unexpected content was added during sealing.")
         return None
 
     # --- Data appended in an archival copy ---

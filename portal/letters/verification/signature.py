@@ -210,7 +210,7 @@ def _check_attributes(signer: Any, digest: bytes, pinned: PinnedCertificate) -> 
     for attribute in signer["signed_attrs"] or ():
         name = attribute["type"].native
         if name in attributes or len(attribute["values"]) != 1:
-            raise SignatureError(msg("The signature format does not match the seal’s."))
+            raise SignatureError(msg("The signature is not in the format used for the seal."))
         attributes[name] = attribute["values"][0]
     needed = {"content_type", "message_digest", "signing_certificate_v2"}
     if not needed <= attributes.keys() or attributes["content_type"].native != "data":
@@ -233,7 +233,7 @@ def _check_key(signer: Any, pinned: PinnedCertificate) -> None:
         elif isinstance(key, ec.EllipticCurvePublicKey) and algorithm == _ECDSA_SHA256:
             key.verify(signature, signed, ec.ECDSA(hashes.SHA256()))
         else:
-            raise SignatureError(msg("The signature algorithm does not match the seal’s."))
+            raise SignatureError(msg("The signature does not use the same algorithm as the seal."))
     except InvalidSignature as error:
         raise SignatureError(msg("The signature was not created with the association’s key.")) from error
 
@@ -271,7 +271,7 @@ def _check_encoding(der: bytes, info: Any, signer: Any, pinned: PinnedCertificat
         or [attribute["type"].native for attribute in unsigned or ()]
         not in ([], ["signature_time_stamp_token"])
     ):
-        raise SignatureError(msg("The signature format does not match the seal’s."))
+        raise SignatureError(msg("The signature is not in the format used for the seal."))
 
 
 def _encode_tlv(tag: int, *parts: bytes) -> bytes:

@@ -311,7 +311,7 @@ def _check_embedded_files(case: _VerificationContext, projection: Mapping[str, A
         return msg("The record specifies a different seal certificate.")
     # The signature does not cover its timestamp, so anyone can add or remove one.
     if "timestamp" in case.facts and (case.facts["timestamp"] is not None) is not is_stamped:
-        return msg("The record and the signature differ on whether a time stamp is present.")
+        return msg("The record and the signature disagree about whether a time stamp is present.")
     return None
 
 
@@ -320,7 +320,9 @@ def _check_log_proof(
 ) -> VerificationStep:
     name = StepName.log
     if not log_vkey or not proof_text:
-        return _impossible_step(name, msg("The log key or the letter’s proof was not provided."))
+        return _impossible_step(
+            name, msg("The transparency log key or the letter’s log proof was not provided.")
+        )
     try:
         verifier, proof = Verifier.parse(log_vkey.strip()), TlogProof.parse(proof_text)
         if proof.extra is None:

@@ -87,7 +87,7 @@ _STATUS_MESSAGES: Final[Mapping[VerificationStatus, LazyMessage]] = {
     ),
     VerificationStatus.not_checked: msg(
         "This file could not be verified because the check was interrupted or ran out of time or "
-        "memory. It may or may not be authentic."
+        "memory. Its authenticity has not been determined."
     ),
 }
 

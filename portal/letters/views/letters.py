@@ -57,7 +57,12 @@ class WithdrawForm(StepUpForm):
     reason = TextAreaField(
         _l("Reason for withdrawal"),
         validators=[
-            DataRequired(_l("Enter a reason for withdrawal. Anyone who verifies the letter will see it.")),
+            DataRequired(
+                _l(
+                    "Enter a reason for withdrawing the letter. The reason will be shown to anyone who "
+                    "verifies the letter."
+                )
+            ),
             Length(max=2000),
         ],
     )
@@ -236,7 +241,7 @@ def withdraw(issue_id: str) -> ResponseReturnValue:
         return _render_issue_page(issue_id, form, (FieldError("", error.sentence),)), error.status
     message = msg("%(reference)s has been withdrawn.", reference=issue.reference)
     if issue.successor:
-        message = msg("This letter was superseded by a later one.")
+        message = msg("This letter has been superseded by a later one.")
     return flash_and_redirect(message, "letters.show", issue_id=issue_id)
 
 

@@ -142,8 +142,8 @@ def _check_first_row(grid: Grid) -> list[Notice]:
     if not is_full or len(row) < 2 or any("@" in cell or "＠" in cell for cell in row):
         return []
     message = msg(
-        "No headings were recognised on line %(line)s, so the default column order was used. If it "
-        "contains headings, select it as the header row.",
+        "No headings were recognised on line %(line)s, so the default column order was used. If that "
+        "line contains headings, select it as the header row.",
         line=grid.lines[0],
     )
     return [Notice("unknown-header", message)]

@@ -69,8 +69,8 @@ def find_garbled_text(text: str) -> tuple[Notice, ...]:
     if match is None:
         return ()
     message = msg(
-        "Line %(line)s contains “%(text)s”. If characters are missing, save the original again as XLSX "
-        "or “CSV UTF-8”.",
+        "Line %(line)s contains “%(text)s”. If characters are missing, save the original file again as "
+        "XLSX or “CSV UTF-8”.",
         line=text.count("\n", 0, match.start()) + 1,
         text=match[0],
     )
@@ -286,15 +286,15 @@ def _with_notice(text: str, encoding: str, alternative: str = "") -> DecodedText
     values = {"name": ENCODING_LABELS.get(encoding, encoding), "text": before + (match[0] if match else "")}
     if alternative:
         message = msg(
-            "The file was read as %(name)s, but may be %(other)s. If “%(text)s” looks wrong, select "
-            "another encoding or save the file as “CSV UTF-8”.",
+            "The file was read as %(name)s, but its encoding may be %(other)s. If “%(text)s” looks "
+            "wrong, select another encoding or save the file as “CSV UTF-8”.",
             other=ENCODING_LABELS.get(alternative, alternative),
             **values,
         )
     else:
         message = msg(
-            "The file was assumed to be %(name)s. If “%(text)s” looks wrong, select another encoding or "
-            "save the file as “CSV UTF-8”.",
+            "The file’s encoding was assumed to be %(name)s. If “%(text)s” looks wrong, select another "
+            "encoding or save the file as “CSV UTF-8”.",
             **values,
         )
     return DecodedText(text, encoding, (Notice("uncertain-encoding", message),))

@@ -137,8 +137,8 @@ def _check_whole_lines(lines: Sequence[str], separator: str) -> tuple[Notice, ..
     if not is_suspect and (len(rows) < 2 or 2 * len(rows) < len(lines)):
         return ()
     message = msg(
-        "Each line was read as a single value, but some contain “%(separator)s”. If it separates "
-        "columns, select it as the separator.",
+        "Each line was read as a single value, but some lines contain “%(separator)s”. If this "
+        "character separates the columns, select it as the separator.",
         separator=separator,
     )
     return (Notice("uncertain-separator", message),)

@@ -27,15 +27,15 @@ _ERROR_MESSAGES: Final[dict[str, LazyMessage]] = {
     "not-a-workbook": msg("This ZIP file is not a workbook. Save the table as XLSX or CSV."),
     "other-document": msg("This Office document is not a workbook. Save the table as XLSX or CSV."),
     "macros": msg("The workbook contains macros. Save it as XLSX, without macros."),
-    "links": msg("The workbook has DDE links to other programs. Save it with values only."),
+    "links": msg("The workbook has DDE links to other applications. Save it with values only."),
     "password": msg("The workbook is password-protected. Remove the password and try again."),
     "empty": msg("The workbook is empty."),
     "no-sheet": msg("The sheet “%(name)s” is missing or empty. Available sheets: %(names)s."),
     "memory": msg("The workbook is too large to read. Split it or save it as CSV."),
     "time": msg("The workbook took too long to read. Split it or save it as CSV."),
     "inflates": msg("The uncompressed workbook is larger than %(most)s MB. Split it or save it as CSV."),
-    "rows": msg("The sheet has data below row %(most)s. Clear it or split the list."),
-    "columns": msg("The sheet has data beyond column %(most)s. Clear it and try again."),
+    "rows": msg("The sheet has data below row %(most)s. Delete that data or split the list."),
+    "columns": msg("The sheet has data beyond column %(most)s. Delete the extra columns and try again."),
     "sparse": msg(
         "The sheet extends to row %(rows)s and column %(columns)s but is mostly empty. Clear any cells "
         "outside the table."
@@ -47,16 +47,16 @@ _NOTICE_MESSAGES: Final[dict[str, LazyMessage]] = {
         "workbook, then upload it again."
     ),
     "formula-zeros": msg(
-        "Rows with only formulas that return 0 were skipped (rows: %(rows)s). If they should have "
-        "values, open and save the workbook, then upload it again."
+        "Rows containing only formulas that return 0 were skipped (rows: %(rows)s). If these rows "
+        "should have values, open and save the workbook, then upload it again."
     ),
     "zeros-among-text": msg(
         "Some formulas in a text column return 0 (rows: %(rows)s). Check for references to empty cells, "
         "or recalculate and save the workbook."
     ),
     "years-in-date-cells": msg(
-        "Some dates were read as years, for example 7 July 1905 as 2015 (rows: %(rows)s). If you meant "
-        "the date, enter it as text."
+        "Some dates were read as years (rows: %(rows)s). For example, 7 July 1905 is read as 2015. If "
+        "you meant the date, enter it as text."
     ),
     "dates-among-text": msg(
         "A text column contains dates (rows: %(rows)s). If a name was converted to a date, format the "

@@ -164,8 +164,9 @@ class _Mapper:
             )
             if is_repeated or (is_rival and best.exactness is not Exactness.saved):
                 message = msg(
-                    "Columns %(used)s and %(unused)s both match “%(field)s”, so only %(used)s was read. "
-                    "Check the column mapping, or move side-by-side tables one below the other.",
+                    "Columns %(used)s and %(unused)s both match “%(field)s”, so only column %(used)s "
+                    "was read. Check the column mapping. If the sheet has tables side by side, move one "
+                    "below the other.",
                     used=self._describe(winner),
                     unused=self._describe(position),
                     field=label,

@@ -26,7 +26,8 @@ __all__ = ["MappedTable", "ReadError", "map_table", "open_source", "read_table"]
 PREVIEW_ROWS: Final = 12
 """Number of raw rows from the top of a file that the preview shows."""
 TOO_MANY_CELLS: Final = msg(
-    'This row has too many cells. If a cell contains the separator, enclose it in quotation marks (").'
+    "This row has too many cells. If a value contains the separator, enclose the value in quotation "
+    'marks (").'
 )
 _MAX_HEADER_CELLS: Final = 256
 
@@ -166,7 +167,8 @@ def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen: int | None) -> 
     if header.clear or header.known > 1:
         return header.index, []
     message = msg(
-        "Line %(line)s was used as the header row. If it contains data, change the header row.",
+        "Line %(line)s was used as the header row. If that line contains data rather than headings, "
+        "change the header row.",
         line=grid.lines[header.index],
     )
     return header.index, [Notice("guessed-header", message)]

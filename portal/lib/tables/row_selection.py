@@ -70,7 +70,7 @@ class RowSelection:
         if wide or len(rows) > 3:
             message = msg(
                 "Rows above the header row were skipped (lines: %(lines)s). If they contain data, move "
-                "them below it or select another header row.",
+                "them below the header row or select a different header row.",
                 lines=self._format_lines(rows),
             )
             self.notices.append(Notice("rows-above-header", message))
@@ -115,7 +115,7 @@ class RowSelection:
             self._ask("hidden-rows", message, msg("Import the hidden rows?"), reasons, "include")
         if struck:
             message = msg(
-                "Some rows are crossed out in the sheet (lines: %(lines)s).", lines=self._format_lines(struck)
+                "These rows are crossed out in the sheet: %(lines)s.", lines=self._format_lines(struck)
             )
             reasons = dict.fromkeys(struck, msg("Crossed-out row"))
             self._ask("struck-rows", message, msg("Import the crossed-out rows?"), reasons, "include")
@@ -134,9 +134,9 @@ class RowSelection:
             answer = default
         if answer == "skip":
             self.reasons.update(rows)
-            message = msg("%(finding)s They will be skipped.", finding=finding)
+            message = msg("%(finding)s These rows will be skipped.", finding=finding)
         else:
-            message = msg("%(finding)s They will be included.", finding=finding)
+            message = msg("%(finding)s These rows will be imported.", finding=finding)
         self.notices.append(Notice(key, message))
         self.questions.append(Question(key, prompt, _OPTIONS, answer))
 

@@ -60,7 +60,7 @@ class MemberForm(Form):
     name_en = StringField(_l("Legal name (Latin script)"), [Length(max=200)])
     name_ja = StringField(_l("Legal name (Japanese)"), [Length(max=200)], render_kw={"lang": "ja"})
     legal_name = StringField(_l("Legal name in another script (optional)"), [Optional(), Length(max=200)])
-    name_kana = StringField(_l("Reading (katakana)"), [Length(max=200)], render_kw={"lang": "ja"})
+    name_kana = StringField(_l("Phonetic name (katakana)"), [Length(max=200)], render_kw={"lang": "ja"})
     category = StringField(_l("Category (optional)"), [Optional(), Length(max=64)])
     country = StringField(_l("Country code"), [InputRequired(), Length(max=2)], default="JP")
     weight = IntegerField(_l("Voting weight"), [InputRequired(), NumberRange(1, 1_000_000)], default=1)

@@ -70,7 +70,7 @@ class AssociationDetailsForm(SettingsForm):
     section = HiddenField(default="details")  # Distinguishes this form from `AssociationForm`.
     name_en = StringField(_l("Name (Latin script)"), [Length(max=200)])
     name_ja = StringField(_l("Name (Japanese)"), [Length(max=200)], render_kw={"lang": "ja"})
-    code = StringField(_l("Reference prefix"), [InputRequired(), Length(max=12)])
+    code = StringField(_l("Reference number prefix"), [InputRequired(), Length(max=12)])
     address_en = TextAreaField(_l("Address (Latin script)"), [Length(max=1_000)])
     address_ja = TextAreaField(_l("Address (Japanese)"), [Length(max=1_000)], render_kw={"lang": "ja"})
     contact = StringField(_l("Reply-to email address"), [InputRequired(), Length(max=320)])
@@ -166,8 +166,8 @@ class ReminderSettingsForm(SettingsForm):
 class SigningRulesForm(SettingsForm):
     """Optional rules that apply in addition to the assurance level."""
 
-    two_people = BooleanField(_l("Require different people to prepare and sign an answer"))
-    officers_apart = BooleanField(_l("Prevent officers from countersigning campaigns they ran"))
+    two_people = BooleanField(_l("Require one person to prepare an answer and another to sign it"))
+    officers_apart = BooleanField(_l("Prevent officers from countersigning letters for campaigns they ran"))
     second_factor_for_all = BooleanField(_l("Require two-step verification for all users"))
     addressee_edition = BooleanField(_l("Let members download the recipient edition of letters they signed"))
 

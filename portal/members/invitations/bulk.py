@@ -173,7 +173,12 @@ def invite_many(
     plan = plan_invitations(session, act, lines=lines, roles=roles, language=language)
     require_permission(act, Permission.invitation_send, about=step_up_binding(BULK_INVITE_BINDING, shown))
     if plan.digest != shown:
-        raise StaleDataError(msg("The list has changed since the preview. Review it again before sending."))
+        raise StaleDataError(
+            msg(
+                "The list has changed since the preview. Review the list again before sending the "
+                "invitations."
+            )
+        )
     if not only_right and len(plan.right) < len(plan.rows):
         raise ValidationError(
             FieldError(f"line {row.line}", problem) for row in plan.rows for problem in row.problems

@@ -39,7 +39,7 @@ def hand_over(session: Session, act: Actor, *, seat_id: str, email: str, name: s
     current = load_seat(session, seat_id)
     if address_key(email) == address_key(current.email):
         raise ValidationError(
-            [FieldError("email", msg("Enter the successor’s email address, not the current user’s."))]
+            [FieldError("email", msg("Enter the successor’s email address, not the outgoing user’s."))]
         )
     if get_pending_successor(session, act, seat_id=seat_id) is not None:
         raise Conflict(msg("A successor has already been invited. Revoke that invitation first."))

@@ -56,7 +56,7 @@ def redirect_invitation(
         problems = [
             FieldError(
                 "colleague_email",
-                msg("Enter a different email address from the one that was invited."),
+                msg("Enter your colleague’s email address, not the one this invitation was sent to."),
             )
         ]
     if problems:
@@ -79,7 +79,7 @@ def invite_referred_colleague(session: Session, act: Actor, *, invitation_id: st
     about = step_up_binding(*get_referral_binding_parts(invitation_id, referred_email or ""))
     row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, about)
     if row.state is not InvitationState.redirected or row.settled_at is not None:
-        raise Conflict(msg("This has already been handled."))
+        raise Conflict(msg("The response to this invitation has already been handled."))
     view = create_invitation(
         session,
         act,
@@ -107,7 +107,7 @@ def dismiss_invitation_answer(session: Session, act: Actor, *, invitation_id: st
     """Mark a declined or referred invitation as reviewed, with no further action."""
     row = lock_managed_invitation(session, act, Permission.invitation_follow, invitation_id)
     if row.state not in {InvitationState.redirected, InvitationState.declined} or row.settled_at is not None:
-        raise Conflict(msg("This has already been handled."))
+        raise Conflict(msg("The response to this invitation has already been handled."))
     row.settled_at = act.at
     session.flush()
     log.append(session, act, "members:invitation:settled", row.id, {})

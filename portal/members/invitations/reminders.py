@@ -106,7 +106,12 @@ def correct_invitation_email(
     row = lock_managed_invitation(session, act, Permission.invitation_send, invitation_id, about)
     if address_key(email) == row.email_key:
         raise ValidationError(
-            [FieldError("email", msg("Enter a different email address from the one that was invited."))]
+            [
+                FieldError(
+                    "email",
+                    msg("Enter your colleague’s email address, not the one this invitation was sent to."),
+                )
+            ]
         )
     row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, describe_invitation(row))
     session.flush()

@@ -172,7 +172,7 @@ def get_invitee_name_error(name: str) -> LazyMessage | None:
     character can disguise one name as another (UAX #9; Trojan Source, CVE-2021-42574).
     """
     if any(unicodedata.category(c) in {"Cc", "Cf", "Cs", "Co", "Zl", "Zp"} for c in name.strip()):
-        return msg("This text contains hidden control characters. Retype it.")
+        return msg("This text contains hidden control characters. Remove them or retype the text.")
     return identity.get_person_name_error(name)
 
 
@@ -194,7 +194,9 @@ def check_not_already_invited(session: Session, act: Actor, email: str, member_i
             Seat.person_id == person.id, Seat.member_id == member_id, Seat.ended_at.is_(None)
         )
         if session.scalar(seat) is not None:
-            raise Conflict(msg("%(email)s already has access. Change their roles instead.", email=email))
+            raise Conflict(
+                msg("%(email)s already has access. Change this user’s roles instead.", email=email)
+            )
 
 
 def insert_invitation(
@@ -404,7 +406,10 @@ def lock_open_invitation(session: Session, act: Actor, hashed: str) -> Invitatio
         raise Conflict(msg("This invitation has already been accepted. Sign in with your password."))
     if row.state is InvitationState.redirected:
         raise Conflict(
-            msg("You referred this invitation to a colleague. Ask the association if you need a new one.")
+            msg(
+                "You have suggested a colleague instead. If you need a new invitation, contact the "
+                "association."
+            )
         )
     if row.state is not InvitationState.pending:
         raise Conflict(msg("This invitation was declined or revoked. Ask the association for a new one."))

@@ -67,8 +67,8 @@ def invite_unless_seated(
             return None
         raise Conflict(
             msg(
-                "%(email)s does not have the required role at this company. Change their role on the "
-                "company’s page, or choose someone else.",
+                "%(email)s does not have the required role at this company. Change the user’s role on "
+                "the company’s page, or choose someone else.",
                 email=invitee.email,
             )
         )

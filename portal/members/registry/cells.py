@@ -171,7 +171,8 @@ def _reject_split_name(row: ParsedRow, cells: Mapping[str, str]) -> None:
             and not (is_country(following) or is_kind(following))
         ):
             row.errors[key] = msg(
-                "The name “%(name)s” is split across two cells. Put it in one cell or in quotation marks.",
+                "The name “%(name)s” is split across two cells. Put it in one cell, or enclose it in "
+                "quotation marks.",
                 name=f"{name},{following}",
             )
 

@@ -94,7 +94,7 @@ _FIELDS: Final = (
         ("会員", "出版社", "名前", "company name", "company", "organization"), cells.has_japanese_script,
     ),
     TableField(
-        "name_kana", msg("Reading (katakana)"),
+        "name_kana", msg("Phonetic name (katakana)"),
         ("name_kana", *_qualify_names(*READING_HEADINGS), "reading", "kana", "furigana", *READING_HEADINGS,
          "カナ名称"),
     ),

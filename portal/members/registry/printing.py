@@ -38,5 +38,5 @@ def check_address(address: Mapping[str, Sequence[str]]) -> LazyMessage | None:
         if message := next(filter(None, map(check_printable, lines)), None):
             return message
         if count_printed_lines(lines) > MAX_ADDRESS_LINES:
-            return msg("The address must be %(n)s lines or fewer.", n=MAX_ADDRESS_LINES)
+            return msg("The address must be no more than %(n)s lines long.", n=MAX_ADDRESS_LINES)
     return None

@@ -80,8 +80,10 @@ def report_missing_readings(rows: Iterable[MemberRow]) -> tuple[Notice, ...]:
     if not (count := sum(map(lacks_reading, rows))):
         return ()
     message = msg_plural(
-        "%(n)s Japanese name has no reading (kana). Add one so that it sorts correctly in letters.",
-        "%(n)s Japanese names have no reading (kana). Add readings so that they sort correctly in letters.",
+        "%(n)s member with a Japanese name has no phonetic name (kana). Add one so that the member is "
+        "listed in the correct order in letters.",
+        "%(n)s members with Japanese names have no phonetic name (kana). Add phonetic names so that the "
+        "members are listed in the correct order in letters.",
         count,
     )
     return (Notice(MISSING_READINGS, message),)

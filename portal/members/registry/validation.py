@@ -100,13 +100,13 @@ def _iter_row_errors(row: MemberRow, *, require_reading: bool) -> Iterator[tuple
             yield where, msg("Enter no more than %(n)s characters.", n=max_length)
         if any(unicodedata.category(c) in {"Cc", "Cf", "Cs"} for c in remove_joiners(text)):
             # Bidirectional marks could disguise a printed name as another.
-            yield where, msg("This text contains hidden control characters. Retype it.")
+            yield where, msg("This text contains hidden control characters. Remove them or retype the text.")
         elif where != "name_kana" and (message := check_printable(text)):
             yield where, message
     if require_reading and lacks_reading(row):
-        yield "name_kana", msg("Enter the reading in katakana.")
+        yield "name_kana", msg("Enter the phonetic name in katakana.")
     if any("CJK" in unicodedata.name(c, "") for c in row.reading):
-        yield "name_kana", msg("Enter the reading in katakana, without kanji.")
+        yield "name_kana", msg("Enter the phonetic name in katakana, without kanji.")
     yield from _iter_attribute_errors(row)
 
 

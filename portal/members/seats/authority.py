@@ -46,7 +46,7 @@ from portal.members.seats.service import (
 
 REASON_REQUIRED_MESSAGE: Final = msg("Enter a brief reason.")
 OWN_AUTHORITY_MESSAGE: Final = msg(
-    "You cannot submit or verify a request for your own signing authority. Ask a colleague or the "
+    "You cannot verify your own signing authority or request its verification. Ask a colleague or the "
     "association."
 )
 

@@ -466,8 +466,8 @@ def _check_manager_remains(session: Session, act: Actor, changed: Seat, was_mana
     if not _has_other_manager(session, changed, lock=True):
         raise Conflict(
             msg(
-                "This is your only company admin. Add another, hand over to a successor or contact the "
-                "association."
+                "This user is your only company admin. Add another company admin, hand over to a "
+                "successor or contact the association."
             )
         )
 
@@ -496,8 +496,8 @@ def choose_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) 
     if not identity.may_act_for(session, session_id=session_id, member_id=selected.member_id):
         raise Forbidden(
             msg(
-                "Single sign-on is limited to one company. To switch, sign out, then sign in with your "
-                "password."
+                "Single sign-on is limited to one company. To switch to another organisation, sign out, "
+                "then sign in with your password."
             )
         )
     return identity.set_seat(session, act, session_id=session_id, seat_id=selected.id)

@@ -35,11 +35,11 @@ class AccountActionForm(StepUpForm):
 
 
 _ACTIONS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
-    "sign_out": (members.revoke_person_sessions, msg("User signed out of all sessions.")),
+    "sign_out": (members.revoke_person_sessions, msg("The user has been signed out of all sessions.")),
     "disable": (members.disable_person, msg("Account disabled.")),
     "forget": (
         members.reset_person_factors,
-        msg("Two-step verification reset. The user can set it up again at their next sign-in."),
+        msg("Two-step verification has been reset. The user can set it up again the next time they sign in."),
     ),
     "enable": (members.enable_person, msg("Account enabled.")),
 }

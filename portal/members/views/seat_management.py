@@ -195,7 +195,8 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
         else:
             endpoint, values = get_seats_endpoint(view.member_id)
             message = msg(
-                "Invitation sent to %(email)s. The current user will be removed when it is accepted.",
+                "Invitation sent to %(email)s. The outgoing user will be removed when the invitation is "
+                "accepted.",
                 email=sent.email,
             )
             return flash_and_redirect(message, endpoint, **values)

@@ -120,7 +120,7 @@ def open_backup_archive(path: Path) -> Iterator[BackupReader]:
             if manifest["format"] != BACKUP_FORMAT:
                 raise InvalidBackupError(
                     msg(
-                        "This backup requires a newer version of Rensho (%(format)s).",
+                        "This backup requires a newer version of Rensho (backup format: %(format)s).",
                         format=manifest["format"],
                     )
                 )

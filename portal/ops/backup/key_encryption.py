@@ -28,7 +28,7 @@ def encrypt_key_files(files: Mapping[str, bytes], passphrase: str) -> bytes:
     """Encrypt *files*, keyed by name, with *passphrase*. Return the salt, nonce and ciphertext."""
     if len(passphrase) < MIN_PASSPHRASE_LENGTH:
         raise PortalError(
-            msg("The key passphrase must be at least %(n)s characters.", n=MIN_PASSPHRASE_LENGTH)
+            msg("The key passphrase must be at least %(n)s characters long.", n=MIN_PASSPHRASE_LENGTH)
         )
     salt, nonce = os.urandom(_SALT_BYTES), os.urandom(_NONCE_BYTES)
     plain = json.dumps({name: b64encode(data).decode() for name, data in files.items()}).encode()

@@ -113,8 +113,8 @@ def _require_matching_secret(local_secrets: Iterable[str], backup: BackupReader)
     }:
         raise PortalError(
             msg(
-                "Two-step verification needs the secret key used for this backup. Restore the original "
-                "RENSHO_SECRET_KEY or keys/secret file."
+                "Two-step verification needs the secret key that was in use when this backup was "
+                "created. Restore the original RENSHO_SECRET_KEY or keys/secret file."
             )
         )
 
@@ -124,7 +124,8 @@ def _restore_keys(house: Installation, backup: BackupReader, passphrase: str | N
     if house.log_key.memory.exists():
         raise PortalError(
             msg(
-                "The keys in %(folder)s have signed another log. Set RENSHO_DATA to a different folder.",
+                "The keys in %(folder)s have been used to sign a different log. Set RENSHO_DATA to "
+                "another folder.",
                 folder=folder,
             )
         )
@@ -188,7 +189,8 @@ def _reject_outdated_backup(house: Installation, manifest: Mapping[str, Any], ne
         raise log.LogInconsistentError(
             msg(
                 "The backup has %(now)s log entries, but a signed checkpoint covers %(signed)s. Use a "
-                "newer backup. If you have none, see “When the database is lost” in docs/operations.md.",
+                "newer backup. If you do not have one, see “When the database is lost” in "
+                "docs/operations.md.",
                 now=entries,
                 signed=last.size,
             )
@@ -219,7 +221,7 @@ def _restore_tables(database: db.Database, backup: BackupReader) -> None:
     if not db.is_known_revision(revision):
         raise PortalError(
             msg(
-                "This backup requires a newer version of Rensho (%(format)s).",
+                "This backup requires a newer version of Rensho (backup format: %(format)s).",
                 format=revision,
             )
         )

@@ -96,7 +96,10 @@ def _check_seal(house: Installation, act: Actor) -> LazyMessage | None:
         return problem
     deadline = db.read(vote_metrics.get_last_open_deadline, act)
     if deadline is not None and house.sealer.not_after < deadline:
-        return msg("The seal certificate will expire while a vote is still open. Renew it before then.")
+        return msg(
+            "The seal certificate will expire while a vote is still open. Renew the certificate before "
+            "it expires."
+        )
     return None
 
 

@@ -118,7 +118,9 @@ def add_signer(round_id: str) -> ResponseReturnValue:
         except PortalError as error:
             problems, status = to_form_errors(error), error.status
         else:
-            sentence = msg("Company added. A signature request was sent to %(name)s.", name=form.name.data)
+            sentence = msg(
+                "Company added. A signature request has been sent to %(name)s.", name=form.name.data
+            )
             return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
     context = {"round": view, "form": form, "problems": problems, "needs_step_up": needs_step_up}
     return render_template("sending/add_signer.html", **context), status

@@ -160,7 +160,12 @@ def check_two_person_rule(
     if Role.system in act.roles or not requires_two_people(session, act):
         return None
     if last is None or not last.is_about(shown):
-        raise Conflict(msg("A colleague must prepare an answer for this version before you can sign."))
+        raise Conflict(
+            msg(
+                "A colleague must prepare an answer for the current version of the letter before you can "
+                "sign."
+            )
+        )
     if is_own:
         raise Conflict(
             msg("You cannot sign an answer that you prepared. Ask a colleague to prepare or sign it instead.")

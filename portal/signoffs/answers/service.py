@@ -55,7 +55,7 @@ from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quo
 from portal.signoffs.rounds.frame import redact_frame
 from portal.signoffs.seat_check import require_live_seat
 
-RESERVATION_CHANGED_MESSAGE: Final = msg("The association’s reply has changed. Read it again.")
+RESERVATION_CHANGED_MESSAGE: Final = msg("The association’s reply has changed. Read the updated reply.")
 
 
 def submit_signoff(
@@ -150,7 +150,10 @@ def _require_same_answer(
     )
     if resubmitted != original:
         raise StaleDataError(
-            msg("A different answer was already submitted with this form. To change it, answer again.")
+            msg(
+                "A different answer has already been submitted with this form. To change that answer, "
+                "submit a new one."
+            )
         )
 
 
@@ -181,7 +184,7 @@ def withdraw_signoff(
     close_if_past_deadline(session, act, row)
     view = tally.build_round_view(session, row)
     if view.state not in {RoundState.open, RoundState.carried}:
-        raise Conflict(msg("This vote ended without passing, so there is nothing to withdraw."))
+        raise Conflict(msg("This vote did not pass, so there is nothing to withdraw."))
     latest = tally.get_latest_answers(session, round_id)
     answered = [(line, latest[line.member_id]) for line in lines if line.member_id in latest]
     if not answered:

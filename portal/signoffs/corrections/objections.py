@@ -108,7 +108,10 @@ def object_to_amendments(
         return status
     if not view.takes_acts(act.at):
         raise Conflict(
-            msg("This vote has ended. You can withdraw your answer until the letter has a reference number.")
+            msg(
+                "This vote has ended. You can withdraw your answer until the letter is given a "
+                "reference number."
+            )
         )
     if shown != view.revision_digest:
         raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])

@@ -47,7 +47,7 @@ AMENDMENT_FORMAT: Final = "rensho/amendment/1"
 CHANGE_CATEGORY_LABELS: Final[Mapping[ChangeCategory, LazyMessage]] = {
     ChangeCategory.structure: msg("Change to a paragraph or its position, number or deadline"),
     ChangeCategory.demand: msg("Change to a demand"),
-    ChangeCategory.negation: msg("Change to a negation"),
+    ChangeCategory.negation: msg("Change involving a negative (such as “not”)"),
     ChangeCategory.figure: msg("Change to a number, date or amount"),
     ChangeCategory.force: msg("Change in obligation or scope"),
     ChangeCategory.name: msg("Change to a name or defined term"),
@@ -96,7 +96,9 @@ def propose_correction(
     if shown != view.revision_digest:
         raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])
     if _find_pending(session, round_id) is not None:
-        raise Conflict(msg("Another correction is awaiting confirmation. Confirm or withdraw it first."))
+        raise Conflict(
+            msg("Another correction is awaiting confirmation. Confirm or withdraw that correction first.")
+        )
     if (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
         raise ValidationError([FieldError("reason", error)])
     document = draft_corrections.build_corrected_document(session, view.revision_id, texts)
@@ -214,7 +216,7 @@ def confirm_correction(
     if missing:
         raise ValidationError(
             [FieldError("accepted", describe_flagged_change(finding)) for finding in missing],
-            msg("Confirm that each of these changes only fixes a typo."),
+            msg("Confirm that each of these changes fixes a typo and nothing more."),
         )
     until = act.at + window
     if until > row.deadline:
@@ -322,7 +324,7 @@ def _require_open(view: RoundView, act: Actor) -> None:
 
 def _require_person_id(act: Actor) -> str:
     if act.person_id is None:
-        raise Forbidden(msg("A correction requires two people."))
+        raise Forbidden(msg("A correction must be proposed by one person and confirmed by another."))
     return act.person_id
 
 

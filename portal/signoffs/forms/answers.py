@@ -101,7 +101,7 @@ class SignoffForm(StepUpForm):
         ],
         validate_choice=False,
     )
-    corrections = BooleanField(_l("Allow these corrections"))
+    corrections = BooleanField(_l("Allow editorial corrections"))
     section = SelectField(_l("Part of the letter"), validate_choice=False)
     reservation = TextAreaField(_l("Your reservation"), validators=[Optional(), Length(max=2_000)])
     reason = TextAreaField(_l("Reason for declining"), validators=[Optional(), Length(max=2_000)])
@@ -239,5 +239,6 @@ class ReturnToDraftingForm(StepUpForm):
     permission = Permission.countersignature_refuse
 
     reason = TextAreaField(
-        _l("Reason for sending back"), validators=[InputRequired(_l("Enter a reason.")), Length(max=2_000)]
+        _l("Reason for sending the letter back"),
+        validators=[InputRequired(_l("Enter a reason.")), Length(max=2_000)],
     )

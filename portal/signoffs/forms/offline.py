@@ -116,7 +116,7 @@ class OfflineAnswerForm(OfflineSourceForm):
         default="",
         validate_choice=False,
     )
-    corrections = BooleanField(_l("Allow these corrections"))
+    corrections = BooleanField(_l("Allow editorial corrections"))
     section = SelectField(_l("Part of the letter"), validate_choice=False)
     reservation = TextAreaField(_l("Reservation, as stated by the company"), [Optional(), Length(max=2_000)])
     reason = TextAreaField(_l("Reason for declining"), [Optional(), Length(max=2_000)])
@@ -154,4 +154,4 @@ class RejectOfflineAnswerForm(Form):
     """The reason for rejecting an offline answer."""
 
     shown = HiddenField()
-    reason = TextAreaField(_l("Reason for not confirming"), [InputRequired(), Length(max=2_000)])
+    reason = TextAreaField(_l("Reason for sending the answer back"), [InputRequired(), Length(max=2_000)])

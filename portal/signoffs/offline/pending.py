@@ -40,5 +40,5 @@ def require_no_pending_withdrawal(session: Session, round_id: str) -> None:
     """Raise `Conflict` while a withdrawal awaits confirmation. The caller must hold the round's lock."""
     if list_pending_withdrawals(session, round_id):
         raise Conflict(
-            msg("Staff must confirm or send back the pending withdrawal before the letter is issued.")
+            msg("Staff must confirm or send back the pending withdrawal before the letter can be issued.")
         )

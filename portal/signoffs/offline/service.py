@@ -198,7 +198,9 @@ def _require_recordable(
     _require_nothing_newer(session, view.id, member_id, heard.at)
     if any(answer.state == "waiting" for answer in _load_views(session, view.id, member_id)):
         raise Conflict(
-            msg("This company already has a pending answer. It must be confirmed or sent back first.")
+            msg(
+                "This company already has a pending answer. That answer must be confirmed or sent back first."
+            )
         )
 
 
@@ -258,7 +260,9 @@ def _store_evidence_file(upload: members.EvidenceUpload, files: EvidenceStore) -
 def _require_independent(session: Session, act: Actor, member_id: str, said_by: str) -> None:
     """Raise `Forbidden` if the actor has a seat at the member or is the person who gave the answer."""
     if any(seat.person_id == act.person_id for seat in members.list_active_seats(session, member_id)):
-        raise Forbidden(msg("You are one of this company’s users, so a colleague must record its answer."))
+        raise Forbidden(
+            msg("You cannot record this company’s answer because you are one of its users. Ask a colleague.")
+        )
     if is_same_person_name(act.person_name, said_by):
         raise Forbidden(msg("You cannot record your own answer. Ask a colleague."))
 

@@ -371,12 +371,12 @@ def _describe_share_shortfall(count: _GroupedVotes, condition: Json, have: int, 
         return have + extra >= _compute_threshold(condition, base + grown)
 
     if most == 0 or not enough(most):
-        return msg("approvals from members that have already answered differently")
+        return msg("approvals from members that have already given a different answer")
     more = bisect_left(range(1, most + 1), True, key=enough) + 1
     if weighted:
         return msg_plural(
-            "approvals worth %(n)s more in voting weight",
-            "approvals worth %(n)s more in voting weight",
+            "more approvals with a total voting weight of %(n)s",
+            "more approvals with a total voting weight of %(n)s",
             more,
         )
     return _describe_more_approvals(more)

@@ -321,7 +321,7 @@ def describe_quorum_rule(rule: Json, names: NamesById | None = None) -> LazyMess
     return msg(
         "The vote passes if %(condition)s. %(abstentions)s %(reservations)s",
         condition=describe_condition(rule["condition"], names or {}),
-        abstentions=msg("Abstentions count as declining.")
+        abstentions=msg("Members that abstain are counted as declining.")
         if rule["abstentions"] == "against"
         else msg("Abstentions are excluded from the count."),
         reservations=msg("Approvals with a reservation are counted.")
@@ -417,8 +417,8 @@ def _describe_members(ids: Sequence[str], names: NamesById) -> LazyMessage:
     if hidden:
         labels.append(
             msg_plural(
-                "a member named by the association",
-                "%(n)s members named by the association",
+                "a member specified by the association",
+                "%(n)s members specified by the association",
                 len(hidden),
             )
         )

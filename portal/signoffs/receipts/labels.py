@@ -112,9 +112,12 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
     )
     rows = [
         (msg("Basis of authority"), evidence.get("authority") or ""),
-        (msg("Authority declared by"), record["verified_by"] or msg("the association").render(language))
+        (
+            msg("Signing authority declared by"),
+            record["verified_by"] or msg("the association").render(language),
+        )
         if record.get("vouched")
-        else (msg("Authority verified by"), checked),
+        else (msg("Signing authority verified by"), checked),
         *_describe_request(evidence.get("signature_request"), language),
         (
             msg("Prepared by"),
@@ -132,7 +135,7 @@ def _describe_request(request: Mapping[str, Any] | None, language: str) -> list[
     sender = request["sent_by"] or msg("the association").render(language)
     declared = _format_time(request["declared_at"], language) if request["declared_at"] else ""
     return [
-        (msg("Authority declared by the signer"), declared),
+        (msg("Signing authority declared by the signer"), declared),
         (msg("Request emailed by"), f"{sender} {_format_time(request['sent_at'], language)}"),
     ]
 

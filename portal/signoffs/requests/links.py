@@ -56,7 +56,10 @@ def get_request(session: Session, act: Actor, request_id: str | None, *, lock: b
         row = session.get(SignatureRequest, request_id, with_for_update=lock or None, populate_existing=True)
     if row is None or not is_valid(session, act, row):
         raise NotFound(
-            msg("This link is no longer valid. Use the latest email, or ask the association for a new link.")
+            msg(
+                "This link is no longer valid. Use the link in the latest email, or ask the association "
+                "for a new one."
+            )
         )
     return row
 

@@ -80,7 +80,10 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
         )
     if verdict.provisional:
         raise Conflict(
-            msg("Outstanding answers could change the result. Wait until they arrive or the deadline passes.")
+            msg(
+                "Outstanding answers could change the result. Wait until they are received or the "
+                "deadline passes."
+            )
         )
     return _mark_carried(session, act, row)
 
@@ -335,7 +338,7 @@ def freeze_for_issue(
     )  # Locked first, as in `open_round`, because the issue's row references the campaign.
     carried = tally.find_carried_row(session, letter_id)
     if carried is None:
-        raise Conflict(msg("The letter has not been approved, or an officer has returned it."))
+        raise Conflict(msg("The letter has not been approved, or an officer has returned it to drafting."))
     row = db.lock_row(session, Round, carried.id)
     drafting.lock_letter(session, letter_id)
     view = tally.build_round_view(session, row)
@@ -415,7 +418,7 @@ def preview_issuance(session: Session, act: Actor, *, round_id: str) -> Issuance
         raise Conflict(msg("The letter already has a reference number, so the draft is no longer available."))
     sent_back = view.countersigning is not None and view.countersigning.state is CountersigningState.refused
     if view.state not in {RoundState.open, RoundState.carried} or view.superseded or sent_back:
-        raise Conflict(msg("This vote will not result in a letter. See the latest revision."))
+        raise Conflict(msg("No letter will be issued from this vote. See the latest revision."))
     return _build_snapshot(session, act.at, row, view, tally.get_verdict(session, row.id, act.at))
 
 
@@ -451,6 +454,6 @@ def _require_issuable(view: RoundView) -> None:
     if view.state is not RoundState.carried or view.countersigning is None:
         raise Conflict(msg("The letter has not been approved in a vote."))
     if view.countersigning.state is not CountersigningState.complete:
-        raise Conflict(msg("The letter does not yet have all required countersignatures."))
+        raise Conflict(msg("The letter does not yet have all the required countersignatures."))
     if view.superseded:
         raise Conflict(msg("A newer revision has been published since this vote. Open a new vote."))

@@ -46,7 +46,9 @@ def extend_round(
     drafting.lock_letter(session, row.letter_id)
     _require_running(tally.build_round_view(session, row), act)
     if shown != row.deadline:
-        raise StaleDataError(msg("Another user has changed the deadline. Check it again."))
+        raise StaleDataError(
+            msg("Another user has changed the deadline. Check the new deadline before you continue.")
+        )
     deadline, reason = deadline.astimezone(UTC), reason.strip()
     _validate_extension(row.deadline, deadline, reason)
     change = DeadlineChange(
@@ -138,7 +140,12 @@ def restrict_visibility(session: Session, act: Actor, *, round_id: str, visibili
     drafting.lock_letter(session, row.letter_id)
     _require_running(tally.build_round_view(session, row), act)
     if VISIBILITY_ORDER.index(visibility) < VISIBILITY_ORDER.index(row.visibility):
-        raise Conflict(msg("During a vote, you can only reduce what members see about each other."))
+        raise Conflict(
+            msg(
+                "During a vote, you can restrict what members see about each other, but you cannot let them "
+                "see more."
+            )
+        )
     if visibility is not row.visibility:
         row.visibility = visibility
         session.flush()

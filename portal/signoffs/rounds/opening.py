@@ -43,12 +43,13 @@ MAX_REASON: Final = 2_000
 
 STALE_PREVIEW_MESSAGES: Final[Mapping[str, LazyMessage]] = {
     "revision": msg("A newer revision has been published. Review it first."),
-    "roll": msg("The eligible members or their details have changed. Review them again."),
-    "rule": msg("The approval rule has changed. Review it before opening the vote."),
+    "roll": msg("The eligible members or their details have changed. Review the list again."),
+    "rule": msg("The approval rule has changed. Review the rule before opening the vote."),
     "frame": msg("The recipient, exhibits or other letter details have changed. Review them again."),
     "consents": msg("The consent wording has changed. Read it again."),
     "terms": msg(
-        "The deadline, number of countersignatures or visibility has changed. Review the settings again."
+        "The deadline, the number of countersignatures or what members see about each other has "
+        "changed. Review the settings again."
     ),
 }
 """Error message for each field of `OpeningDigests` that has changed since the preview."""

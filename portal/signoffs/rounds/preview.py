@@ -198,12 +198,22 @@ def _list_member_warnings(facts: RollFacts, *, collects_works: bool = True) -> t
     """Return warnings about a member's missing signatory or works list."""
     lacks = []
     if not facts.has_signatory:
-        lacks.append(msg("No verified signer. The member cannot answer yet and counts as not responding."))
+        lacks.append(
+            msg("No verified signer. The member cannot answer yet and is counted as not having answered.")
+        )
     if collects_works and facts.submission is None:
-        lacks.append(msg("No works list. To have works listed, the member must submit one before signing."))
+        lacks.append(
+            msg(
+                "No works list. For its works to appear in the letter, the member must submit a list before "
+                "signing."
+            )
+        )
     elif facts.submission == "returned":
         lacks.append(
-            msg("Works list returned. To have works listed, the member must resubmit it before signing.")
+            msg(
+                "Works list returned. For its works to appear in the letter, the member must resubmit "
+                "the list before signing."
+            )
         )
     return tuple(lacks)
 

@@ -133,8 +133,8 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
         )
     if facts.unsettled:
         sentence = msg_plural(
-            "%(n)s shared work is unresolved and will be left out of the schedule.",
-            "%(n)s shared works are unresolved and will be left out of the schedule.",
+            "%(n)s shared work is unresolved and will be left out of the schedule of works.",
+            "%(n)s shared works are unresolved and will be left out of the schedule of works.",
             facts.unsettled,
         )
         items.append(CheckResult("claims", Severity.mind, sentence, "claims"))
@@ -147,10 +147,10 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
         items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
     elif facts.strangers:
         sentence = msg_plural(
-            "The example %(names)s in the brief matches no eligible member or listed work and will be "
-            "omitted.",
-            "The examples %(names)s in the brief match no eligible member or listed work and will be "
-            "omitted.",
+            "The example %(names)s in the brief does not match any eligible member or listed work and "
+            "will be left out of the letter.",
+            "The examples %(names)s in the brief do not match any eligible member or listed work and "
+            "will be left out of the letter.",
             len(facts.strangers),
             names=join_clauses(quoted, together=True),
         )
@@ -185,7 +185,7 @@ def _check_seal(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
     elif facts.seal.until < facts.deadline + ISSUANCE_MARGIN:
         sentence = msg(
             "The seal certificate expires on %(day)s, leaving too little time to countersign. Ask the "
-            "portal’s operator to renew it first.",
+            "portal’s operator to renew the certificate first.",
             day=lazy_date(facts.seal.until.date()),
         )
         yield CheckResult("seal", Severity.stop, sentence, "seal")

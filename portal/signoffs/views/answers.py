@@ -255,7 +255,9 @@ def _ask_colleague(round_id: str, *, for_works: bool) -> ResponseReturnValue:
             problems = to_form_errors(error)
     if sent is not None and for_works:
         message = msg(
-            "We have asked %(name)s to upload the list. Sign once it has been submitted.", name=sent.name
+            "We have asked %(name)s to upload the works list. Sign the letter once the list has been "
+            "submitted.",
+            name=sent.name,
         )
         return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
     # No redirect after passing on the signature: that ends a code session, which could open no further page.

@@ -83,7 +83,9 @@ def tighten(round_id: str) -> ResponseReturnValue:
         raise
     except PortalError as error:
         return render_round_page(act, round_id, to_form_errors(error))
-    return flash_and_redirect(msg("Visibility restricted."), "signoffs.show", round_id=round_id)
+    return flash_and_redirect(
+        msg("Members now see less about each other."), "signoffs.show", round_id=round_id
+    )
 
 
 _BOARD_PARAMS: Final = ("q", "state", "category", "vote", "sort", "order")

@@ -82,7 +82,7 @@ _SAMPLE_TABLE = TableSpec(
     columns=(TableColumn("name", _l("Name")), TableColumn("works", _l("Works"), numeric=True, falls=True)),
     sort="name",
     choices=(TableFilter("country", _l("Country"), (("JP", _l("Japan")), ("FR", _l("France")))),),
-    text=_l("Search by name or reading"),
+    text=_l("Search by name or phonetic name"),
 )
 
 

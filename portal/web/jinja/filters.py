@@ -245,9 +245,9 @@ def format_short_digest(digest: str) -> Markup:
     )
 
 
-def join_localized(parts: Iterable[Any]) -> Markup:
-    """Join *parts* with the list separator of the page's language."""
-    return escape(gettext(", ")).join(finalize(part) for part in parts)
+def join_localized(parts: Iterable[Any], separator: str = "") -> Markup:
+    """Translate *parts* and join them, by default with the list separator of the page's language."""
+    return escape(separator or gettext(", ")).join(finalize(part) for part in parts)
 
 
 def format_line_breaks(text: str) -> Markup:

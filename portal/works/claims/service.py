@@ -102,7 +102,9 @@ def settle_claims(
         if claim is None:
             raise NotFound(msg("This work is no longer listed by more than one member."))
         if shown is not None and shown.get(key) != claim.digest:
-            raise StaleDataError(msg("The claims to this work have changed. Review them before you decide."))
+            raise StaleDataError(
+                msg("The ownership claims for this work have changed. Review them before you decide.")
+            )
         chosen = claim.claiming if owners is None else frozenset(owners.get(key, ()))
         if not chosen or not chosen <= claim.claiming:
             raise ValidationError(
@@ -200,7 +202,8 @@ def _record_answers(
         if answer.share is not None and derived.decided.shares_given(member_id, keys) >= MAX_SHARE_ANSWERS:
             raise Conflict(
                 msg(
-                    "You can declare your share of a work only %(n)s times. Ask the association to decide.",
+                    "You can declare your share of a work only %(n)s times. Ask the association to "
+                    "decide ownership.",
                     n=MAX_SHARE_ANSWERS,
                 )
             )

@@ -220,7 +220,7 @@ def parse_listing(given: str) -> WorkListing | None:
     if parsed is None:
         raise CellError(
             msg(
-                "We don’t recognise the listing “%(text)s”. Use public, recipient only or withheld.",
+                "We don’t recognise the listing option “%(text)s”. Use public, recipient only or withheld.",
                 text=given,
             )
         )
@@ -295,7 +295,9 @@ def _describe_date_error(error: dates.DateError, text: str) -> LazyMessage:
         )
     if isinstance(error, dates.ImpossibleDateError):
         return msg("“%(text)s” is not a valid date.", text=text)
-    return msg("“%(text)s” is not a date. Use a format such as 2012, 2012-04-13 or 平成24年.", text=text)
+    return msg(
+        "“%(text)s” is not a valid date. Use a format such as 2012, 2012-04-13 or 平成24年.", text=text
+    )
 
 
 def parse_ownership_share(given: str, *, percent: bool = False) -> Fraction | None:

@@ -185,8 +185,8 @@ def parse_identifier_slow(scheme: IdentifierScheme, plain: str) -> Identifier:
     if is_scientific_notation(plain):
         raise InvalidIdentifierError(
             msg(
-                "Your spreadsheet shortened this number to “%(text)s”. Format the column as text and "
-                "re-enter the number.",
+                "Your spreadsheet has shortened this number to “%(text)s”. Format the column as text "
+                "and re-enter the number.",
                 text=plain,
             )
         )
@@ -243,7 +243,8 @@ def _format_error(scheme: IdentifierScheme, text: str) -> InvalidIdentifierError
 def _checksum_error(scheme: IdentifierScheme, text: str) -> InvalidIdentifierError:
     return InvalidIdentifierError(
         msg(
-            "%(scheme)s “%(text)s” has an incorrect check digit. Check the number for typos.",
+            "%(scheme)s “%(text)s” has an incorrect check digit. Make sure you have entered the number "
+            "correctly.",
             text=text,
             scheme=SCHEME_NAMES[scheme],
         )

@@ -21,7 +21,7 @@ MAX_ROWS: Final = 100_000
 FIELD_LABELS: Final[Mapping[WorkField, LazyMessage]] = {
     WorkField.code: msg("Internal code"),
     WorkField.title_main: msg("Work title"),
-    WorkField.reading: msg("Reading (kana)"),
+    WorkField.reading: msg("Phonetic spelling (kana)"),
     WorkField.title_ja: msg("Japanese title"),
     WorkField.title_en: msg("English title"),
     WorkField.romanised: msg("Romanised title"),

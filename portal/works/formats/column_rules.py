@@ -240,7 +240,11 @@ class _ColumnResolver:
     def _warn_about_negations(self, column: WorkField) -> None:
         """Warn about "none", because the empty value that it gives does not mean "no rights"."""
         messages = {
-            text: msg("“%(text)s” was treated as blank. If you hold no rights, remove the work.", text=text)
+            text: msg(
+                "“%(text)s” was treated as blank. If you hold no rights in this work, remove it from "
+                "the list.",
+                text=text,
+            )
             for text in self._find_marks(column, is_negation)
         }
         self._warn(column, messages)
@@ -321,7 +325,7 @@ class _ColumnResolver:
         unit = "percent" if says_percent or has_large else "fraction"
         if says_percent != has_large:
             prompt = msg(
-                "How should shares such as “%(text)s” in the column “%(column)s” be read?",
+                "How should shares such as “%(text)s” in the column “%(column)s” be interpreted?",
                 text=small[0],
                 column=heading,
             )
@@ -368,7 +372,8 @@ class _ColumnResolver:
         answers = self._ask_about_words(column, unclear, LISTING_LABELS)
         undecided = {
             text: msg(
-                "We don’t recognise “%(text)s”, so this work is withheld until you choose a listing.",
+                "We don’t recognise “%(text)s”, so this work will be withheld until you choose where it "
+                "may be listed.",
                 text=text[:80],
             )
             for text in unclear

@@ -144,21 +144,21 @@ def _build_readme(servers: Sequence[TdmSite], language: str) -> str:
 
 _README_PARAGRAPHS: Final = (
     msg(
-        "These files tell crawlers that you reserve text and data mining rights, using a W3C Community "
-        "Group’s TDM Reservation Protocol."
+        "These files notify crawlers that you reserve text and data mining rights. They use the TDM "
+        "Reservation Protocol, published by a W3C Community Group."
     ),
     msg("Copy each folder’s contents to the matching web server’s document root, so that these URLs work:"),
     msg(
-        "If another company runs the server, ask it to install the files. If tdmrep.json already "
-        "exists, add these rules to it."
+        "If another company runs the server, ask that company to install the files. If tdmrep.json "
+        "already exists, add these rules to the existing file."
     ),
     msg(
         "A URL ending in / covers everything under it. Other URLs cover a single page. Review the rules "
         "before publishing."
     ),
-    msg("Be sure to copy folders whose names start with a dot, which may be hidden."),
+    msg("Folders whose names start with a dot may be hidden. Be sure to copy them too."),
     msg(
         "These files do not block crawlers or cover copies of your works hosted elsewhere. Ask your "
-        "lawyers whether they are sufficient."
+        "lawyers whether the files are sufficient."
     ),
 )

@@ -107,7 +107,7 @@ def _validate_readings(given: Mapping[int, str]) -> dict[int, str]:
         except cell_parsers.CellError as error:
             problems.append(FieldError(str(number), error.sentence))
     if not problems and not any(texts.values()):
-        problems.append(FieldError("", msg("Enter at least one reading.")))
+        problems.append(FieldError("", msg("Enter at least one phonetic title.")))
     if problems:
         raise ValidationError(problems)
     return {number: text for number, text in texts.items() if text}

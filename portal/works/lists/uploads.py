@@ -273,7 +273,10 @@ def confirm_upload(
         raise StaleDataError(msg("The preview has changed. Review it before you confirm."))
     if upload.version != row.version and count_rows(session, row.id):
         raise StaleDataError(
-            msg("The list has changed since the file was read. Update the preview before you confirm.")
+            msg(
+                "The list has changed since the file was read. Update the preview before you confirm "
+                "the import."
+            )
         )
     content = _unpack_content(upload)
     require_list_capacity(session, row, content["new"] if add else upload.rows, add=add)

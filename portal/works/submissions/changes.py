@@ -111,7 +111,7 @@ _CHANGE_LABELS: Final = {"added": msg("New"), "changed": msg("Changed"), "gone":
 
 def write_changes_csv(listed: Sequence[WorkDifference], language: str) -> bytes:
     """Write the changes as CSV, with a line for each changed field and each added or removed work."""
-    headers = (msg("Events"), msg("Work title"), msg("Column"), msg("Before"), msg("Now"))
+    headers = (msg("Type of change"), msg("Work title"), msg("Column"), msg("Before"), msg("Now"))
     return write_safe_csv(
         [[header.render(language) for header in headers], *_iter_csv_rows(listed, language)]
     )

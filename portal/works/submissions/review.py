@@ -123,7 +123,7 @@ def return_submission(
                     "reason",
                     msg(
                         "Describe the changes required, or add review notes to individual works. The "
-                        "member will see these."
+                        "member will see what you write."
                     ),
                 )
             ]

@@ -81,7 +81,7 @@ def readings(campaign_id: str) -> ResponseReturnValue:
 
 def _redirect_after_save(count: int, act: Actor, campaign_id: str, first: int) -> ResponseReturnValue:
     """Redirect to the remaining works, with an undo button."""
-    message = msg_plural("%(n)s reading saved.", "%(n)s readings saved.", count)
+    message = msg_plural("%(n)s phonetic title saved.", "%(n)s phonetic titles saved.", count)
     view = db.read(service.get_works_list, act, **member_scope(act, campaign_id))
     undo = url_for(".undo", campaign_id=campaign_id)
     url_args = {"campaign_id": campaign_id, "after": first or None}
