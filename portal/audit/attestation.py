@@ -82,8 +82,8 @@ def _request_cosignature(
         if old > checkpoint.size:
             raise PortalError(
                 msg(
-                    "The witness has seen %(seen)s entries, but the log has only %(now)s. Check whether "
-                    "the database is out of date or another installation is using the log key.",
+                    "The witness has seen %(seen)s entries, but the log has only %(now)s. The database "
+                    "may be out of date, or another installation may be using the log key.",
                     seen=old,
                     now=checkpoint.size,
                 )

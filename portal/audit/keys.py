@@ -130,7 +130,7 @@ def rotate_log_key(path: Path, origin: str) -> LogKey:
     if current.beside is not None:
         raise NoteError(
             msg(
-                "The previous key is still in use. Remove %(file)s first.",
+                "The previous key is still in use. Delete %(file)s first.",
                 file=before,
             )
         )

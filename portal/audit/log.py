@@ -314,8 +314,8 @@ def require_consistent(session: Session, key: LogKey) -> None:
         if current_size < old.size:
             raise LogInconsistentError(
                 msg(
-                    "The database is older than the published log. The database has %(now)s entries, "
-                    "but a signed checkpoint covers %(signed)s. Restore the latest backup.",
+                    "The database is behind the published log: it has %(now)s entries, but a signed "
+                    "checkpoint covers %(signed)s. Restore the latest backup.",
                     now=current_size,
                     signed=old.size,
                 )

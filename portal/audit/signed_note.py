@@ -200,7 +200,7 @@ class Checkpoint:
             raise NoteError(msg("A checkpoint must have at least three lines, none of them blank."))
         root = from_base64(lines[2])
         if not _DECIMAL.fullmatch(lines[1]):
-            raise NoteError(msg("The checkpoint size is not a plain decimal number."))
+            raise NoteError(msg("The log size in the checkpoint is not a plain decimal number."))
         if root is None or len(root) != 32:
             raise NoteError(msg("The checkpoint’s root hash must be 32 bytes in base64."))
         return cls(lines[0], int(lines[1]), root, tuple(lines[3:]))

@@ -23,7 +23,7 @@ ORDER_LABELS: dict[str, Any] = {
 
 SIGNATORY_STYLE_LABELS: dict[str, Any] = {
     SignatoryStyle.names.value: _l("Company names only"),
-    SignatoryStyle.signers.value: _l("With each signer’s name, job title and signing date"),
+    SignatoryStyle.signers.value: _l("With signers’ names, job titles and signing dates"),
     SignatoryStyle.logos.value: _l("With company logos"),
 }
 
@@ -31,7 +31,7 @@ SIGNATORY_STYLE_LABELS: dict[str, Any] = {
 class LetterOptionsForm(Form):
     """A campaign's `LetterOptions`, as part of a larger form."""
 
-    numbered = BooleanField(_l("Number sections and paragraphs"))
+    numbered = BooleanField(_l("Add numbers to sections and paragraphs"))
     signatory_style = SelectField(
         _l("Signatory list format"), choices=list(SIGNATORY_STYLE_LABELS.items()), default="names"
     )

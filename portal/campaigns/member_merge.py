@@ -42,9 +42,9 @@ def plan_participation_merge(session: Session, *, twin_id: str, kept_id: str) ->
         ):
             refusals.append(
                 msg(
-                    "One record shows the company as taking part in “%(title)s” and the other shows "
-                    "that it declined. Ask the company to leave or join the campaign so that the "
-                    "records match.",
+                    "One record shows that the company is taking part in “%(title)s” and the other that "
+                    "it declined. Ask the company to leave or join the campaign so that the records "
+                    "match.",
                     title=title,
                 )
             )

@@ -482,7 +482,9 @@ def get_participant(session: Session, campaign_id: str, member_id: str) -> Parti
 def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
     """Raise `NotFound` if the member was not invited, or `Conflict` if it does not take part."""
     if get_participant(session, campaign_id, member_id).state is not ParticipationState.joined:
-        raise Conflict(msg("Your company must join this campaign first. You can join on the campaign page."))
+        raise Conflict(
+            msg("Your company is not taking part in this campaign. Open the campaign page to take part.")
+        )
 
 
 def has_joined(session: Session, campaign_id: str, member_id: str | None) -> bool:

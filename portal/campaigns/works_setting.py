@@ -38,7 +38,7 @@ def check_setting_can_change(session: Session, campaign_id: str) -> None:
     )
     if session.scalar(sa.select(has_vote)):
         message = msg(
-            "You cannot change “Collect works lists” while a vote is open or after one has passed. "
+            "You cannot change “Collect works lists” while a vote is open or after a vote has passed. "
             "Cancel the open vote or create a new campaign."
         )
     elif session.scalar(sa.select(sa.exists().where(_LISTS.c.campaign_id == campaign_id))):

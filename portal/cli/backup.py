@@ -123,15 +123,15 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
         print_message(
             msg(
                 "Before starting the portal, check the log against the latest checkpoint "
-                "(--checkpoint). Do not add entries if the old installation signed a checkpoint after "
-                "the backup was created."
+                "(--checkpoint). If the old installation signed a checkpoint after the backup was "
+                "created, do not add entries to the restored log."
             )
         )
     if not result.may_sweep:
         print_message(
             msg(
-                "File clean-up is disabled because another installation may be using these files. Once "
-                "that installation has been retired, delete the “owner” file from the “files” and "
+                "File clean-up is disabled because another installation may be using the same files. "
+                "Once that installation has been retired, delete the “owner” file from the “files” and "
                 "“passing” folders."
             )
         )
@@ -146,7 +146,9 @@ def _read_passphrase(path: Path | None) -> str | None:
 
 def _report_missing_files(digests: tuple[str, ...]) -> None:
     for digest in digests:
-        print_error(msg("File was missing or damaged when the backup was created: %(digest)s", digest=digest))
+        print_error(
+            msg("This file was missing or damaged when the backup was created: %(digest)s", digest=digest)
+        )
 
 
 def _exit_with_os_error(file: Path, error: OSError) -> None:

@@ -138,7 +138,7 @@ def change_log_key() -> None:
     print_message(msg("The log signing key is now %(key)s. Restart all processes.", key=new_key.vkey))
     print_message(
         msg(
-            "The log will also be signed with the old key until you delete %(file)s.",
+            "The log will be signed with both the old and new keys until you delete %(file)s.",
             file=path.with_name(keys.PREVIOUS_SEED_FILE),
         )
     )

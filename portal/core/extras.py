@@ -50,5 +50,8 @@ PKCS11: Final = Extra("pkcs11", ("pkcs11",), msg("PKCS#11 support"))
 READINGS: Final = Extra(
     "readings",
     ("sudachipy", "sudachidict_small"),
-    msg("The Japanese dictionary (used to suggest phonetic spellings and check editorial corrections)"),
+    msg(
+        "The Japanese dictionary (used to suggest phonetic names and titles and to check editorial "
+        "corrections)"
+    ),
 )

@@ -76,7 +76,7 @@ class ResponseForm(Form):
     received_at = DateTimeLocalField(_l("Time received"), [InputRequired(), validate_year])
     from_text = StringField(_l("Respondent"), [InputRequired(), Length(max=500)])
     summary = TextAreaField(_l("Short summary"), [InputRequired(), Length(max=8_000)])
-    file = FileField(_l("Original response"))
+    file = FileField(_l("Copy of the response"))
 
     numbers: tuple[int, ...] = ()
 

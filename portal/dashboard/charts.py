@@ -63,7 +63,7 @@ def build_quorum_chart(vote: VoteStats | None) -> ChartFigure:
                 said=labels,
                 have=gettext("Current"),
                 possible=gettext("If all remaining members approve"),
-                need=gettext("Required minimum or allowed maximum"),
+                need=gettext("Minimum required or maximum allowed"),
                 width=width,
             )
         )

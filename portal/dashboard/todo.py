@@ -205,7 +205,7 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
                 held_count,
             ),
             "drafting.wording",
-            msg("View items for counsel to review"),
+            msg("View items awaiting review"),
             Permission.wording_clear,
         )
     if board.round is not None and board.issue is None:
@@ -313,8 +313,10 @@ def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoI
     if gone := supplements.list_unrecorded_withdrawals(session, issue):
         yield TodoItem(
             msg_plural(
-                "%(n)s member has withdrawn from %(reference)s since the reference number was assigned.",
-                "%(n)s members have withdrawn from %(reference)s since the reference number was assigned.",
+                "%(n)s member has withdrawn its approval of %(reference)s since the letter was given "
+                "its reference number.",
+                "%(n)s members have withdrawn their approval of %(reference)s since the letter was "
+                "given its reference number.",
                 len(gone),
                 reference=issue.reference,
             ),

@@ -25,7 +25,7 @@ from portal.web.components.tables import (
 PURPOSE_LABELS: Final[Mapping[ClausePurpose, LazyMessage]] = {
     ClausePurpose.subject: msg("Letter subject"),
     ClausePurpose.summary: msg("Opening summary"),
-    ClausePurpose.standing: msg("Introduction of the sender"),
+    ClausePurpose.standing: msg("About the sender"),
     ClausePurpose.trigger: msg("Product release"),
     ClausePurpose.capture: msg("Note on exhibits"),
     ClausePurpose.belief: msg("Statement of belief"),

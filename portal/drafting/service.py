@@ -380,7 +380,8 @@ def publish_revision(
         raise ValidationError(
             [
                 FieldError(
-                    "note", msg("Describe what changed and why in up to %(most)s characters.", most=MAX_NOTE)
+                    "note",
+                    msg("Describe what changed and why, in %(most)s characters or fewer.", most=MAX_NOTE),
                 )
             ]
         )

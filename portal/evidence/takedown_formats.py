@@ -20,8 +20,8 @@ GOOGLE_MAX_BYTES: Final = 1_000_000
 """Google accepts files of at most 1 MB."""
 SENDER_FIELDS: Final[Mapping[str, tuple[LazyMessage, ...]]] = {
     "lumen": (
-        msg("Notice title and subject"),
-        msg("Notice type"),
+        msg("Title and subject of the notice"),
+        msg("Type of notice"),
         msg("Date of notice"),
         msg("Sender and recipient"),
     ),

@@ -145,8 +145,8 @@ def _get_rejection_reason(
         )
     if act.is_staff and matches[0].row.consent is not WorkListing.public:
         return msg(
-            "“%(title)s” is not listed publicly. Because notices are published, only the owner of this "
-            "work can include it in a notice.",
+            "“%(title)s” is not listed publicly. Notices are published, so only the work’s owner can "
+            "include it.",
             title=line,
         )
     return None

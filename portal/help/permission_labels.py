@@ -54,7 +54,7 @@ PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.invitation_follow: msg("Resend invitations and set reminders"),
     Permission.seat_manage: msg("Edit and remove users"),
     Permission.authority_read: msg(
-        "View your signing authority (company admins and staff can also view that of other users)"
+        "View your signing authority (company admins and staff can also view other users’ authority)"
     ),
     Permission.authority_claim: msg("Request verification of another user’s signing authority"),
     Permission.authority_verify: msg("Verify or reject signing authority"),
@@ -90,7 +90,7 @@ PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.comment_write: msg("Comment on drafts and propose changes"),
     Permission.comment_moderate: msg("Choose whether members can see a comment"),
     Permission.proposal_decide: msg("Accept or reject proposals"),
-    Permission.wording_clear: msg("Clear wording flagged for competition law review"),
+    Permission.wording_clear: msg("Review wording flagged for competition law concerns and clear it for use"),
     Permission.clause_read: msg("View the clause library"),
     Permission.clause_edit: msg("Add clauses and edit the association’s own clauses"),
     Permission.clause_release: msg("Mark clauses as reviewed"),
@@ -106,7 +106,7 @@ PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.approval_void: msg("Void a member’s approval (reason required)"),
     Permission.answer_confirm: msg("Confirm offline answers recorded by a colleague"),
     Permission.heard_read: msg("View offline answers and their evidence"),
-    Permission.signoff_place: msg("Vote on behalf of the company"),
+    Permission.signoff_place: msg("Give the company’s answer in a vote"),
     Permission.signoff_withdraw: msg("Withdraw the company’s answer"),
     Permission.reservation_answer: msg("Reply to reservations"),
     Permission.reservation_lift: msg("Lift reservations"),
@@ -121,7 +121,7 @@ PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.letter_issue: msg("Issue letters"),
     Permission.letter_publish: msg("Publish issued letters"),
     Permission.letter_withdraw: msg(
-        "Withdraw letters, add notices to the register and cancel unsealed letters"
+        "Withdraw letters, add entries to the register and cancel unsealed letters"
     ),
     Permission.name_withdraw: msg("Remove the company’s name from a letter’s public page"),
     Permission.record_read: msg("View full records and certificates of approval"),

@@ -157,8 +157,8 @@ def _is_email_taken(session: Session, email: str, person_id: str) -> bool:
 def _invalid_link_error() -> NotFound:
     return NotFound(
         msg(
-            "This link is invalid or has expired. It can be used only once, within an hour, by the user "
-            "who requested it."
+            "This link is invalid or has expired. Links are valid for one hour and can be used only "
+            "once, by the user who requested them."
         )
     )
 

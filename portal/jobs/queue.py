@@ -262,7 +262,9 @@ def delete_dead_jobs(session: Session, act: Actor, *, shown: int | None = None) 
     require_permission(act, Permission.messages_repeat)
     kinds = session.scalars(sa.delete(Job).where(Job.state == JobState.dead).returning(Job.kind)).all()
     if shown is not None and len(kinds) > shown:
-        raise StaleDataError(msg("More tasks have failed. Reload the page to review them."))
+        raise StaleDataError(
+            msg("More tasks have failed since you opened this page. Reload the page to review them.")
+        )
     return kinds
 
 

@@ -80,7 +80,7 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
     if view.supplements:
         raise Conflict(
             msg(
-                "Members can only be added to the original letter, %(reference)s.", reference=view.supplements
+                "Members can be added only to the original letter, %(reference)s.", reference=view.supplements
             )
         )
     campaigns.lock_campaign(session, view.campaign_id)

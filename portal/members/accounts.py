@@ -79,7 +79,10 @@ def reset_person_factors(session: Session, act: Actor, *, person_id: str) -> Non
     _require_person_manage(act, person_id)
     if person_id == act.person_id:
         raise Forbidden(
-            msg("Change your two-step verification on your account page, or ask another administrator.")
+            msg(
+                "Change your two-step verification settings on your account page, or ask another "
+                "administrator to reset them."
+            )
         )
     get_account(session, act, person_id=person_id)
     identity.reset_second_factors(session, act, person_id=person_id)

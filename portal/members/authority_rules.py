@@ -130,7 +130,7 @@ def get_basis_errors(basis: AuthorityBasis, *, staff: bool, files: int, at: date
         problems.append(FieldError("kind", msg("Select the basis of authority.")))
     if not basis.words.strip():
         problems.append(
-            FieldError("words", msg("Enter the signer’s job title or the person who granted the authority."))
+            FieldError("words", msg("Enter the signer’s job title, or state who granted the authority."))
         )
     elif len(basis.words) > MAX_BASIS_LENGTH:
         problems.append(FieldError("words", msg("Enter no more than %(n)s characters.", n=MAX_BASIS_LENGTH)))

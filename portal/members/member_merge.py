@@ -110,9 +110,7 @@ def _find_blockers(session: Session, duplicate: Member, survivor: Member) -> lis
     if session.get(Merged, duplicate.id) is not None or session.get(Merged, survivor.id) is not None:
         blockers.append(msg("One of these members has already been merged."))
     elif survivor.left_at is not None:
-        blockers.append(
-            msg("You cannot merge this record into that of a member that has left the association.")
-        )
+        blockers.append(msg("You cannot merge a member into one that has left the association."))
     if duplicate.kind is not survivor.kind:
         blockers.append(msg("You cannot merge an association with a company."))
     for name, duplicate_value, survivor_value in (
@@ -137,7 +135,7 @@ def _describe_field_moves(duplicate: Member, survivor: Member) -> list[LazyMessa
         "slug": msg("Member code"),
         "corporate_number": msg("Corporate number (法人番号)"),
         "lei": msg("LEI"),
-        "contact_email": msg("Legal department email"),
+        "contact_email": msg("Legal department email address"),
         "reading": msg("Phonetic spelling (kana)"),
         "legal_name": msg("Legal name"),
     }

@@ -129,7 +129,7 @@ def _describe_retained_data(session: Session, person: identity.PersonView) -> It
         )
     if _has_signed(session, person.id):
         yield msg("Job title and signing authority associated with the signed records")
-    yield msg("Other people’s emails that mention the user (until the retention period ends)")
+    yield msg("Emails that mention the user but were sent to other people (until the retention period ends)")
     yield msg("Log entries (these contain no names)")
 
 
@@ -142,7 +142,9 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
     require_permission(act, Permission.person_manage, about=step_up_binding(person_id, shown))
     preview = preview_erasure(session, act, person_id=person_id)
     if preview.digest != shown:
-        raise StaleDataError(msg("This account has changed. Review what will be erased."))
+        raise StaleDataError(
+            msg("This account has changed since you opened the page. Review what will be erased.")
+        )
     if preview.refusals:
         raise Conflict(preview.refusals[0])
     identity.disable_account(session, act, person_id=person_id)

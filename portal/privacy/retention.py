@@ -50,7 +50,7 @@ RETENTION_RULES: Final = (
     RetentionRule(
         "log",
         msg("Activity log"),
-        msg("To prove that records have not been altered (individuals appear only as salted hashes)"),
+        msg("To prove that records have not been altered (people are identified only by salted hashes)"),
         until=msg("Indefinitely"),
     ),
     RetentionRule(
@@ -62,7 +62,7 @@ RETENTION_RULES: Final = (
     RetentionRule(
         "contributions",
         msg("Author names on comments, proposals and drafts"),
-        msg("To show others working on the draft who requested each change"),
+        msg("To show who requested each change to a draft"),
         until=msg("Until the account is erased (the text remains in the campaign)"),
     ),
     RetentionRule(
@@ -98,7 +98,7 @@ RETENTION_RULES: Final = (
     ),
     RetentionRule(
         "invitations",
-        msg("Invitations that have been answered or have expired: name and email address"),
+        msg("Answered or expired invitations: name and email address"),
         msg("To let staff track invitations and avoid duplicates"),
         days=180,
         choice=(30, 1095),

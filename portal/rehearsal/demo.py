@@ -100,7 +100,7 @@ def check_demo_accounts(act: Actor) -> LazyMessage | None:
     return msg(
         "These demo accounts are enabled and use a publicly known password: %(emails)s. Unless this "
         "installation is a demo, disable each account with “rensho person disable EMAIL”. If one of "
-        "them is the only administrator, add another administrator first.",
+        "these accounts is the only administrator, add another administrator first.",
         emails=", ".join(emails),
     )
 

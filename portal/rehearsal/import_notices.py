@@ -77,5 +77,7 @@ def _add_remainder(listed: Sequence[LazyMessage], total: int) -> list[LazyMessag
         return list(listed)
     return [
         *listed,
-        msg_plural("%(n)s more is not shown.", "%(n)s more are not shown.", total - len(listed)),
+        msg_plural(
+            "%(n)s more message is not shown.", "%(n)s more messages are not shown.", total - len(listed)
+        ),
     ]

@@ -30,7 +30,7 @@ from portal.web.imports import TABLE_FILE_TYPES
 CUSTOM_THRESHOLD: Final = "custom"
 THRESHOLD_LABELS: Final = {
     "simple majority": _l("More than half"),
-    "two thirds": _l("At least two thirds"),
+    "two thirds": _l("At least two-thirds"),
     "unanimity": _l("All signers"),
     CUSTOM_THRESHOLD: _l("Custom rule (set under “Advanced”)"),
 }

@@ -91,7 +91,8 @@ def _iter_errors(match: Match, candidates: int, *, repeated: bool) -> Iterator[L
         yield msg("Enter the company’s name.")
     elif candidates > 1:
         yield msg(
-            "More than one member matches “%(name)s”. Select one from the member list.", name=signer.company
+            "More than one member matches “%(name)s”. Select the correct company from the member list.",
+            name=signer.company,
         )
     elif repeated:
         yield msg("This company is listed twice. Enter one signer per company.")

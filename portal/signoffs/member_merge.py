@@ -23,7 +23,7 @@ def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
     refusals = tuple(
         msg(
             "This member is included in an ongoing vote on revision %(number)s of “%(subject)s”. Before "
-            "merging, close the vote, or issue or abandon the letter.",
+            "merging, close the vote, or issue or discard the letter.",
             number=drafting.load_revision(session, row.revision_id).number,
             subject=get_localized_text(drafting.load_letter(session, row.letter_id).title, "ja"),
         )

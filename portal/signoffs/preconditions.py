@@ -32,7 +32,8 @@ STALE_CONTENT_MESSAGES: Final = {
     "submission": msg("Your works list has changed. Check it before answering."),
     "consents": msg("The consent wording has changed. Read it again."),
     "frame": msg(
-        "The recipient, order of signatories or exhibits have changed. Check these details before answering."
+        "The recipient, the exhibits or the order of signatories has changed. Check these details "
+        "before answering."
     ),
 }
 """Error message for each field of `DisplayedDigests` that has changed since it was displayed."""

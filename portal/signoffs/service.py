@@ -153,12 +153,12 @@ __all__ = [
 
 CANNOT_LEAVE_MESSAGES: Final = {
     RoundState.open: msg(
-        "Your company is included in an open vote. To leave the campaign, decline to approve the letter "
-        "and wait for the vote to end."
+        "Your company is included in an open vote. To leave the campaign, answer “Decline” and wait for "
+        "the vote to end."
     ),
     RoundState.carried: msg(
-        "The vote has passed. Withdraw your approval before leaving the campaign, or the letter will be "
-        "sent in your company’s name."
+        "The vote has passed. Withdraw your approval before leaving the campaign. Otherwise, the letter "
+        "will be sent in your company’s name."
     ),
 }
 """The reason that a member cannot leave its campaign, by the state of the blocking round."""

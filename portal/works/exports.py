@@ -203,7 +203,7 @@ def _write_reservations(export: WorksExportContent, language: str) -> bytes:
         url for url, is_reserved in zip(fields["url"], fields["reserved"], strict=True) if is_reserved and url
     ]
     if not tdmrep.group_by_site(addresses):
-        raise Conflict(msg("No works with a URL have been opted out of text and data mining."))
+        raise Conflict(msg("No works have both a URL and a text and data mining opt-out."))
     return tdmrep.build_tdmrep_archive(addresses, export.holder, language)
 
 

@@ -108,7 +108,7 @@ def create_token(
     )
     if not name.strip() or len(name) > 200:
         raise ValidationError(
-            [FieldError("name", msg("Enter the token’s purpose in 200 characters or fewer."))]
+            [FieldError("name", msg("Describe the token’s purpose in 200 characters or fewer."))]
         )
     if not timedelta(0) < valid_for <= MAX_TOKEN_LIFETIME:
         raise ValidationError([FieldError("days", msg("A token can be valid for up to one year."))])

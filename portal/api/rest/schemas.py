@@ -174,7 +174,7 @@ class PreconditionFailedError(PortalError):
     code: ClassVar[str] = "stale"
 
     def __init__(self) -> None:
-        super().__init__(msg("The resource has changed. Fetch it again and send the new ETag."))
+        super().__init__(msg("The resource has changed. Fetch it again and retry with the new ETag."))
 
 
 def serialize_response(shown: ResponseModel) -> str:

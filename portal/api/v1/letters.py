@@ -241,7 +241,7 @@ def create_draft(session: Session, act: Actor, campaign_id: Id, body: Briefing) 
     require_permission(act, Permission.letter_create)
     if [body.markdown, body.file, body.brief].count(None) != 2:
         raise ValidationError(
-            [FieldError("markdown", msg("Specify exactly one of markdown, file or brief."))]
+            [FieldError("markdown", msg("Specify exactly one of “markdown”, “file” or “brief”."))]
         )
     if body.brief is not None:
         brief = briefs.brief_from_toml(body.brief.encode(), "brief")

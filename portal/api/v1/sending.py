@@ -78,7 +78,7 @@ def _reject_step_up() -> Iterator[None]:
     except StepUpRequiredError as error:
         raise Conflict(
             msg(
-                "At the Strict assurance level, new signers must be invited before you can send them "
+                "At the Strict assurance level, you must invite new signers before sending them "
                 "signature requests through the API."
             )
         ) from error
@@ -87,7 +87,7 @@ def _reject_step_up() -> Iterator[None]:
 def _get_or_create_letter(session: Session, act: Actor, body: Sending) -> drafting.LetterView:
     if [body.markdown, body.file, body.letter_id].count(None) != 2:
         raise ValidationError(
-            [FieldError("markdown", msg("Specify exactly one of markdown, file or letter_id."))]
+            [FieldError("markdown", msg("Specify exactly one of “markdown”, “file” or “letter_id”."))]
         )
     if body.letter_id is not None and body.addressee is None:
         return drafting.get_letter(session, act, letter_id=body.letter_id)

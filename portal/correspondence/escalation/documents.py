@@ -129,7 +129,7 @@ def build_regulator_letter(case: EscalationCase) -> Document:
 _TERMS: Final[Sequence[DocumentPart]] = (
     (
         msg("Works and uses"),
-        [msg("(Insert the works, the use (training, output or both), the territory and the term.)")],
+        [msg("(Insert the works, the territory, the term and whether the use is training, output or both.)")],
     ),
     (
         msg("Safeguards"),
@@ -137,7 +137,7 @@ _TERMS: Final[Sequence[DocumentPart]] = (
     ),
     (
         msg("Past use"),
-        [msg("(Insert what must be disclosed and deleted.) This term sheet does not waive any claim.")],
+        [msg("(Specify what must be disclosed and deleted.) This term sheet does not waive any claim.")],
     ),
     (
         msg("Remuneration"),
@@ -153,7 +153,7 @@ _TERMS: Final[Sequence[DocumentPart]] = (
         [msg("(Insert the governing law and the court or arbitration forum.)")],
     ),
     (
-        msg("Non-binding effect"),
+        msg("Non-binding nature"),
         [msg("This term sheet is not binding. Each member is free to decide whether to grant a licence.")],
     ),
 )
@@ -248,7 +248,9 @@ def _build_supporters_part(case: EscalationCase) -> DocumentPart:
 
 
 def _build_verification_part(case: EscalationCase) -> DocumentPart:
-    paragraphs = [msg("Verify the letter and its current status at %(url)s", url=case.letter["verify_url"])]
+    paragraphs = [
+        msg("Verify the letter and check its current status at %(url)s", url=case.letter["verify_url"])
+    ]
     if contact := case.letter["association"].get("contact"):
         paragraphs.append(msg("If you have questions, contact the association at %(email)s.", email=contact))
     return msg("How to verify"), paragraphs

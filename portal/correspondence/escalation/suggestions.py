@@ -27,7 +27,7 @@ def suggest_escalation_steps(
     stage: str, demands: Sequence[DemandStatus]
 ) -> dict[EscalationStep, LazyMessage]:
     """Return the suitable steps with their reasons. *stage* is a `portal.campaigns.service.Stage` value."""
-    reached = msg("The campaign has reached this stage.")
+    reached = msg("This step suits the campaign’s current stage.")
     if stage == "settlement":
         return {EscalationStep.terms: reached}
     if stage == "litigation":
@@ -45,7 +45,7 @@ def suggest_escalation_steps(
             (EscalationStep.follow_up, *harsher), msg("A deadline has passed without a response.")
         )
     if Assessment.refused in assessments:
-        steps |= dict.fromkeys(harsher, msg("A demand was rejected."))
+        steps |= dict.fromkeys(harsher, msg("A demand has been rejected."))
     if assessments == {Assessment.met}:
         return {EscalationStep.terms: msg("All demands have been met.")}
     return steps | ({EscalationStep.regulator: reached} if stage == "regulator" else {})

@@ -215,8 +215,8 @@ def _describe_works_status(steps: MemberChecklist) -> LazyMessage:
         return msg("The association has returned your works list. Correct the list and resubmit it.")
     if steps.claims:
         return msg_plural(
-            "%(n)s work is also listed by another member. State who owns it.",
-            "%(n)s works are also listed by other members. State who owns them.",
+            "%(n)s of your works is also listed by another member. State who owns the work.",
+            "%(n)s of your works are also listed by other members. State who owns each work.",
             steps.claims,
         )
     return msg_plural("%(n)s work submitted.", "%(n)s works submitted.", steps.submission.count)
@@ -235,7 +235,7 @@ def _build_draft_link(steps: MemberChecklist) -> dict[str, Any]:
 
 def _describe_draft_status(steps: MemberChecklist) -> LazyMessage:
     if steps.own.state != "joined":
-        return msg("The draft is available to participating members.")
+        return msg("Only members taking part can read the draft.")
     if steps.revision is None:
         return msg("We will email you when the draft is ready.")
     if steps.answered:

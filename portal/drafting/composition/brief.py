@@ -420,7 +420,7 @@ def _parse_exhibit(reader: BriefFieldReader, value: Mapping[str, Any], n: int, l
         number = lowest
         reader.refuse(
             f"{where}.number",
-            msg("Number the exhibits consecutively. This one should be number %(n)s.", n=lowest),
+            msg("Number the exhibits consecutively. This exhibit should be number %(n)s.", n=lowest),
         )
     sha256 = reader.line(value, "sha256", f"{where}.sha256")
     if sha256 is not None and not re.fullmatch(r"sha256:[0-9a-f]{64}", sha256):

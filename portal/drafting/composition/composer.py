@@ -184,7 +184,7 @@ class _Composer:
             slots = self.slots(language)
             for place in SLOT.findall(clause.text[language]):
                 if not slots[place]:
-                    self.refuse(place, msg("Add this required information to the brief."))
+                    self.refuse(place, msg("This information is required. Add it to the brief."))
             if marks:
                 slots = {place: escape_inline(words) for place, words in slots.items()}
             text = clause.text[language]

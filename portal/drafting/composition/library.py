@@ -118,7 +118,7 @@ def add_clause_version(session: Session, act: Actor, *, clause: Clause, after: i
         if newest.number != after:
             raise StaleDataError(msg("Another user has updated this clause. Review the new version first."))
         if custom_clauses.clause_to_json(newest.clause) == custom_clauses.clause_to_json(clause):
-            raise Conflict(msg("You have not made any changes to the latest version."))
+            raise Conflict(msg("This clause is the same as the latest version. Make a change before saving."))
         number = after + 1
     session.add(
         ClauseVersion(

@@ -80,8 +80,8 @@ class PassageChanged(Conflict):
     def __init__(self, then: str, now: str | None, wanted: str) -> None:
         super().__init__(
             msg(
-                "The proposal was not applied because the paragraph has changed. Accept the proposal "
-                "with changes or reject it."
+                "The proposal was not applied because the paragraph has changed. Select “Accept with "
+                "changes” or reject the proposal."
             )
         )
         self.then, self.now, self.wanted = then, now, wanted

@@ -40,7 +40,7 @@ _HEADING_REMOVED_ERROR: Final = msg("Only staff can remove the subject or a head
 _DEADLINE_ERROR: Final = msg(
     "This demand was not imported. Enter its deadline in the format [by 2027-01-31]."
 )
-_TABLE_ERROR: Final = msg("Only staff can add a column to a table or insert a row at the top of one.")
+_TABLE_ERROR: Final = msg("Only staff can add a table column or insert a row at the top of a table.")
 
 
 @dataclass(frozen=True)

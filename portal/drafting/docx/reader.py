@@ -98,7 +98,7 @@ def read_docx_edits(file: DocxParts, document: Document, revision: int) -> DocxI
     text.languages = _find_recognized_languages(text)
     if not text.languages:
         raise make_file_error(
-            msg("The file does not match this letter. Download the letter and edit that copy.")
+            msg("The file does not match this letter. Download the letter as a Word file and edit that copy.")
         )
     text.settle()
     changes = sorted(text.changes(), key=lambda item: (item[0], item[1].change.kind is ChangeKind.insert))

@@ -49,7 +49,7 @@ CHECKS: Final[tuple[tuple[str, LazyMessage, CheckFunction], ...]] = (
     ("hedges", msg("Disputed points of law are acknowledged."), consistency_checks.check_hedges),
     (
         "deadlines",
-        msg("Deadlines fall on working days after the letter is sent."),
+        msg("All deadlines are on working days and fall after the letter is sent."),
         consistency_checks.check_deadlines,
     ),
     ("admits", msg("No admissions or waivers were found."), consistency_checks.check_admissions),

@@ -132,7 +132,7 @@ def check_quantities(reading: CheckContext) -> Iterator[CheckResult]:
         for figure in passage.figures:
             if any((scope, language, figure.key) not in found for language in languages):
                 sentence = msg(
-                    "“%(words)s” is missing from the text in the other language.", words=figure.written
+                    "The text in the other language has no equivalent of “%(words)s”.", words=figure.written
                 )
                 yield passage.item("numbers", Severity.mind, sentence)
 
@@ -154,8 +154,8 @@ def check_hedges(reading: CheckContext) -> Iterator[CheckResult]:
         for words in passage.source.keep.get(passage.language, ()) if passage.source else ():
             if normalize_for_matching(words) not in passage.text:
                 sentence = msg(
-                    "The phrase “%(words)s” has been removed. Without it, the letter overstates the "
-                    "legal position.",
+                    "The phrase “%(words)s” has been removed, so the letter now overstates the legal "
+                    "position.",
                     words=words,
                 )
                 yield passage.item("hedges", Severity.mind, sentence)

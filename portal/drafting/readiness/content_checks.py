@@ -45,7 +45,7 @@ def check_sender(reading: CheckContext) -> Iterator[CheckResult]:
         named = any(name in passage.text for passage in candidates for name in names)
         return named and any(matches_pattern("elements.sender", passage) for passage in candidates)
 
-    sentence = msg("The letter does not say who the sender is and who it represents.")
+    sentence = msg("The letter does not identify the sender and who it represents.")
     yield from _warn_if_missing(reading, "sender", sentence, has)
 
 

@@ -116,10 +116,7 @@ def check_marks(source: str) -> LazyMessage | None:
             return sentence
     left = _MARK.sub("", source)
     if _UNCLOSED_MARKUP.search(left):
-        return msg(
-            "Add the closing * for the emphasis or the closing ] for the footnote. To show an asterisk, "
-            "type \\* instead."
-        )
+        return msg("Close the emphasis with * or the footnote with ]. To show an asterisk, type \\* instead.")
     if "^[]" in source:
         return msg("A footnote is empty. Enter its text or delete it.")
     return None

@@ -186,8 +186,10 @@ def propose(revision_id: str, section_id: str, block_id: str, code: str) -> Resp
 
 def _describe_submission(*, is_held: bool) -> LazyMessage:
     if is_held:
-        return msg("Submitted. Other members cannot see it until the association’s counsel has reviewed it.")
-    return msg("Submitted. You can check its status on this page.")
+        return msg(
+            "Submitted. Other members cannot see your text until the association’s counsel has reviewed it."
+        )
+    return msg("Submitted. You can follow any updates on this page.")
 
 
 def _get_rules(letter_id: str) -> DiscussionRules:

@@ -133,7 +133,7 @@ def _build_task_list(campaign_id: str, view: WizardState) -> list[dict[str, Any]
     last = {
         "title": msg("Preview and create the letter").render(current_language()),
         "state": "now" if view.is_whole else "later",
-        "text": msg("Check the letter, then open it in the editor.").render(current_language()),
+        "text": msg("Preview the letter, then open it in the editor.").render(current_language()),
         "action": msg("Preview").render(current_language()),
     }
     if view.is_whole:

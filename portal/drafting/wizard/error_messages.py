@@ -33,7 +33,7 @@ _PARSER_ERRORS: Final[Mapping[str, LazyMessage]] = {
     ),
     "facts": msg("Add at least one fact."),
     "demands": msg("Add at least one demand."),
-    "demands[]": msg("Either select a demand or write your own, but not both."),
+    "demands[]": msg("Either select a demand or write your own."),
     "facts[].exhibits": msg(
         "Add or select an exhibit for this fact, or state the fact as the members’ belief."
     ),

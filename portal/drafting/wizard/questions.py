@@ -47,7 +47,7 @@ LAW_LABELS: Final[Mapping[str, LazyMessage]] = {
 }
 TONE_CHOICES: Final[Mapping[Tone, LazyMessage]] = {
     Tone.request: msg("Request letter (要望書): the usual first letter"),
-    Tone.notice: msg("Formal notice (申入書): a letter calling on the company to act"),
+    Tone.notice: msg("Formal notice (申入書): a letter calling on the recipient to act"),
     Tone.warning: msg("Warning letter (警告書): the last letter before further action"),
 }
 PUBLICATION_CHOICES: Final[Mapping[Publication, LazyMessage]] = {
@@ -71,7 +71,7 @@ DEMAND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "answer-claims": msg("Name a contact and respond to members’ claims"),
     "answer-claims-by-channel": msg("Respond to claims sent to a designated contact point"),
     "talk-licences": msg("Name a contact for licensing talks"),
-    "written-confirmation": msg("Confirm the planned action in writing"),
+    "written-confirmation": msg("Confirm in writing what action will be taken"),
 }
 GOVERNING_LAW_FIELD: Final = "jurisdictions"
 OTHER_LAWS_FIELD: Final = "others"
@@ -173,7 +173,7 @@ def _ask_coalition(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             builder.one(
                 "coalition.categories",
                 QuestionKind.yes,
-                msg("Include the industries of members named in the letter"),
+                msg("Include the named members’ industries"),
                 optional=True,
             ),
             *builder.texts(
@@ -205,7 +205,7 @@ def _ask_flagship(builder: QuestionBuilder, row: str) -> Iterable[WizardQuestion
         msg("Member"),
         options=(("", EMPTY_CHOICE_LABEL), *options.items()),
         needed=True,
-        hint=msg("The member is named in the letter only if it gives consent when signing."),
+        hint=msg("The letter names this member only if the member consents when signing."),
     )
     yield builder.one(
         f"{row}.works",
@@ -258,8 +258,8 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 needed=False,
                 optional=True,
                 hint=msg(
-                    "Complete this field if the company has an agent that accepts legal notices on its "
-                    "behalf."
+                    "Complete this field if the recipient has an agent that accepts legal notices on "
+                    "its behalf."
                 ),
             ),
             *builder.texts(
@@ -371,9 +371,9 @@ def _ask_law(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             builder.one(
                 "opt_out_notice",
                 QuestionKind.day,
-                msg("Date of the company’s opt-out notice"),
+                msg("Date the recipient announced its opt-out policy"),
                 optional=True,
-                hint=msg("The letter cites this notice if you rebut the opt-out argument."),
+                hint=msg("The letter cites this announcement if you rebut the opt-out argument."),
             ),
             builder.one(
                 "clauses",

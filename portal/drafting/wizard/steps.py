@@ -55,7 +55,7 @@ STEP_TITLES: Final[Mapping[WizardStep, LazyMessage]] = {
 }
 STEP_INSTRUCTIONS: Final[Mapping[WizardStep, LazyMessage]] = {
     WizardStep.tone: msg("Choose the languages, the letter type and what to publish."),
-    WizardStep.coalition: msg("The names and total number of signatories are added automatically."),
+    WizardStep.coalition: msg("The number of signatories and their names are added automatically."),
     WizardStep.addressee: msg("Check the recipient and delivery method."),
     WizardStep.product: msg("Describe the product the letter is about."),
     WizardStep.facts: msg("Enter each fact separately. Observed facts need an exhibit."),

@@ -138,7 +138,10 @@ def _locate_error(
         return problem
     if where == "channel":
         return FieldError(
-            where, msg("Enter a contact point for members’ claims. One of your demands refers to it.")
+            where,
+            msg(
+                "One of your demands refers to a contact point for members’ claims. Enter the contact point."
+            ),
         )
     if where.startswith("demands["):
         return FieldError(

@@ -212,9 +212,7 @@ def set_up_app(session: Session, act: Actor, *, token: str, offer: FactorOffer, 
             [
                 FieldError(
                     "new_code",
-                    msg(
-                        "The code is incorrect. Check that the time on your phone is correct, then try again."
-                    ),
+                    msg("The code is incorrect. Check that your phone’s clock is accurate, then try again."),
                 )
             ]
         )

@@ -76,7 +76,7 @@ def get_password_error(
     if len(text) > MAX_PASSWORD_LENGTH:
         return msg("Enter a password of up to %(n)s characters.", n=MAX_PASSWORD_LENGTH)
     if len(set(text.casefold())) < 5 or _is_run(text):
-        return msg("Choose a password that is not just repeated or sequential characters.")
+        return msg("Choose a password that does not consist only of repeated or sequential characters.")
     if text.casefold() in load_breached_passwords() or not _has_enough_unpredictable_chars(text, context):
         return msg("This password is too easy to guess. Add a few uncommon words.")
     return None

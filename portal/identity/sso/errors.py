@@ -23,7 +23,7 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
     "cancelled": msg("Sign-in was cancelled at your company’s identity provider."),
     "provider-error": msg("The identity provider returned an error."),
     # Provider
-    "unreachable": msg("The request to the identity provider timed out, or its URL is not allowed."),
+    "unreachable": msg("The identity provider could not be reached, or its URL is not allowed."),
     "redirect": msg("The identity provider returned a redirect, which is not supported."),
     "not-json": msg("The identity provider’s response is not a JSON object."),
     "discovery": msg("The discovery document is invalid or belongs to another identity provider."),
@@ -60,11 +60,13 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
     "known-address": msg("An account with this email address already exists."),
     "other-person": msg("This company account is linked to another user."),
     "other-provider": msg("This account is linked through a different identity provider."),
-    "no-seat": msg("This account has no access to the company that uses this identity provider."),
+    "no-seat": msg(
+        "Your portal account does not have access to the company that uses this identity provider."
+    ),
     "person-disabled": msg("This account is disabled."),
     "provider-disabled": msg("This identity provider has been disabled."),
     "invitation": msg("The invitation is for another company or is no longer valid."),
-    "signed-in-as-other": msg("Another user is now signed in using this browser."),
+    "signed-in-as-other": msg("Another user is now signed in on this browser."),
 }
 """Error messages by reason code."""
 
@@ -72,8 +74,8 @@ ADVICE: Final[Mapping[str, LazyMessage]] = {
     "state": msg("Use this browser to sign in again."),
     "cancelled": msg("Try again, or sign in with your password."),
     "unknown": msg(
-        "Sign in with your password and link your company account under “Your account”. If you are a "
-        "new user, open your invitation link and accept the invitation using your company account."
+        "Sign in with your password, then link your company account under “Your account”. If you are a "
+        "new user, open your invitation link and accept with your company account."
     ),
     "known-address": msg("Sign in with your password, then link your company account under “Your account”."),
     "other-person": msg(

@@ -230,7 +230,7 @@ def _require_step_up() -> Actor:
     """Return the actor with the form's step-up proof for changing factors."""
     form = FactorForm().binds(get_signed_in_user().person_id)
     if not form.validate():
-        raise Conflict(msg("The form was incomplete. Reload the page."))
+        raise Conflict(msg("The form was incomplete. Reload the page and try again."))
     return form.prove()
 
 

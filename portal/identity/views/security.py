@@ -220,7 +220,10 @@ def address() -> ResponseReturnValue:
             problems, refusal = _collect_form_errors(form, error), error
         else:
             return flash_and_redirect(
-                msg("Open the confirmation link that we have sent to your new email address."),
+                msg(
+                    "We have sent a confirmation link to your new email address. Open the link to "
+                    "complete the change."
+                ),
                 "identity.account",
             )
     page = render_template("identity/address.html", form=form, problems=problems)

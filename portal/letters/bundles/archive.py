@@ -31,7 +31,7 @@ FOLDERS: Final[Mapping[str, LazyMessage]] = {
     ),
     "checking": msg("Files for verifying either edition offline."),
     "association": msg(
-        "Approval records and exhibits, for the association’s records and for use in court only. Do not "
+        "Approval records and exhibits, only for the association to retain or use in court. Do not "
         "share these files, as they identify members that asked not to be named."
     ),
 }

@@ -102,7 +102,7 @@ def enqueue_draft(session: Session, act: Actor, *, round_id: str, edition: str) 
         title=msg("Draft letter, recipient edition (PDF)")
         if edition_kind is records.EditionKind.addressee
         else msg("Draft letter, public edition (PDF)"),
-        steps=(TaskStep(msg("Generate draft"), 1),),
+        steps=(TaskStep(msg("Generate draft PDF"), 1),),
         payload={"round_id": round_id, "edition": edition_kind.value},
         onward=NextLink(f"/rounds/{round_id}/countersign", msg("Back to vote")),
     )
@@ -115,6 +115,6 @@ def make_draft_handler(house: Installation) -> TaskHandler:
         progress.step(0)
         rendered = render_draft(act, round_id=payload["round_id"], edition=payload["edition"], house=house)
         file = TaskFile(house.passing.put(rendered.pdf), rendered.name, MIMETYPE, len(rendered.pdf))
-        return TaskResult(lambda _session, _act: msg("The draft is ready."), file)
+        return TaskResult(lambda _session, _act: msg("The draft PDF is ready."), file)
 
     return make

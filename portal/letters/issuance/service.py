@@ -181,7 +181,7 @@ def _reserve(
         act,
         kind=SEAL_JOB,
         key=get_seal_job_key(issue_id),
-        title=msg("Seal %(reference)s", reference=reference),
+        title=msg("Seal letter %(reference)s", reference=reference),
         steps=SEALING_STEPS,
         onward=NextLink(f"/issues/{issue_id}", msg("View letter")),
     )

@@ -27,8 +27,8 @@ def check_deadlines(full: Mapping[str, Any], opened_on: date) -> Iterator[Findin
         if due < full["date"]:
             day = date.fromisoformat(due)
             message = msg(
-                "The deadline for a demand (%(day)s) is before the date of the letter. Change the "
-                "deadline and hold a new vote, or issue the letter anyway.",
+                "One of the letter’s demands has a deadline (%(day)s) before the date of the letter. "
+                "Change the deadline and hold a new vote, or issue the letter anyway.",
                 day=lazy_date(day),
             )
             yield Finding(OVERDUE, message, day >= opened_on, "text")

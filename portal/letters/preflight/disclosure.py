@@ -60,7 +60,7 @@ def _describe_risk(found: Disclosure) -> LazyMessage:
             name=found.term,
         )
     return msg(
-        "The letter mentions the work “%(name)s”. The letter cannot be issued if the work’s owner signs "
-        "without agreeing to list the work publicly.",
+        "The letter mentions the work “%(name)s” and cannot be issued if the owner signs without "
+        "agreeing to list the work publicly.",
         name=found.term,
     )

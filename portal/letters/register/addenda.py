@@ -122,8 +122,8 @@ class LetterAddenda:
         if self.stands and (self.gone or self.joined):
             messages.append(
                 msg_plural(
-                    "%(n)s member now supports the letter.",
-                    "%(n)s members now support the letter.",
+                    "The letter now has the support of %(n)s member.",
+                    "The letter now has the support of %(n)s members.",
                     self.total,
                 )
             )

@@ -138,8 +138,8 @@ def _open_session(token: Pkcs11Token) -> Iterator[tuple[Any, Any]]:
 
 
 _WRONG_PIN: Final = msg(
-    "The seal token rejected the PIN in RENSHO_SEAL_PASSPHRASE. Correct the PIN before restarting, as "
-    "repeated failures will lock the token."
+    "The seal token rejected the PIN in RENSHO_SEAL_PASSPHRASE. Correct the PIN before restarting the "
+    "portal, as repeated failures will lock the token."
 )
 
 

@@ -29,7 +29,7 @@ class LetterheadForm(Form):
 
     logo = FileField(_l("Logo"))
     no_logo = BooleanField(_l("Remove logo from future letters"))
-    stamp = FileField(_l("Association stamp image"))
+    stamp = FileField(_l("Image of the association’s stamp"))
     no_stamp = BooleanField(_l("Remove stamp image from future letters"))
 
     @property

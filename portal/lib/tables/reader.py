@@ -205,7 +205,7 @@ def _report_hidden_columns(grid: Grid, header: int, fields: Sequence[str | None]
     if not names:
         return []
     message = msg(
-        "Hidden columns were included (%(columns)s). To exclude them, change the column mapping.",
+        "Hidden columns were read (%(columns)s). To exclude them from the import, change the column mapping.",
         columns=", ".join(names),
     )
     return [Notice("hidden-columns", message)]

@@ -69,7 +69,7 @@ class RowSelection:
         wide = [index for index, row in rows.items() if count_texts(row) >= min(width, max(2, width / 2))]
         if wide or len(rows) > 3:
             message = msg(
-                "Rows above the header row were skipped (lines: %(lines)s). If they contain data, move "
+                "Rows above the header row were skipped (rows: %(lines)s). If they contain data, move "
                 "them below the header row or select a different header row.",
                 lines=self._format_lines(rows),
             )
@@ -81,8 +81,8 @@ class RowSelection:
         self.reasons.update({index: reason for index, reason in found.reasons.items() if index not in notes})
         if notes:
             message = msg(
-                "Some rows look like totals, notes or section headings, such as “%(text)s” "
-                "(lines: %(lines)s).",
+                "Some rows look like totals, notes or section headings, such as “%(text)s” (rows: "
+                "%(lines)s).",
                 text=self._summarize(min(notes)),
                 lines=self._format_lines(notes),
             )
@@ -91,7 +91,7 @@ class RowSelection:
             )
         if doubtful := found.doubtful - found.reasons.keys():
             message = msg(
-                "Some rows may be notes or headings, such as “%(text)s” (lines: %(lines)s).",
+                "Some rows may be notes or headings, such as “%(text)s” (rows: %(lines)s).",
                 text=self._summarize(min(doubtful)),
                 lines=self._format_lines(doubtful),
             )
@@ -108,7 +108,7 @@ class RowSelection:
         hidden, struck = self._find_rows(self._grid.hidden), self._find_rows(self._grid.struck)
         if hidden:
             message = msg(
-                "Some rows are hidden or filtered out in the sheet (lines: %(lines)s).",
+                "Some rows are hidden or filtered out in the sheet (rows: %(lines)s).",
                 lines=self._format_lines(hidden),
             )
             reasons = dict.fromkeys(hidden, msg("Hidden row"))

@@ -33,7 +33,7 @@ class AuthorityClaimForm(StepUpForm):
 
     kind = RadioField(_l("Basis of authority"), validate_choice=False)
     words = StringField(
-        _l("Job title or person who granted the authority"), [InputRequired(), Length(max=MAX_BASIS_LENGTH)]
+        _l("Signer’s job title or source of authority"), [InputRequired(), Length(max=MAX_BASIS_LENGTH)]
     )
     document_date = DateField(_l("Document date"), [Optional(), validate_year])
     valid_until = DateField(_l("Expiry date (optional)"), [Optional(), validate_year])

@@ -228,7 +228,7 @@ class _MemberIndex:
             return matches[0], None, ()
         if matches:
             message = msg(
-                "%(n)s members are named “%(name)s”. Use the member code.", n=len(matches), name=typed
+                "%(n)s members are named “%(name)s”. Use the member code instead.", n=len(matches), name=typed
             )
             return None, message, tuple(member.slug or member.id for member in matches)
         return None, msg("Member “%(name)s” not found.", name=typed), self._like(typed)

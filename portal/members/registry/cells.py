@@ -70,7 +70,8 @@ class ParsedRow:
             self.errors.setdefault(key, reason)
         elif key == "country":
             message = msg(
-                "%(reason)s This cell will be ignored. New members default to Japan.", reason=reason
+                "%(reason)s This cell will be ignored. For new members, the country defaults to Japan.",
+                reason=reason,
             )
             self.warnings.setdefault(key, message)
         else:

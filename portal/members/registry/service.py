@@ -200,7 +200,9 @@ def edit_member(
     _validate_row(row, require_reading=require_reading)
     member = db.lock_row(session, Member, member_id)
     if member_view(member).digest != shown:
-        raise StaleDataError(msg("Another user has changed this member. Review the latest version."))
+        raise StaleDataError(
+            msg("Another user has changed this member’s details. Review the latest version.")
+        )
     _check_unique(session, row, member_id)
     for name, value in _to_column_values(row).items():
         setattr(member, name, value)

@@ -119,7 +119,7 @@ def _iter_attribute_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
     if row.kind not in {"company", "association"}:
         yield "kind", msg("Select “Company” or “Association”.")
     if row.slug is not None and not re.fullmatch(r"[\w.-]{1,64}", row.slug):
-        yield "slug", msg("The code can contain only letters, digits, hyphens and full stops.")
+        yield "slug", msg("The member code can contain only letters, digits, hyphens and full stops.")
     if not 1 <= row.weight <= 1_000_000:
         yield "weight", msg("Voting weight must be a whole number of 1 or more.")
     if row.corporate_number is not None and not corporate.is_valid(row.corporate_number):

@@ -78,7 +78,9 @@ def assurance() -> ResponseReturnValue:
 
     def save() -> LazyMessage:
         if db.run(members.change_assurance, form.prove(), level=Assurance(form.level.data)):
-            return msg("Assurance level changed. The new level applies to letters sent from now on.")
+            return msg(
+                "Assurance level changed. The new level applies to letters sent for signature from now on."
+            )
         return msg("The assurance level is unchanged.")
 
     return _handle_form(form, save, "settings/assurance.html")

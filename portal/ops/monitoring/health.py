@@ -96,10 +96,7 @@ def _check_seal(house: Installation, act: Actor) -> LazyMessage | None:
         return problem
     deadline = db.read(vote_metrics.get_last_open_deadline, act)
     if deadline is not None and house.sealer.not_after < deadline:
-        return msg(
-            "The seal certificate will expire while a vote is still open. Renew the certificate before "
-            "it expires."
-        )
+        return msg("The seal certificate will expire while a vote is still open. Renew the certificate.")
     return None
 
 
@@ -126,7 +123,9 @@ HEALTH_CHECKS: Final = (
     HealthCheck("database", _check_database, msg("The database is responding.")),
     HealthCheck("migrations", _check_migrations, msg("All database migrations have been applied.")),
     HealthCheck("files", _check_file_store, msg("File storage is working.")),
-    HealthCheck("seal", _check_seal, msg("The seal certificate is valid until all open votes close.")),
+    HealthCheck(
+        "seal", _check_seal, msg("The seal certificate will not expire before any open vote closes.")
+    ),
     HealthCheck("clock", _check_clock, msg("The server clock is consistent with the database and the log.")),
     HealthCheck("log", _check_log, msg("The log is consistent with the last signed checkpoint.")),
 )

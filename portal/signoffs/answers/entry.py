@@ -26,7 +26,7 @@ from portal.signoffs.consents import Consents, Naming
 from portal.signoffs.dto import RollLine, SignoffView
 
 ENTRY_CHANGED_MESSAGE: Final = msg(
-    "The signer’s name, job title or logo has changed. Check the details again."
+    "The signer’s name or job title, or the company’s logo, has changed. Check the details again."
 )
 
 

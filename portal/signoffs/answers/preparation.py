@@ -172,7 +172,7 @@ def check_two_person_rule(
         )
     raise Conflict(
         msg(
-            "Sign the answer as %(name)s prepared it, or ask a colleague to revise it.",
+            "Sign the answer prepared by %(name)s without changing it, or ask a colleague to revise it.",
             name=last.person_name,
         )
     )

@@ -151,7 +151,7 @@ def _require_same_answer(
     if resubmitted != original:
         raise StaleDataError(
             msg(
-                "A different answer has already been submitted with this form. To change that answer, "
+                "This form has already been submitted with a different answer. To change that answer, "
                 "submit a new one."
             )
         )

@@ -109,7 +109,7 @@ def object_to_amendments(
     if not view.takes_acts(act.at):
         raise Conflict(
             msg(
-                "This vote has ended. You can withdraw your answer until the letter is given a "
+                "This vote has ended. You can still withdraw your answer until the letter is given a "
                 "reference number."
             )
         )

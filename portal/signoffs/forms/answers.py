@@ -102,7 +102,7 @@ class SignoffForm(StepUpForm):
         validate_choice=False,
     )
     corrections = BooleanField(_l("Allow editorial corrections"))
-    section = SelectField(_l("Part of the letter"), validate_choice=False)
+    section = SelectField(_l("Relevant part of the letter"), validate_choice=False)
     reservation = TextAreaField(_l("Your reservation"), validators=[Optional(), Length(max=2_000)])
     reason = TextAreaField(_l("Reason for declining"), validators=[Optional(), Length(max=2_000)])
 

@@ -283,7 +283,7 @@ def _parse_share_condition(value: Json, where: str, problems: list[FieldError]) 
     bounds = [key for key in ("at_least", "more_than") if key in value]
     result: dict[str, Any] = {"kind": "share"}
     if len(bounds) != 1:
-        problems.append(FieldError(where, msg("Specify either “at_least” or “more_than” for a share.")))
+        problems.append(FieldError(where, msg("Specify either “at_least” or “more_than” for a proportion.")))
     else:
         part = parse_share(value[bounds[0]])
         if part is None or (part == 1 and bounds[0] == "more_than"):
@@ -359,8 +359,8 @@ def describe_condition(condition: Json, names: NamesById) -> LazyMessage:
         )
     if kind == "works_at_least":
         return msg_plural(
-            "approving members list at least %(n)s work",
-            "approving members list at least %(n)s works",
+            "the approving members have listed at least %(n)s work",
+            "the approving members have listed at least %(n)s works",
             condition["at_least"],
         )
     parts = [parenthesize_group(child, describe_condition(child, names)) for child in condition["of"]]

@@ -17,7 +17,7 @@ ANSWER_LABELS: Final[Mapping[str, LazyMessage]] = {
     "approve_with_reservation": msg("Approved with a reservation"),
     "abstain": msg("Abstained"),
     "decline": msg("Declined"),
-    "withdraw": msg("has withdrawn its answer"),
+    "withdraw": msg("Withdrew its answer"),
 }
 """Labels for `portal.signoffs.models.Decision`."""
 

@@ -25,8 +25,8 @@ def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> R
         msg("The pages match the portal’s receipt for this answer.")
         if same
         else msg(
-            "Do not rely on the pages of this PDF, as they do not match the file embedded in it. "
-            "Extract that file and verify it separately."
+            "Do not rely on this PDF’s pages, as they do not match its embedded file. Extract that file "
+            "and verify it separately."
         )
     )
     return replace(

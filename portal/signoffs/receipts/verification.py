@@ -166,7 +166,7 @@ def _check_inclusion(document: Mapping[str, Any], vkey: str) -> ReceiptCheck:
     except _MALFORMED_ERRORS:
         return ReceiptCheck(name, title, holds=False, seen=msg("The file contains no proof."))
     detail = msg(
-        "This is entry %(index)s in a log of %(size)s entries signed by %(origin)s.",
+        "This is entry %(index)s of %(size)s in a log signed by %(origin)s.",
         origin=checkpoint.origin,
         size=checkpoint.size,
         index=proof.index + 1,

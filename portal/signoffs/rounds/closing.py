@@ -81,7 +81,7 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     if verdict.provisional:
         raise Conflict(
             msg(
-                "Outstanding answers could change the result. Wait until they are received or the "
+                "Outstanding answers could change the result. Wait until they arrive or until the "
                 "deadline passes."
             )
         )
@@ -226,7 +226,7 @@ def abandon_letter(session: Session, act: Actor, *, letter_id: str) -> None:
     # Lock rounds before the letter, as elsewhere. This also waits for an issuance that holds a carried round.
     rows = [db.lock_row(session, Round, round_id) for round_id in session.scalars(query).all()]
     if any(row.frozen_at is not None for row in rows):
-        raise Conflict(msg("The letter already has a reference number and cannot be abandoned."))
+        raise Conflict(msg("The letter already has a reference number and cannot be discarded."))
     drafting.mark_letter_abandoned(session, act, letter_id=letter_id)
     for row in rows:
         if row.state is RoundState.open:

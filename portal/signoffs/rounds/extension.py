@@ -140,12 +140,7 @@ def restrict_visibility(session: Session, act: Actor, *, round_id: str, visibili
     drafting.lock_letter(session, row.letter_id)
     _require_running(tally.build_round_view(session, row), act)
     if VISIBILITY_ORDER.index(visibility) < VISIBILITY_ORDER.index(row.visibility):
-        raise Conflict(
-            msg(
-                "During a vote, you can restrict what members see about each other, but you cannot let them "
-                "see more."
-            )
-        )
+        raise Conflict(msg("During a vote, you can only reduce what members see about each other."))
     if visibility is not row.visibility:
         row.visibility = visibility
         session.flush()

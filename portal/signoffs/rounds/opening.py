@@ -48,8 +48,8 @@ STALE_PREVIEW_MESSAGES: Final[Mapping[str, LazyMessage]] = {
     "frame": msg("The recipient, exhibits or other letter details have changed. Review them again."),
     "consents": msg("The consent wording has changed. Read it again."),
     "terms": msg(
-        "The deadline, the number of countersignatures or what members see about each other has "
-        "changed. Review the settings again."
+        "The deadline, number of countersignatures or visibility setting has changed. Review the "
+        "settings again."
     ),
 }
 """Error message for each field of `OpeningDigests` that has changed since the preview."""

@@ -81,7 +81,7 @@ def check_round_readiness(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]
 
 def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     if facts.abandoned:
-        return (CheckResult("letter", Severity.stop, msg("The letter was abandoned."), "letter"),)
+        return (CheckResult("letter", Severity.stop, msg("The letter was discarded."), "letter"),)
     if facts.revision is None:
         sentence = msg("There is no published revision to vote on.")
         return (CheckResult("revision", Severity.stop, sentence, "letter"),)
@@ -203,8 +203,9 @@ def _check_officers(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
         yield CheckResult("officers", Severity.stop, sentence, "officers")
     elif facts.officers_free < facts.officers_needed:
         sentence = msg(
-            "Officers who publish the text or open the vote cannot countersign (%(n)s available, "
-            "%(needed)s required). Add an officer or ask a colleague to open the vote.",
+            "Too few officers can countersign (%(n)s available, %(needed)s required) because those who "
+            "publish the text or open the vote are excluded. Add an officer or ask a colleague to open "
+            "the vote.",
             needed=facts.officers_needed,
             n=facts.officers_free,
         )

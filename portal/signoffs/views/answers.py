@@ -57,7 +57,9 @@ from portal.web.responses import flash_and_redirect
 from portal.web.submissions.guard import has_own_key
 from portal.works import service as works
 
-_UNSEEN_LIST_MESSAGE = msg("Your company has submitted a works list. Check it below, then send your answer.")
+_UNSEEN_LIST_MESSAGE = msg(
+    "Your company has submitted a works list. Check the list below, then send your answer."
+)
 
 
 @route(bp, "/rounds/<round_id>/sign", Permission.round_read, methods=("GET", "POST"))

@@ -186,7 +186,9 @@ def end_correction(round_id: str) -> ResponseReturnValue:
         return _render_pending_correction(
             act, round_id, ConfirmCorrectionForm(formdata=None), to_form_errors(error)
         )
-    return flash_and_redirect(msg("The correction was not applied."), "signoffs.show", round_id=round_id)
+    return flash_and_redirect(
+        msg("Correction discarded. The text has not changed."), "signoffs.show", round_id=round_id
+    )
 
 
 def _render_pending_correction(

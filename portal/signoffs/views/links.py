@@ -141,7 +141,9 @@ def _check_answer(opened: LinkView, form: LinkForm) -> tuple[FieldError, ...]:
     view, act = opened.round, current_actor()
     try:
         if opened.for_works:
-            raise Forbidden(msg("You have been asked only to provide the works list, so you cannot sign."))
+            raise Forbidden(
+                msg("You cannot sign because you have only been asked to provide the works list.")
+            )
         preconditions.require_open(view, act)
         preconditions.require_current(view, preconditions.SubmissionRef(None, None, 0), form.shown)
         if not (form.title.data or "").strip():

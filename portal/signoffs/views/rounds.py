@@ -139,4 +139,4 @@ def answer(round_id: str, reservation_id: str) -> ResponseReturnValue:
 def abandon(letter_id: str) -> ResponseReturnValue:
     """Abandon a letter. This view is here because `portal.drafting` cannot check whether it was issued."""
     db.run(service.abandon_letter, current_actor(), letter_id=letter_id)
-    return flash_and_redirect(msg("Letter abandoned."), "drafting.letter", letter_id=letter_id)
+    return flash_and_redirect(msg("Letter discarded."), "drafting.letter", letter_id=letter_id)

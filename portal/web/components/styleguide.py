@@ -157,7 +157,7 @@ def _build_sample_campaign_row(waiting: Any, now: datetime) -> Any:
         title={"en": "Fable Video 2", "ja": "「Fable Video 2」の件"},
         addressee={"names": {"en": "Example Motion Labs, Inc."}},
     )
-    condition = SimpleNamespace(have=23, need=24, sentence=msg("Members who have approved"))
+    condition = SimpleNamespace(have=23, need=24, sentence=msg("Members that have approved"))
     board = SimpleNamespace(
         campaign=campaign,
         issue=None,

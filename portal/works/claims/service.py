@@ -111,7 +111,7 @@ def settle_claims(
                 [
                     FieldError(
                         "reason",
-                        msg("Select at least one claimant as the owner of each work."),
+                        msg("For each work, select at least one claimant as an owner."),
                     )
                 ]
             )
@@ -202,8 +202,8 @@ def _record_answers(
         if answer.share is not None and derived.decided.shares_given(member_id, keys) >= MAX_SHARE_ANSWERS:
             raise Conflict(
                 msg(
-                    "You can declare your share of a work only %(n)s times. Ask the association to "
-                    "decide ownership.",
+                    "You have reached the limit of %(n)s share declarations for this work. Ask the "
+                    "association to decide ownership.",
                     n=MAX_SHARE_ANSWERS,
                 )
             )

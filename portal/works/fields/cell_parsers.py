@@ -220,7 +220,7 @@ def parse_listing(given: str) -> WorkListing | None:
     if parsed is None:
         raise CellError(
             msg(
-                "We don’t recognise the listing option “%(text)s”. Use public, recipient only or withheld.",
+                "We don’t recognise the listing option “%(text)s”. Use public, recipients only or withheld.",
                 text=given,
             )
         )

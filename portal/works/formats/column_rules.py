@@ -331,7 +331,7 @@ class _ColumnResolver:
             )
             options = {
                 "percent": msg("As a percentage (1 = 1%)"),
-                "fraction": msg("As a fraction (1 = 100%)"),
+                "fraction": msg("As a decimal (1 = 100%)"),
             }
             unit = self._ask("share-unit", prompt, options, unit)
         if unit == "percent":

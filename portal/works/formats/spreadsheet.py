@@ -87,7 +87,7 @@ SMALL_ROWS: Final = 2_000
 SMALL_BYTES: Final = 512 << 10
 
 NO_TITLES: Final = msg(
-    "No title column found. Name the column of titles “%(ja)s” or “%(en)s”, as in the template.",
+    "No title column found. Give that column the heading “%(ja)s” or “%(en)s”, as in the template.",
     ja=COLUMN_HEADERS[WorkField.title_main][1],
     en=COLUMN_HEADERS[WorkField.title_main][0],
 )
@@ -273,8 +273,8 @@ def _check_ignored_columns(grid: Grid, report: ImportReport) -> Iterator[Notice]
             mark = find_listing_mark(cells)
         if mark:
             message = msg(
-                "The skipped column “%(column)s” contains “%(text)s”. Check whether the works marked "
-                "this way may be listed.",
+                "The skipped column “%(column)s” contains “%(text)s”. Check whether works with this "
+                "value may be listed in the letter.",
                 column=report.headings[position] or position + 1,
                 text=mark,
             )

@@ -153,12 +153,12 @@ _README_PARAGRAPHS: Final = (
         "already exists, add these rules to the existing file."
     ),
     msg(
-        "A URL ending in / covers everything under it. Other URLs cover a single page. Review the rules "
-        "before publishing."
+        "A rule for a URL ending in “/” covers every page under that URL. Other rules cover a single "
+        "page. Review the rules before publishing them."
     ),
     msg("Folders whose names start with a dot may be hidden. Be sure to copy them too."),
     msg(
-        "These files do not block crawlers or cover copies of your works hosted elsewhere. Ask your "
-        "lawyers whether the files are sufficient."
+        "These files do not block crawlers, nor do they cover copies of your works hosted elsewhere. "
+        "Ask your lawyers whether the files give sufficient protection."
     ),
 )

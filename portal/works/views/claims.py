@@ -41,7 +41,7 @@ OWN_LABELS: Final[dict[MemberClaimStatus, tuple[LazyMessage, str]]] = {
     MemberClaimStatus.joint: (msg("Jointly owned"), "good"),
     MemberClaimStatus.single: (msg("Solely owned by your company"), "good"),
     MemberClaimStatus.given_up: (msg("Claim withdrawn"), "plain"),
-    MemberClaimStatus.others: (msg("Not listed under your company"), "plain"),
+    MemberClaimStatus.others: (msg("Not listed as your company’s work"), "plain"),
 }
 _LABEL_CONTEXT: Final[dict[str, Any]] = {
     "claim_states": STATE_LABELS,
