@@ -292,7 +292,7 @@ def build_timeline_chart(found: Sequence[CampaignEvent]) -> ChartFigure:
         title,
         render_responsive_chart(lambda width: timelines.draw_timeline(events, said=labels, width=width)),
         build_chart_table(
-            [gettext("Time"), gettext("Description")],
+            [gettext("Time"), gettext("Details")],
             [(item.at, _render_message(item.what)) for item in found],
         ),
         "",

@@ -300,8 +300,8 @@ def forge(database, *statements):
         ("UPDATE log_node SET hash = (SELECT hash FROM log_node WHERE level=0 AND place=0) WHERE level = 1 AND place = 1", "Node 1 at level 1"),
         ("UPDATE log_head SET size = 6", "The recorded log size is 6"),
         ("INSERT INTO log_node (level, place, hash) SELECT 5, 5, hash FROM log_node WHERE level=0 AND place=0", "nodes"),
-        ("UPDATE log_checkpoint SET text = replace(text, '7', '6')", "Checkpoint at size 7"),
-        ("UPDATE log_checkpoint SET size = 6", "states a different size"),
+        ("UPDATE log_checkpoint SET text = replace(text, '7', '6')", "Checkpoint for log size 7"),
+        ("UPDATE log_checkpoint SET size = 6", "specifies a different size"),
         ("UPDATE log_entry SET at = (SELECT at FROM log_entry WHERE position = 0) WHERE position = 3", "Entry 3 does not match its database row"),
     ],
 )  # fmt: skip

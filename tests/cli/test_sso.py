@@ -144,7 +144,7 @@ def test_a_provider_that_fits_and_one_that_does_not(at_the_terminal, server) -> 
     assert at_the_terminal("test", id_)[0] == 1
     nobody = added(at_the_terminal, issuer="https://127.0.0.1:1/nobody")
     status, told = at_the_terminal("test", nobody)
-    assert (status, "timed out, or its URL is not allowed" in told) == (1, True)
+    assert (status, "could not be reached, or its URL is not allowed" in told) == (1, True)
 
 
 def test_disabling_signs_out_and_tells_by_mail(at_the_terminal) -> None:

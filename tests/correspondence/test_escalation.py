@@ -81,7 +81,7 @@ def test_the_ladder_says_what_moved_it_and_drafts_say_what_came(served):
     assert (refused.status_code, "Silence." in refused.text) == (422, True)
     submit(staff, f"{campaign}/stage", on=f"{campaign}/stages", stage="letter", reason="Silence.")
     assert "Silence." in staff.get(f"{campaign}/stages").text
-    assert staff.get(f"{campaign}/next").text.count("A demand was rejected.") == 2
+    assert staff.get(f"{campaign}/next").text.count("A demand has been rejected.") == 2
     for purpose in ("regulator", "statement"):
         address = f"/issues/{issued.letter.id}/prepared/{purpose}"
         word = zipfile.ZipFile(io.BytesIO(staff.get(f"{address}?as=docx").data)).read("word/document.xml")

@@ -33,7 +33,7 @@ def test_only_the_embargo_that_stands_publishes(issued):
     with pytest.raises(ValidationError):
         issued.does(embargo.set_embargo, until=AT)
     issued.does(embargo.set_embargo, until=AT + HOUR)
-    with pytest.raises(Conflict, match="Cancel the embargo"):
+    with pytest.raises(Conflict, match="cancel the embargo first"):
         issued.does(letters.publish_issue)
     issued.does(embargo.set_embargo, until=AT + 2 * HOUR)
     assert state_after(1) == "sealed"

@@ -45,7 +45,7 @@ def test_who_joins_signs_the_same_text_to_the_same_addressee_and_counts_once(iss
     assert "Company4" not in printed
     # The public learns no more of a supplement than that there is one, until it is published after its letter.
     assert (issued.told("addressee").total, issued.told().total) == (4, 2)
-    with pytest.raises(Conflict, match="contains its text"):
+    with pytest.raises(Conflict, match="contains the text of that letter"):
         issued.does(letters.publish_issue, issue_id=second.id)
     issued.does(letters.publish_issue)
     issued.does(letters.publish_issue, issue_id=second.id)
@@ -64,10 +64,10 @@ def test_who_joins_signs_the_same_text_to_the_same_addressee_and_counts_once(iss
 def test_a_supplement_takes_no_other_words_and_asks_nobody_twice(served):
     _app, issued = served
     stage, letter_id = issued.stage, issued.begins()
-    with pytest.raises(Conflict, match="must use the text"):
+    with pytest.raises(Conflict, match="must use the same text"):
         db.run(drafting.save_texts, stage.staff, letter_id=letter_id, texts={"en": "# x"}, versions={"en": 1})
     text = db.read(drafting.parse_working_copy, stage.staff, letter_id=letter_id)
-    with pytest.raises(Conflict, match="must use the text"):
+    with pytest.raises(Conflict, match="must use the same text"):
         db.run(
             corrections.publish_editorial_revision,
             stage.staff,
@@ -127,10 +127,10 @@ def test_a_withdrawal_waits_on_the_desk_until_its_supplement_tells_the_addressee
     app, issued = served
     issued.stage.withdraw(1)
     staff, here = client_of(app, issued.stage.staff), f"/issues/{issued.letter.id}"
-    assert "has withdrawn from" in staff.get("/").text
-    assert "1 withdrawal still needs a supplement" in staff.get(f"{here}/supplements").text
+    assert "has withdrawn its approval of" in staff.get("/").text
+    assert "1 withdrawal has not yet been recorded in a supplement" in staff.get(f"{here}/supplements").text
     issued.does(supplements.add_notice, kind="withdrawal", text={})
-    assert "has withdrawn from" not in staff.get("/").text
+    assert "has withdrawn its approval of" not in staff.get("/").text
     assert "Company 1, Inc." in staff.get(f"{here}/prepared/supplement").text
 
 
@@ -145,7 +145,7 @@ def test_a_name_is_taken_off_in_the_open(served):
     issued.stage.withdraw(0)  # nor does that bring the name back
     for address in ("/letters/{}", "/verify/{}", "/letters/{}/press"):
         page = app.test_client().get(address.format(issued.letter.reference)).text
-        assert "name was removed from the public page" in page
+        assert "name has been removed from the public page" in page
         assert "Company 0" not in page
     told = app.test_client().get(f"/api/v1/letters/{issued.letter.reference}")
     assert (told.json["since"]["entries"][0]["kind"], "Company 0" in told.text) == ("unnaming", False)

@@ -162,7 +162,7 @@ def test_a_withdrawn_letter_says_so(app: Flask, out: CorrespondenceFixture) -> N
     publish(app, out, "withdrawn", "A name was wrong.")
     stranger = app.test_client()
     seen = shown(stranger.get("/letters/ABC-2026-0001"))
-    assert "This letter was withdrawn." in seen
+    assert "This letter has been withdrawn." in seen
     assert "A name was wrong." in seen
     assert "Withdrawn" in shown(stranger.get("/letters"))
 

@@ -120,7 +120,10 @@ def test_staff_reminds_whom_it_chose_and_comes_back_to_what_was_shown(voting):
     assert answer.headers["Location"].endswith(f"{voting.here}?vote=missing&sort=last")
     assert "Reminder sent to 1 member." in voting.text()
     submit(voting.client, address, on=voting.here, **chosen)
-    assert "Reminders sent to 0 members. 1 member was skipped because it was reminded in the last 24 hours." in voting.text()
+    assert (
+        "Reminders sent to 0 members. 1 member was skipped because it was reminded in the last 24 hours."
+        in voting.text()
+    )
     submit(voting.client, address, on=voting.here, back="board")
     assert "Select at least one member to remind" in voting.text()
     submit(voting.client, address, on=voting.here, all="yes", back="board")

@@ -30,7 +30,7 @@ def test_an_invited_member_sees_its_steps_and_can_go_everywhere_they_lead(app):
     (steps,) = re.findall(r'<ol class="tasks">(.*?)</ol>', answer.text, re.DOTALL)
     assert steps.index("Decide whether to take part") < steps.index("Upload your works list")
     assert steps.count("To do") == 1
-    assert "The draft is available to participating members." in text
+    assert "Only members taking part can read the draft." in text
     calendar = client.get("/calendar.ics")
     assert calendar.status_code == 200
     assert calendar.text.startswith("BEGIN:VCALENDAR")
@@ -48,7 +48,7 @@ def test_an_invited_member_sees_its_steps_and_can_go_everywhere_they_lead(app):
 @pytest.mark.parametrize(
     ("state", "says"),
     [
-        ("declined", "Your company has declined but can still take part."),
+        ("declined", "Your company has declined the invitation but can still take part."),
         ("left", "Your company has left this campaign."),
     ],
 )

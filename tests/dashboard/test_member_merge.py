@@ -353,7 +353,7 @@ def test_inquiries_and_the_group_go_over(stage):
     kept, twin = ids(stage).values()
     db.run(correspondence.raise_inquiry, stage.signatories[twin], campaign_id=stage.campaign_id, text="Look.")
     db.run(members.add_affiliate, stage.staff, member_id=twin, sister_id=stage.member_ids[0])
-    assert "1 inquiry about AI output" in words(plan(stage).moving.moves)
+    assert "1 enquiry about AI output" in words(plan(stage).moving.moves)
     merge(stage)
     assert [one.member_id for one in rows_where(Inquiry)] == [kept]
     assert {one.member_id for one in rows_where(Sister)} == {kept, stage.member_ids[0]}
@@ -422,23 +422,23 @@ def test_nor_with_contrary_answers(lite):
         campaigns.end_participation, lite.signatories[lite.member_ids[1]], campaign_id=lite.campaign_id,
         member_id=lite.member_ids[1],
     )  # fmt: skip
-    refused(lite, "and the other has declined")
+    refused(lite, "and the other that it declined")
 
 
 def test_nor_during_a_vote(lite):
     lite.open()
-    refused(lite, "is in an ongoing vote on revision 1")
+    refused(lite, "is included in an ongoing vote on revision 1")
 
 
 def test_nor_before_a_carried_letter_is_out(lite):
     lite.submissions.clear()
     lite.open()
     lite.carry()
-    refused(lite, "is in an ongoing vote on revision 1")
+    refused(lite, "is included in an ongoing vote on revision 1")
     lite.countersign(0)
     lite.freeze()
     merge(lite)
-    assert "1 answer, under the name used at the time" in words(
+    assert "1 answer, recorded under the member’s name at the time" in words(
         db.read(
             lambda s, _a: signoff_member_merge.plan_signoff_merge(s, twin_id=lite.member_ids[2]),
             system_actor(AT),

@@ -154,7 +154,7 @@ def test_what_cannot_be_said_is_refused_line_by_line(database, files):
         notice(stage, stage.staff, sent.id, {one.id: f"{ROCKET.title}\n塩の道\n夜の市\n{MIST.title}\n99"})
     said = [str(problem.sentence) for problem in refused.value.problems]
     for words, sentence in zip(
-        ("is not in the works list", "2, 3", "is not listed publicly", "Another member also lists", "is not in the works list"),
+        ("is not in the works list", "2, 3", "is not listed publicly", "Another member has also listed", "is not in the works list"),
         said, strict=True,
     ):  # fmt: skip
         assert words in sentence
@@ -177,7 +177,7 @@ def test_a_notice_names_no_work_that_is_found_to_be_another_s(database, files):
             notice(stage, stage.one, sent.id, {one.id: numbers.replace(" ", "\n")})
         return [str(problem.sentence) for problem in error.value.problems]
 
-    assert ["Another member also lists" in why for why in refused()] == [True] * 3
+    assert ["Another member has also listed" in why for why in refused()] == [True] * 3
     claims = db.read(works.list_work_claims, stage.staff, campaign_id=stage.campaign_id)
     owners = {claim.key: [stage.other.member_id] for claim in claims}
     here = {"campaign_id": stage.campaign_id, "reason": "The credits.", "keys": [claims[0].key]}
@@ -224,7 +224,7 @@ def test_the_page_fills_in_what_is_named_and_gives_both_files(app, files):
         assert f'href="{path}"' in client.get(offer).text
         shown = client.get(path)
         assert "塩の道</textarea>" in shown.text
-        for words in ("https://x.example/1", "Sender and recipient", "The portal does not send it"):
+        for words in ("https://x.example/1", "Sender and recipient", "You must send the notice yourself"):
             assert words in text_of(page(shown.text))
         txt = submit(client, path, on=path, do="google", **{one.id: "塩の道"})
         assert txt.headers["Content-Disposition"] == 'attachment; filename="notice-google.txt"'

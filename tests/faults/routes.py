@@ -24,7 +24,7 @@ from tests.faults.failure_injection import StatementFailer
 from tests.support import db_snapshots
 
 NOTHING_CHANGED = ("nothing was changed", "no changes were made", "your changes were not saved")
-RESULT_UNKNOWN = ("check whether your action took effect", "first check whether it was processed")
+RESULT_UNKNOWN = ("check whether your action took effect", "check whether it was processed")
 ACTORS = (*MEMBER_PERSONAS, *STAFF_PERSONAS, "no seat", "anonymous")
 SEPARATELY_COMMITTED = {
     "throttle": "attempts are counted before they are looked at",

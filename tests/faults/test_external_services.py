@@ -155,10 +155,10 @@ class SignIn(Neighbour):
         discovery._cache.pop(f"{self.server.issuer}/jwks", None)
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(discovery, "REQUEST_TIMEOUT", self.limit / 2)
-            with pytest.raises(OidcError, match="timed out, or its URL is not allowed"):
+            with pytest.raises(OidcError, match="could not be reached, or its URL is not allowed"):
                 self.world.back(self.on_the_way)
             discovery.clear_discovery_cache()
-            with pytest.raises(OidcError, match="timed out, or its URL is not allowed"):
+            with pytest.raises(OidcError, match="could not be reached, or its URL is not allowed"):
                 self.world.begin()
         assert count_sign_in_rows() == self.world.before
 

@@ -155,7 +155,7 @@ def test_the_table_is_the_policy():
 
 def test_the_page_of_roles_says_who_decides(app):
     root = page(app.test_client().get("/help/roles", headers={"Accept-Language": "en"}).text)
-    (row,) = [one for one in root.iter("tr") if text_of(one).strip().startswith("Vote on behalf")]
+    (row,) = [one for one in root.iter("tr") if text_of(one).strip().startswith("Give the company’s answer")]
     assert [bool(text_of(cell).strip()) for cell in row.iter("td")] == [False, False, True, False]
 
 

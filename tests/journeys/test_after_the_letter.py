@@ -105,7 +105,7 @@ def a_partial_response_leads_to_a_follow_up(all_: Coalition) -> None:
     staff.clicks("Record response")
     staff.fills("Time received", now())
     staff.fills("Respondent", "General Counsel")
-    staff.fills("Brief summary", "Some outputs are filtered now.")
+    staff.fills("Short summary", "Some outputs are filtered now.")
     for choice in staff.page.get_by_label("Partly met").all():
         choice.check()
     staff.clicks("Record response")
@@ -192,7 +192,7 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
             f"Supplement {second} added 3 members.",
             "1 member has withdrawn",
             "no longer speaks for 1 member",
-            "10 members now support the letter.",
+            "The letter now has the support of 10 members.",
         )
         stranger = all_.stranger
         for pdf, words in ((first_pdf, said), (second_pdf, [f"adds members to letter {first}"])):

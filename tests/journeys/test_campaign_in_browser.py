@@ -97,10 +97,10 @@ def the_first_administrator_comes_in(sakura: Person, portal: RunningPortal) -> N
 
 
 def she_enters_the_association(sakura: Person) -> None:
-    sakura.clicks("Name your association")
+    sakura.clicks("Enter your association’s name")
     sakura.fills("Name (Latin script)", "Fictional Content Alliance")
     sakura.fills("Name (Japanese)", "架空コンテンツ連合会")
-    sakura.fills("Reference prefix", "FCA")
+    sakura.fills("Reference number prefix", "FCA")
     sakura.fills("Address (Latin script)", "4-1 Sora Building\nTokyo 000-0000, Japan")
     sakura.fills("Address (Japanese)", "〒000-0000 東京都三日月区雲ノ町4-1")
     sakura.fills("Reply-to email address", "secretariat@alliance.example")
@@ -134,7 +134,7 @@ def staff_enters_a_new_member(sakura: Person) -> None:
     sakura.clicks("Add member")
     sakura.fills("Legal name (Latin script)", "Takahashi Eizo Inc.")
     sakura.fills("Legal name (Japanese)", "髙橋映像株式会社")
-    sakura.fills("Reading (katakana)", "タカハシエイゾウ")
+    sakura.fills("Phonetic name (katakana)", "タカハシエイゾウ")
     sakura.fills("Category (optional)", "animation")
     sakura.clicks("Save")
     sakura.sees("Member added.", "髙橋映像株式会社")

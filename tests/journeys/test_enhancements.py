@@ -172,7 +172,7 @@ def test_a_work_is_changed_where_it_stands_and_the_change_undone(
     first = page.locator("#work-1")
     first.get_by_label("First published").fill("20x1")
     first.get_by_role("button", name="Save").click()
-    expect(first.get_by_role("alert")).to_contain_text("is not a date")
+    expect(first.get_by_role("alert")).to_contain_text("is not a valid date")
     first.get_by_label("First published").fill("2014")
     first.get_by_label("Work title", exact=True).fill("First Light, again")
     first.get_by_role("button", name="Save").click()

@@ -117,13 +117,13 @@ def she_corrects_a_row_and_submits(naoko: KeyboardUser) -> None:
 
 def she_reads_the_draft(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Home")
-    naoko.presses("Read")
+    naoko.presses("Read draft")
     naoko.sees("Example Motion Labs")
     she_has_her_say(naoko)
     propose_wording(naoko)
     propose_through_word(naoko, folder)
     naoko.presses("Home")
-    naoko.presses("Read")
+    naoko.presses("Read draft")
     naoko.presses("Mark as read")
     naoko.sees("Revision marked as read.")
 

@@ -200,7 +200,7 @@ def test_a_secretariat_of_one_adds_a_late_signer(start, language, plain):
     secretary.activate(secretary.page.locator("summary", has_text=secretary.translate("Add company")))
     for label, text in (("Company", LATE_COMPANY), ("Name", "Ren Aoki"), ("Email address", LATE_EMAIL)):
         secretary.fill(label, text)
-    secretary.press("Add and send request")
+    secretary.press("Add company and send request")
     journey.sign("aiko@harbour.example", works=True, checked=True)
     journey.sign(LATE_EMAIL, checked=True)
     assert LATE_COMPANY in journey.countersign(secretary, mistype=plain)

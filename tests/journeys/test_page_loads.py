@@ -200,7 +200,7 @@ def she_enters_and_invites(sakura: Person, rows: list[dict[str, str]], folder: P
     sakura.clicks("Preview import")
     sakura.clicks("Add members")
     sakura.sees("36 members")
-    sakura.clicks("Bulk invite")
+    sakura.clicks("Invite users in bulk")
     sakura.page.locator("#lines").fill(
         "\n".join(
             f"{row['slug']}, {row['contact_email']}, {row['name_ja']} 法務担当, General Counsel"

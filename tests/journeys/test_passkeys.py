@@ -154,7 +154,7 @@ def she_loses_it_and_recovers(naoko: Person, phone: Phone, code: str) -> None:
     naoko.clicks("Continue")
     naoko.sees("Set up two-step verification")
     naoko.clicks("Create passkey")
-    naoko.opens_the_mail("One of your recovery codes was used")
+    naoko.opens_the_mail("One of your recovery codes has been used")
     naoko.sees("You have 9 codes left")
 
 
@@ -187,7 +187,7 @@ def test_what_is_refused(browser: Browser, portal: Site) -> None:
     phone.is_copied_from_an_old_backup()
     naoko.clicks("Sign in with a passkey")
     naoko.sees("The passkey could not be verified.")
-    naoko.opens_the_mail("One of your passkeys was rejected")
+    naoko.opens_the_mail("One of your passkeys has been rejected")
     naoko.sees("it may have been copied")
 
 

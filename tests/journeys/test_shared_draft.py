@@ -50,7 +50,7 @@ def test_a_member_has_its_say(browser: Browser, portal: Site) -> None:
     staff_publishes_the_next_revision(sakura)
 
     naoko.opens_the_mail("Proposal accepted")
-    naoko.opens_the_mail("Proposal declined")
+    naoko.opens_the_mail("Proposal rejected")
     she_reads_what_became_of_it(naoko, f"/drafts/{revision.letter_id}/comments")
     assert naoko.complaints == sakura.complaints == []
 
@@ -92,7 +92,7 @@ def staff_accepts_one_and_declines_the_other(sakura: Person, address: str) -> No
     sakura.page.locator("summary").filter(has_text="Reject proposal").click()
     sakura.fills("Reason", REASON)
     sakura.clicks("Reject proposal")
-    sakura.sees("Proposal declined.", "Accepted as proposed", "Not accepted")
+    sakura.sees("Proposal rejected.", "Accepted as proposed", "Proposal rejected")
 
 
 def staff_publishes_the_next_revision(sakura: Person) -> None:
@@ -105,7 +105,7 @@ def staff_publishes_the_next_revision(sakura: Person) -> None:
 
 def she_reads_what_became_of_it(naoko: Person, address: str) -> None:
     naoko.opens(address)
-    naoko.sees("Accepted as proposed", "Not accepted", REASON)
+    naoko.sees("Accepted as proposed", "Proposal rejected", REASON)
     naoko.clicks("View revision 2")
     naoko.sees("We will publish this letter")
     goes_to_the_passage(naoko, SECOND, "1 comment")

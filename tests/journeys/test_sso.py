@@ -109,7 +109,7 @@ def test_an_account_is_linked_and_unlinked_each_with_a_proof(company: SsoWorld, 
     expect(somebody.page).to_have_url(re.compile("/sign-in"))  # the session had come by that account
     goes_to_the_company(somebody)
     somebody.sees(
-        "Sign-in failed", "is not linked to a portal account", "Sign in with your password and link"
+        "Sign-in failed", "is not linked to a portal account", "Sign in with your password, then link"
     )
 
 

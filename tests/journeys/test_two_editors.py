@@ -75,6 +75,6 @@ def puts_both_together(person: Person, theirs: str) -> None:
     person.clicks("Save")
     expect(person.page.locator("main ins").filter(has_text=theirs).first).to_be_visible()
     person.clicks("Merge changes")
-    person.sees("Changes merged. Check the text, then save.")
+    person.sees("The changes have been merged. Check the text, then save it.")
     person.clicks("Save")
-    person.sees("Saved.")
+    person.sees("Draft saved.")

@@ -44,7 +44,7 @@ def test_what_is_kept_is_asked_for_taken_along_and_erased(app, caplog):
     changed = submit(administrator, periods, kept_mails="400", **days, shown=shown)
     assert changed.status_code == 303
     assert "400 days" in stranger.get("/privacy").text
-    assert "Activity in the last 45 days" in member.get("/account/events").text
+    assert "account activity for the last 45 days" in member.get("/account/events").text
     keep("privacy", administrator.get("/privacy"))
 
     keep("own", member.get(own))

@@ -209,7 +209,7 @@ def test_the_warning_names_enabled_accounts_with_the_published_password(house: I
     }
     warning = demo.check_demo_accounts(now())
     assert warning.params["emails"] == ", ".join(exposed)
-    assert "use a public password" in str(warning)
+    assert "use a publicly known password" in str(warning)
     assert all("rensho person disable EMAIL" in warning.render(language) for language in ("en", "ja"))
 
     for person_id in exposed.values():

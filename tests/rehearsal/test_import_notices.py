@@ -79,4 +79,4 @@ def test_questions_name_the_answer_used_and_long_lists_are_cut():
     lines = [str(line) for line in describe_import(Path("a.csv"), report)]
     assert lines[0] == "a.csv: Hidden? Answer used: Keep"
     assert "Order? No answer was given." in lines[1]
-    assert lines[-2] == "a.csv: 5 more not shown."
+    assert lines[-2] == "a.csv: 5 more messages are not shown."

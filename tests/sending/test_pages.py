@@ -135,7 +135,7 @@ def test_a_changed_letter_is_shown_again_before_it_is_sent(site, office):
     page = open_review(site)
     office.edit("keep", "raise")
     again = press(site, page, 409, send="1", message="Thank you.")
-    assert all(text in again for text in ("Review them again", "raise the fees", "Thank you."))
+    assert all(text in again for text in ("Review the details again", "raise the fees", "Thank you."))
     press(
         site,
         press(site, again, 422, send="1", deadline=""),

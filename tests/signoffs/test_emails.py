@@ -99,7 +99,7 @@ def test_a_refused_act_sends_nothing(lite):
 
 @pytest.mark.parametrize(
     ("by", "why"),
-    [("officer", "did not countersign the approved letter"), ("member", "no longer meets the quorum")],
+    [("officer", "did not countersign the approved letter"), ("member", "quorum is no longer met")],
 )
 def test_everybody_on_the_roll_learns_that_a_carried_letter_went_back(lite, by, why):
     lite.open("2/3")

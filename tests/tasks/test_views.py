@@ -80,12 +80,12 @@ def test_a_large_file_is_read_and_confirmed_by_the_worker(app, stage):
         "You can close this page. We will notify you",
         "Queued",
         "Refresh",
-        "1 running",
+        "1 task running",
     ):
         assert words in waiting
     assert "http-equiv" not in one.get(work).text
     assert stage.list(stage.one).upload is None
-    assert "1 running" in shown(one.get("/campaigns"))
+    assert "1 task running" in shown(one.get("/campaigns"))
     drain(app)
     done = one.get(work)
     assert (
@@ -154,7 +154,7 @@ def test_another_s_is_not_found(app, stage):
         for path in (f"{work}/stop", f"{work}/seen"):
             assert submit(client, path, on="/account").status_code == 404
         assert "canary" not in client.get("/work").text
-        assert "1 running" not in client.get("/campaigns").text
+        assert "1 task running" not in client.get("/campaigns").text
     assert "canary" in one.get("/work").text
     assert app.test_client().get(work).status_code == 303  # to sign in
 
@@ -257,4 +257,4 @@ def test_an_errand_from_another_seat_is_out_of_sight(app, stage):
     work = upload(one, home, csv_of(MANY)).headers["Location"]
     elsewhere = client_with_new_seat(app, replace(stage.one, member_id=stage.other.member_id))
     assert elsewhere.get(work).status_code == 404
-    assert "1 running" not in elsewhere.get("/campaigns").text
+    assert "1 task running" not in elsewhere.get("/campaigns").text

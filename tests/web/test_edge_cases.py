@@ -63,7 +63,7 @@ def test_a_laptops_portal_answers_to_its_own_names_only(plain, host, status):
     answer = plain.test_client().get("/inbox", headers={"Host": host})
     assert answer.status_code == status
     PageValidator(answer.text)
-    assert ("only available at http://localhost:8000" in answer.text) == (status == 400)
+    assert ("available only at http://localhost:8000" in answer.text) == (status == 400)
 
 
 def test_a_public_portal_answers_to_the_name_of_its_address(database, tmp_path):
@@ -194,7 +194,7 @@ def test_a_reason_stays_when_the_proof_is_stale(app):
     assert "The second demand was met." in wrong.text
     empty = staff.post(f"{home}/withdraw", data={**typed, "reason": " "})
     assert empty.status_code == 422
-    assert "Enter a reason for withdrawal" in empty.text
+    assert "Enter a reason for withdrawing the letter" in empty.text
 
 
 # --- checking, by anyone --------------------------------------------------------------------------

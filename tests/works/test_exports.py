@@ -253,7 +253,7 @@ def test_where_nothing_is_reserved_there_is_no_button_and_a_reason(app):
     offer = staff.get(f"{home}/submissions/{sent.id}/files")
     assert f"{home}/submissions/{sent.id}.json" in offer.text
     assert "tdmrep" not in offer.text
-    assert "Nothing to export." in text_of(page(offer.text))
+    assert "There is nothing to export." in text_of(page(offer.text))
     assert staff.get(f"{home}/submissions/{sent.id}.tdmrep").status_code == 409
     assert (
         client_with_new_seat(app, stage.other).get(f"{home}/submissions/{sent.id}/files").status_code == 404

@@ -50,7 +50,7 @@ def told(reading):
 
 def shown(word):
     """What Word shows of the letter once all is accepted."""
-    guides = ("with Track Changes on", "as you are used to")  # Saved files have the released instructions.
+    guides = ("Turn on Track Changes", "as you are used to")  # Saved files have the released instructions.
     return [text.replace("  [", " [") for text in word.texts() if not any(guide in text for guide in guides)]
 
 

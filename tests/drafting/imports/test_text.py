@@ -126,7 +126,7 @@ def test_text_files_are_read_as_windows_saves_them(text, encoding):
 @pytest.mark.parametrize(
     ("data", "name", "cause"),
     [
-        (b"", "a.docx", "No text found"),
+        (b"", "a.docx", "There is no text to import"),
         (b"PK\3\4 cut off", "a.docx", "damaged"),
         (b"\xd0\xcf\x11\xe0", "a.docx", "password"),
         (b"x" * (10 * 2**20 + 1), "a.txt", "larger than 10 MB"),

@@ -57,7 +57,7 @@ def test_a_member_proposes_words_and_staff_take_them(app, stage):
     _place, words = block(stage)
     assert words in me.get(here).text  # the form begins with the passage
     to = f"{here}/proposals/en"
-    assert "This is the same as the current wording" in submit(me, to, on=here, **{"en-text": words}).text
+    assert "is the same as the current wording" in submit(me, to, on=here, **{"en-text": words}).text
     submit(me, to, on=here, **{"en-text": "Shorter.", "en-reason": "It is long."})
     submit(me, to, on=here, **{"en-text": "One more.", "en-kind": "insert"})
     submit(me, to, on=here, **{"en-text": words, "en-kind": "remove"})

@@ -58,7 +58,7 @@ def test_what_is_written_is_kept_and_the_next_time_begins_from_there(
         assert kept(answer.text).startswith("Last saved:")
         assert f"Added {number}." in texts(stage)["en"]
         form |= {name: value for name, value in fields(answer.text).items() if name.startswith("version_")}
-    assert "Saved." not in staff.get(address).text, "nothing is announced that nobody asked for"
+    assert "Draft saved." not in staff.get(address).text, "nothing is announced that nobody asked for"
 
 
 def test_it_never_writes_over_somebody_else(app: Flask, stage: SignoffScenario) -> None:
@@ -97,7 +97,7 @@ def test_both_texts_are_put_together_and_saved_only_by_hand(app: Flask, stage: S
     refused = staff.post(address, data=mine)
     assert "<ins>Theirs.</ins>" in refused.text, "what was changed there is shown first"
     said, both = merged_form(staff, address, fields(refused.text))
-    assert "Changes merged. Check the text, then save." in said
+    assert "The changes have been merged. Check the text, then save it." in said
     assert "Formal request" not in texts(stage)["en"]
     assert staff.post(address, data=both).status_code == 303
     assert "# Formal request" in texts(stage)["en"]

@@ -45,7 +45,7 @@ def test_the_draft_is_looked_at_and_each_place_is_linked(app: Flask, stage: Sign
     change(stage, "2 October 2026", "3 October 2026")
     html = staff.get(address).text
     assert ">Errors<" not in html
-    assert "“3 October 2026” is missing from the other language." in text_of(page(html))
+    assert "The text in the other language has no equivalent of “3 October 2026”." in text_of(page(html))
     assert f'href="/drafts/{stage.letter_id}/edit#text_en"' in html
     change(stage, "Fable", "Fa\u200bble")
     assert "cannot be published yet" in staff.get(address).text
@@ -56,7 +56,7 @@ def test_words_go_to_counsel_before_members_read_them(app: Flask, stage: Signoff
     staff = client_of(app, stage.staff)
     assert "Consider checking with counsel" in staff.get(f"/drafts/{stage.letter_id}/publish").text
     html = ask_counsel(staff, stage)
-    with pytest.raises(Conflict, match="needs competition law review by counsel"):
+    with pytest.raises(Conflict, match="for competition law concerns before members can see it"):
         stage.publish()
     assert "1 item is awaiting review by counsel." in html
     assert "Counsel must review it" in html

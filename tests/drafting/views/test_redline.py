@@ -67,10 +67,7 @@ def test_a_company_that_signed_gets_what_changed_since_then_first(app: Flask, st
         in signed.get(f"/campaigns/{stage.campaign_id}/steps").text
     )
     stage.open()
-    assert (
-        f'href="{address}">View reasons and full comparison'
-        in signed.get(f"/rounds/{stage.round.id}/sign").text
-    )
+    assert f'href="{address}">View full comparison' in signed.get(f"/rounds/{stage.round.id}/sign").text
     notes = text_of(page(signed.get(address).text))
     assert "Another deadline." in notes
     assert "A word." in notes

@@ -57,9 +57,9 @@ def list_errors(parts: Parts, known: WizardContext = KNOWN, clauses: Sequence[Cl
         ("facts", "facts[1].exhibits", [], "facts[1].exhibits: Add or select an exhibit"),
         ("law", "jurisdictions", ["xx"], "jurisdictions: Select an option."),
         ("law", "frames", ["fair-use"], "frames: No clause rebuts"),
-        ("demands", "demands", [{}], "demands[1].clause: Select a demand or write your own"),
+        ("demands", "demands", [{}], "demands[1].clause: Either select a demand or write your own"),
         ("demands", "demands", [{"clause": "retired"}], "demands[1].clause: Select an option."),
-        ("demands", "demands", [{"clause": "answer-claims-by-channel"}], "channel.en: Enter where members should send their claims"),
+        ("demands", "demands", [{"clause": "answer-claims-by-channel"}], "channel.en: Enter a contact point for members’ claims"),
     ],
     ids=lambda value: str(value)[:20],
 )  # fmt: skip

@@ -79,7 +79,7 @@ def test_the_last_factor_stays_while_everybody_needs_one(app):
     browser.sets_up_a_second_factor()
     for_all(True)
     text = browser.post("/account/app/remove", 409, page="/account")
-    assert "Two-step verification is required. Add another" in text
+    assert "Two-step verification is required for your account. Add another" in text
     for_all(False)
     assert browser.post("/account/app/remove", page="/account") == "/account"
 
@@ -99,7 +99,7 @@ def test_an_administrator_sets_it_on_the_association_s_page(app):
     staff = Browser(app)
     staff.client = client_for(app, person.id, seat.id)
     text = staff.get("/association/edit")
-    assert "Always required for staff and officers" in staff.get("/settings/rules")
+    assert "Staff and officers must always use" in staff.get("/settings/rules")
     shown = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
     fields = {"name_en": "Fictional Content Alliance", "code": "FCA", "contact": "a@alliance.example",
               "language": "en", "order_rule": "gojuon"}  # fmt: skip

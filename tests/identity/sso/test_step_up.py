@@ -170,7 +170,7 @@ def test_an_act_that_binds_leads_to_a_factor_and_nothing_is_lost(pages, mina) ->
     from portal.identity.mfa import totp
 
     page = mina.get("/account/email")
-    assert "Continue to set up a passkey or authenticator app" in page
+    assert "Set up a passkey or authenticator app on the next page" in page
     led = mina.post("/account/email", 403, email="mina@new.mizuki.example")
     assert "you do not need to re-enter them" in led
     assert "mina@new.mizuki.example" in led
@@ -195,7 +195,7 @@ def test_a_sign_in_of_long_ago_is_renewed_at_the_company_before_the_first_factor
     link = unescape(re.search(r'href="(/oidc/[^"]+/again)"', page)[1])
     status, where, _ = back(pages, mina, away(mina, link))
     assert (status, where) == (303, "/account/second-factor")
-    assert "You are signed in again" in mina.get(where)
+    assert "You have signed in again" in mina.get(where)
     assert "opens in a new tab" not in mina.get(where)
     assert mina.sets_up_a_second_factor() == "/"
 

@@ -209,7 +209,7 @@ def test_a_refusal_is_a_page_with_a_way_on(world, browser) -> None:
     world.server.lies = claim(sub="u-9")
     status, _, text = back(world, browser, away(browser, f"/oidc/{world.provider}/start"))
     assert status == 403
-    assert "Sign in with your password and link your company account" in unescape(text)
+    assert "Sign in with your password, then link your company account" in unescape(text)
     assert "<h1>" in text
 
 

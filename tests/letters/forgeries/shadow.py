@@ -163,7 +163,7 @@ def shadow_hide_and_replace(letter: GenuineLetter) -> ForgedFile:
     return issue_prepared_pdf(letter, smuggled + pdf[pdf.rindex(b"startxref") :], other_table)
 
 
-@forgery(StepName.record, "added with the seal")
+@forgery(StepName.record, "added during sealing")
 def words_that_come_with_the_seal(letter: GenuineLetter) -> ForgedFile:
     """The letter is unchanged, but the seal's own update carries alternative content for later use."""
     from unittest.mock import patch

@@ -247,7 +247,7 @@ def a_time_stamp_taken_away(letter: GenuineLetter) -> bytes | None:
     return replace_cms(letter.pdf, signature.dump(force=True))
 
 
-@forgery(StepName.signature, "signature format does not match")
+@forgery(StepName.signature, "not in the format used for the seal")
 def one_certificate_more(letter: GenuineLetter) -> bytes:
     """The forger's certificate is included, in the hope that a validator will trust it."""
     signature = parse_cms(letter.pdf)

@@ -196,4 +196,4 @@ def test_member_and_staff_are_told_of_a_mention_while_the_vote_is_open(campaign)
     assert campaign.read(campaign.staff).count("answered without giving consent") == 2
     campaign.stage.sign(1)
     campaign.stage.sign(2)
-    assert "without consent" not in campaign.read(campaign.staff)
+    assert "without the necessary consent" not in campaign.read(campaign.staff)

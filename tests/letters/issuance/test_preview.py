@@ -134,7 +134,7 @@ def test_a_vote_that_leads_to_no_letter_has_no_draft(lite, house):
         round_id=lite.round.id,
         reason="The second demand is too wide.",
     )
-    with pytest.raises(Conflict, match="will not result in a letter"):
+    with pytest.raises(Conflict, match="No letter will be issued from this vote"):
         draft(lite, house)
     lite.open("2/3")
     with pytest.raises(NotFound):

@@ -144,7 +144,7 @@ def test_pages_and_programs_say_it(tmp_path, database, stage_of):
         assert "2 members have withdrawn" in "\n".join(checked.lines("en"))
         assert checked.as_json("en")["withdrawn_since"]["total"] == 2
         desk = client_of(app, stage.staff)
-        assert f"2 members have withdrawn from {reference}" in desk.get("/").text
+        assert f"2 members have withdrawn their approval of {reference}" in desk.get("/").text
         staff = desk.get(f"/issues/{issue.id}").text
         assert shown in staff
         assert hidden in staff

@@ -75,7 +75,7 @@ def test_other_scripts_are_never_misread_silently(encoding):
 def test_a_close_result_names_the_alternative_until_the_user_chooses():
     data = as_list("駅前").encode("euc_jp")
     (notice,) = open_table(data, max_rows=9).notices
-    assert "but may be" in str(notice.message)
+    assert "but its encoding may be" in str(notice.message)
     table = open_table(data, ReadOptions("euc_jp"), max_rows=9)
     assert (table.grid.columns[0][1], table.notices) == ("駅前", ())
 

@@ -48,12 +48,12 @@ def test_a_roster_is_read_without_warnings(text, expected):
 @pytest.mark.parametrize(
     ("heading", "cell", "cause"),
     [
-        ("country", "Atlantis", "default to Japan"),
+        ("country", "Atlantis", "defaults to Japan"),
         ("email", "ask Jo", "not a valid email address"),
         ("法人番号", "8.01E+12", "shortened"),
         ("lei", "12345", "valid 20-character LEI"),
         ("kana", "楓", "without kanji"),
-        ("code", "a b", "The code can contain only"),
+        ("code", "a b", "The member code can contain only"),
         ("category", "#N/A", "spreadsheet error"),
         ("kind", "gold", "Enter “company” or “association”"),
         ("name_ja", "TBD", "placeholder"),

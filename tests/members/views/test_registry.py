@@ -301,7 +301,7 @@ def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
     home = staff.get("/")
     assert "山田 一郎 suggested inviting 水城 彩 (aya@mizuki.example) instead." in home
     here = re.search(r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite colleague', home).group(1)
-    assert "anyone with the link could have suggested them" in staff.get(here)
+    assert "anyone with the invitation link could have made the suggestion" in staff.get(here)
     staff.post(f"{here}/named", page=here)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 2
     assert "suggested inviting" not in staff.get("/")
@@ -328,7 +328,9 @@ def test_a_wrong_address_is_mended(staff, stranger, tmp_path):
     (first,) = read_invitation_tokens(tmp_path / "outbox")
     (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     path = f"/invitations/{sent.id}/address"
-    assert "Enter a different email address" in staff.post(path, 422, email="X@mizuki.example", name="")
+    assert "not the one this invitation was sent to" in staff.post(
+        path, 422, email="X@mizuki.example", name=""
+    )
     assert "not a valid email address" in staff.post(path, 422, email="nobody", name="")
     staff.post(path, email="aya@mizuki.example", name="水城 彩")
     stranger.get(f"/invitation/{first}")

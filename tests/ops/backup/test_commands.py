@@ -25,8 +25,8 @@ def test_from_one_folder_into_another(tmp_path):
     assert written.exit_code == 0, written.output
     done = run(new, "restore", str(file), "--keys", str(passphrase))
     assert done.exit_code == 0, done.output
-    assert "Restored the backup from" in done.output
-    assert "Do not add to the log if the old installation signed it" in done.output  # nothing here can tell
+    assert "Restored the backup dated" in done.output
+    assert "do not add entries to the restored log" in done.output  # nothing here can tell
     one, other = (from_environment({"RENSHO_DATA": str(folder)}) for folder in (old, new))
     assert replace(other, data_dir=one.data_dir, database_url=one.database_url) == one  # the secret, too
     assert "BAD" not in run(new, "doctor").output  # it starts, and its log is its own

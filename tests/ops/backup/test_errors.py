@@ -65,7 +65,7 @@ def test_without_the_keys_a_log_cannot_go_on(backup, house, empty):
         put_back(backup, there)
     shutil.rmtree(there.settings.keys_dir)
     shutil.copytree(house.settings.keys_dir, there.settings.keys_dir)
-    with pytest.raises(PortalError, match="needs the secret key used for this backup"):
+    with pytest.raises(PortalError, match="needs the secret key that was in use"):
         put_back(backup, replace(house, settings=replace(there.settings, secret_key="s" * 40)))
     assert put_back(backup, open_installation(there.settings)).entries == done.entries
 

@@ -103,10 +103,10 @@ def test_the_act_says_which_frame_was_shown(lite):
 
 def test_another_frame_than_the_rounds_is_refused(lite):
     lite.open()
-    with pytest.raises(StaleDataError, match="recipient, order of signatories"):
+    with pytest.raises(StaleDataError, match="the exhibits or the order of signatories"):
         lite.sign(0, shown=replace(lite.shown(lite.member_ids[0]), frame="sha256:" + "0" * 64))
     lite.carry()
-    with pytest.raises(StaleDataError, match="recipient, order of signatories"):
+    with pytest.raises(StaleDataError, match="the exhibits or the order of signatories"):
         db.run(
             signoffs.countersign_letter,
             lite.officers[0],
@@ -222,7 +222,10 @@ def test_the_rule_names_no_other_member_to_a_member(lite):
     ids = lite.member_ids
     lite.open({"kind": "must_include", "members": [ids[0], ids[1]]})
     here = {"round_id": lite.round.id}
-    for n, expected in ((0, "Company 0, Inc. and a member named"), (2, "2 members named by the association")):
+    for n, expected in (
+        (0, "Company 0, Inc. and a member specified"),
+        (2, "2 members specified by the association"),
+    ):
         act = lite.signatories[ids[n]]
         views = [
             db.read(signoffs.get_round, act, **here),
@@ -293,7 +296,7 @@ def test_an_answer_that_changed_is_read_before_the_reservation_is_lifted(site): 
     old = re.search(r'name="shown"[^>]*value="([^"]*)"', site.get(member, path)).group(1)
     db.run(signoffs.answer_reservation, staff, reservation_id=one.id, answer="We leave it.")
     page = site.post(member, path, 422, shown=old).get_data(as_text=True)
-    assert page.count("reply has changed. Read it again.") == 1
+    assert page.count("reply has changed. Read the updated reply.") == 1
     assert "We leave it." in page
     site.post(member, path)
 

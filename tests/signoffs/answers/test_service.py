@@ -50,7 +50,7 @@ def test_the_same_form_with_another_answer_is_not_taken_for_the_first(lite):
         ("decline", {"reason": "No."}), ("approve_with_reservation", {"reservation": SOFTER}),
         ("approve", {"consents": {**first.signoff.consents.as_json(), "naming": "unnamed"}}),
     ):  # fmt: skip
-        with pytest.raises(StaleDataError, match="already submitted with this form"):
+        with pytest.raises(StaleDataError, match="already been submitted with a different answer"):
             lite.sign(0, other, key=key, **more)
     key = new_id()
     reserved = lite.sign(1, "approve_with_reservation", key=key, reservation=SOFTER)

@@ -231,7 +231,7 @@ def test_what_carries_meaning_is_refused_and_the_rest_is_looked_at(lite):
     with pytest.raises(Conflict, match="Another correction is awaiting"):
         propose(lite)
     other = second(lite)
-    with pytest.raises(ValidationError, match="only fixes a typo"):
+    with pytest.raises(ValidationError, match="fixes a typo and nothing more"):
         confirm(lite, one, other, accepted=())
     db.run(
         corrections.discard_correction,

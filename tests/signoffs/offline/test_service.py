@@ -175,9 +175,9 @@ def test_nobody_confirms_for_a_company_of_their_own_nor_their_own_word(voting):
     entered = enter(voting)
     both = somebody("Both")
     somebody("Both", voting.member_ids[0], (Role.viewer,), both.person_id)
-    with pytest.raises(Forbidden, match="one of this company’s users"):
+    with pytest.raises(Forbidden, match="because you are one of its users"):
         confirm(voting, entered, both)
-    with pytest.raises(Forbidden, match="one of this company’s users"):
+    with pytest.raises(Forbidden, match="because you are one of its users"):
         enter(voting, act=both)
     with pytest.raises(Forbidden, match="your own answer"):
         confirm(voting, entered, somebody("hanako yamada"))

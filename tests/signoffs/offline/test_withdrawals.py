@@ -103,7 +103,7 @@ def test_it_is_recorded_and_confirmed_from_the_status_page(site):
     status = f"/rounds/{stage.round.id}"
     path = f"{status}/heard/{stage.member_ids[0]}/withdrawal"
     assert path in site.get(stage.staff, status)
-    assert "the quorum is not met" not in site.get(stage.staff, path)
+    assert "the quorum will no longer be met" not in site.get(stage.staff, path)
     with site.app.test_request_context():
         now = datetime.now(UTC).astimezone(get_user_timezone())
     fields = {

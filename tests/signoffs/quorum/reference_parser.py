@@ -16,7 +16,7 @@ _SHARE = re.compile(
 _CATEGORY = re.compile(r"at least (\d+) members? in the category “([^”]*)” approves?")
 _COUNT = re.compile(r"at least (\d+) members? approves?")
 _DECLINES = re.compile(r"at most (\d+) members? declines?")
-_WORKS = re.compile(r"approving members list at least (\d+) works?")
+_WORKS = re.compile("the approving members have listed at least (\\d+) works?")
 _NAMES = re.compile(r"((?:m\d+(?:, | and )?)+) approves?")  # fmt: skip
 
 
@@ -28,7 +28,7 @@ class RuleSentenceEvaluator:
         assert match, sentence
         self.rest, abstentions, reservations = match.groups()
         abstainers_decline = {
-            "Abstentions count as declining.": True, "Abstentions are excluded from the count.": False,
+            "Members that abstain are counted as declining.": True, "Abstentions are excluded from the count.": False,
         }[abstentions]  # fmt: skip
         reserved_counts = {
             "Approvals with a reservation are counted.": True,

@@ -79,7 +79,7 @@ def test_the_evidence_says_declared_and_never_verified(app, vote):
     assert printed["assurance"] == "Standard"
     assert printed["signed_in_with"].startswith("Emailed code")
     shown = [label.render("en") for label, _value in describe_receipt_authority(receipt, "en")]
-    assert "Authority declared by the signer" in shown
+    assert "Signing authority declared by the signer" in shown
     assert "verified" not in json.dumps([receipt, printed, shown])
 
 

@@ -61,7 +61,7 @@ def lead_somewhere(site, me, *pages):
 def test_the_campaigns_page_leads_from_leaving_to_withdrawing(site):
     round_id, me, home = open_vote(site), site.member(0), f"/campaigns/{site.stage.campaign_id}"
     page = site.get(me, home)
-    assert "To leave, decline the letter and wait for the vote to end." in page
+    assert "To leave the campaign, answer “Decline” and wait for the vote to end." in page
     assert f'href="/rounds/{round_id}/sign"' in page
     for n in range(3):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
@@ -93,4 +93,6 @@ def test_who_has_left_keeps_the_text_its_answer_and_its_receipt_and_can_withdraw
     assert f'href="{here}/sign"' in steps
     lead_somewhere(site, me, f"{here}/sign", mine, f"{here}/withdraw", f"{home}/steps", home)
     site.post(me, f"{here}/withdraw")
-    assert "after the letter was numbered. The letter is unchanged" in site.get(me, f"{here}/sign")
+    assert "after the letter was given a reference number. The letter is unchanged" in site.get(
+        me, f"{here}/sign"
+    )

@@ -41,7 +41,7 @@ def test_the_whole_way_to_a_frozen_letter(stage):
     stage.sign(1)
     stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
     assert stage.round.state is RoundState.carried
-    with pytest.raises(Conflict, match="not yet have all required countersignatures"):
+    with pytest.raises(Conflict, match="not yet have all the required countersignatures"):
         stage.freeze()
     assert stage.countersign(0).state == "open"
     assert stage.countersign(0).signatures == stage.countersign(0).signatures  # twice pressed, once signed
@@ -441,7 +441,7 @@ def test_readiness_stops_a_round(lite):
     with pytest.raises(ValidationError):
         lite.open(officers_needed=0)
     db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
-    with pytest.raises(Conflict, match="was abandoned"):
+    with pytest.raises(Conflict, match="was discarded"):
         lite.open()
 
 
@@ -501,7 +501,7 @@ def test_countersigning_shows_the_text_it_is_for(lite):
             frame_digest=lite.round.frame_digest,
         )
     lite.countersign()
-    with pytest.raises(Conflict, match="all required countersignatures"):
+    with pytest.raises(Conflict, match="all the required countersignatures"):
         lite.countersign(1)
 
 

@@ -48,7 +48,7 @@ def test_a_ready_letter_may_be_voted_on():
 @pytest.mark.parametrize(
     ("change", "code", "standing", "word"),
     [
-        ({"abandoned": True}, "letter", Severity.stop, "was abandoned"),
+        ({"abandoned": True}, "letter", Severity.stop, "was discarded"),
         ({"revision": None}, "revision", Severity.stop, "no published revision"),
         (
             {"text": (CheckResult("slots", Severity.stop, msg("A place is empty."), "text"),)},

@@ -150,8 +150,8 @@ def test_the_member_is_asked_to_confirm_and_the_vote_waits_for_it(site, stage):
     assert OUTSIDER in [recipient for recipient, _ in list_mail("signoffs/works_replaced")]
     assert run_worker(stage) == "open"
     path, me = f"/rounds/{stage.round.id}", site.member(2)
-    assert "signed with submission 1 of its list (2 works)" in site.get(me, f"{path}/sign")
-    assert "Review it and sign again" in site.client(me).get("/", follow_redirects=True).text
+    assert "signature covers submission 1 of its list (2 works)" in site.get(me, f"{path}/sign")
+    assert "Review the list and sign again" in site.client(me).get("/", follow_redirects=True).text
     assert "Signed: submission 1. Not signed: submission 2." in site.get(stage.staff, path)
     stage.sign(2)
     assert run_worker(stage) == "carried"
@@ -231,7 +231,7 @@ def test_changes_are_shown_before_countersigning_and_issuing(site, stage):
     for target in (path, f"/rounds/{stage.round.id}/issue"):
         response = site.client(officer).post(target, data=outdated)
         assert "withdrawn its approval or removed works" in response.text
-        assert "No longer a signatory" in response.text
+        assert "no longer a signatory" in response.text
     site.post(officer, path)
     path = f"/letters/{stage.letter_id}/issue"
     page = site.get(stage.staff, path)

@@ -117,12 +117,12 @@ def test_whoever_cannot_sign_is_told_whom_to_ask(site):
         (
             "gojuon",
             "カブシキガイシャガクエンシャ",
-            "Listed under カ (reading: カブシキガイシャガクエンシャ).",
+            "Listed under カ (phonetic name: カブシキガイシャガクエンシャ).",
         ),
         ("gojuon", "", "Listed alphabetically as “Gakuen, Inc.”."),
         ("alphabetical", "ガクエン", "Listed alphabetically as “Gakuen, Inc.”."),
-        ("category", "ガクエン", "Listed under カ within its category (reading: ガクエン)."),
-        ("associations_first", "ガクエン", "Listed under カ (reading: ガクエン)."),
+        ("category", "ガクエン", "Listed under カ within its category (phonetic name: ガクエン)."),
+        ("associations_first", "ガクエン", "Listed under カ (phonetic name: ガクエン)."),
     ],
 )
 def test_where_a_company_is_listed(rule, reading, told):
@@ -160,8 +160,8 @@ def test_other_members_read_only_the_names_that_may_be_public(site):
 @pytest.mark.parametrize(
     ("visibility", "told"),
     [
-        ("nothing", "They cannot see your answer or how many members have answered."),
-        ("counts", "not approved or not answered, but no names"),
+        ("nothing", "Other members cannot see your answer or how many members have answered."),
+        ("counts", "have yet to answer. No names are shown"),
         ("names", "name only if you approve and agree to be named publicly"),
     ],
 )
@@ -183,15 +183,15 @@ def test_it_promises_changes_until_the_vote_ends_and_withdrawing_until_the_numbe
     assert "You can change your answer until the vote closes, and withdraw it until the letter" in page
     site.post(me, path, **SIGN)
     page = site.get(me, path)
-    assert "You can change it below until the vote ends." in page
+    assert "You can change your answer below until the vote ends." in page
     assert "Withdraw answer</a></p>" in page  # a link of its own, no piece of a sentence
     site.post(site.member(1), path, **SIGN)
     assert "you cannot sign again after withdrawing" not in site.get(me, f"/rounds/{round_id}/withdraw")
     site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     page = site.get(me, path)
-    assert "You can change it" not in page
+    assert "You can change your answer below" not in page
     assert "You can change your answer" not in page
-    assert "You can withdraw it until the letter has a reference number." in page
+    assert "You can withdraw your answer until the letter is given a reference number." in page
     assert "you cannot sign again after withdrawing" in site.get(me, f"/rounds/{round_id}/withdraw")
 
 
@@ -213,7 +213,7 @@ def test_a_letter_that_went_back_is_not_called_carried(site):
         site.post(site.member(n), path, **SIGN)
     site.post(site.stage.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     steps = f"/campaigns/{site.stage.campaign_id}/steps"
-    assert "An officer of the association countersigns" in site.get(me, path)
+    assert "An officer of the association will countersign" in site.get(me, path)
     assert "Your company has answered." in site.get(me, steps)
     db.run(
         signoffs.return_letter_to_drafting,
@@ -225,7 +225,7 @@ def test_a_letter_that_went_back_is_not_called_carried(site):
     assert "the officers did not countersign" in page
     for untrue in (
         "Not for members.",
-        "An officer of the association countersigns",
+        "An officer of the association will countersign",
         "can withdraw",
     ):
         assert untrue not in page
@@ -269,7 +269,7 @@ def test_an_answer_that_may_be_placed_is_not_said_not_to_be(site, monkeypatch):
         patch.setattr(db.transactions, "_commit", unheard)
         answer = member.post(path, data=fields)
     assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
-    assert "first check whether it was processed" in answer.text
+    assert "check whether it was processed" in answer.text
     assert not re.search("not placed|Not done", answer.text)
     assert "<dt>Your company’s answer</dt><dd>Approve</dd>" in answer.text
     assert "<dd>Name us publicly</dd>" in answer.text

@@ -18,7 +18,7 @@ def test_from_the_slip_to_the_objection(site):  # noqa: F811
 
     wrong = {name: text.replace("do not oppose", "oppose") for name, text in sent.items()}
     page = site.post(staff, f"{vote}/correct", 422, **wrong, reason="A <comma>.").get_data(as_text=True)
-    assert "Change to a negation" in page
+    assert "Change involving a negative (such as “not”)" in page
     assert "A &lt;comma&gt;." in page
     assert "The Members oppose" in page
 

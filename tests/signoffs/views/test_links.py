@@ -108,7 +108,7 @@ def test_the_link_alone_shows_the_letter_and_no_answers(site, round_id):
     assert response.headers["Referrer-Policy"] == "strict-origin"
     assert "Thank you for your help." in response.text
     assert read_defaults(response.text)["naming"] == "public"
-    for secret in ("Company 1", "/signoffs/", EMAIL, "Members who have approved"):
+    for secret in ("Company 1", "/signoffs/", EMAIL, "Members that have approved"):
         assert secret not in response.text
     assert signer.client.get(f"{signer.path}/code").location == signer.path
     assert signer.client.get(f"{signer.path}/preview.pdf").data.startswith(b"%PDF")

@@ -87,7 +87,7 @@ def test_a_logo_is_bound_to_the_signoff_and_stays_out_of_editions_that_do_not_na
         sign(site, round_id, n, naming=naming)
     assert get_answer(site, round_id, 2).printed == {}
     upload(site, 0, "black")
-    assert "signed with a different logo" in site.get(site.member(0), f"/rounds/{round_id}/sign")
+    assert "had a different logo" in site.get(site.member(0), f"/rounds/{round_id}/sign")
     assert logos[0]["file"] in db.read(lambda session, _act: list_required_digests(session), site.stage.staff)
     printed = images.load_record_images(
         {
@@ -111,7 +111,7 @@ def test_a_logo_that_changed_after_the_page_was_opened_must_be_seen_first(site):
     fields = read_defaults(site.get(me, path))
     new = upload(site, 0, "blue")
     page = site.post(me, path, 422, **fields).text
-    assert page.count("job title or logo has changed") == 1
+    assert page.count("or the company’s logo, has changed") == 1
     assert get_answer(site, round_id) is None
     image = f"/members/{me.member_id}/logo.png?of="
     assert [site.client(me).get(image + logo["drawn"]).status_code for logo in (old, new)] == [404, 200]
@@ -159,7 +159,7 @@ def test_signers_and_legal_names_are_printed_only_where_the_member_is_named(site
     assert "海角动画有限公司" in signer.client.get(signer.path).text
     assert signer.client.get(f"{signer.path}/logo.png").status_code == 404
     page = signer.confirm(signer.start())  # The scenario has a works list, which the link did not show.
-    assert "job title or logo has changed" not in page.text
+    assert "or the company’s logo, has changed" not in page.text
     signer.send(page, f"/rounds/{round_id}/sign", title="General Counsel")
     sign(site, round_id, 1, naming="addressee")
     first, second = project(site, round_id, "addressee")[0]["signatories"]["named"]

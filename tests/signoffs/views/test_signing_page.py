@@ -86,7 +86,7 @@ def test_an_invited_member_can_comment(site):
 def test_replacing_the_list_after_signing_asks_for_a_new_signature(site, monkeypatch):
     monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # The stage fakes it.
     round_id, me = open_vote(site), site.member(0)
-    path, warning = f"/rounds/{round_id}/sign", "Your works list changed after your company signed."
+    path, warning = f"/rounds/{round_id}/sign", "Your works list has changed since your company signed."
     site.client(me).post(f"/rounds/{round_id}/works/confirm", data=upload(site, round_id, "Title\nFirst"))
     site.post(me, path, **SIGN)
     signed = get_answer(site, round_id).submission_id

@@ -56,13 +56,13 @@ def test_an_approval_without_authority_is_pointed_out_and_voided(site):
         assert "Never had authority." in site.get(act, page)
     assert path in site.get(staff, f"{status}/countersign")
 
-    assert "not reinstated" in site.get(staff, path)
+    assert "will not be reinstated" in site.get(staff, path)
     site.post(staff, path, 422, reason="")
     site.post(staff, path, reason=REASON)
     for page in (status, f"{status}/countersign"):
         text = site.get(officer, page)
         assert REASON in text
-        assert "not reinstated" in text
+        assert "will not be reinstated" in text
         assert "Check these approvals" not in text
     voiding = db.read(
         lambda s, _: signoffs.list_signoff_history(s, stage.round.id, approval.member_id), staff
@@ -72,7 +72,7 @@ def test_an_approval_without_authority_is_pointed_out_and_voided(site):
     for page in (f"{status}/sign", f"/signoffs/{approval.id}", f"/signoffs/{voiding.id}"):
         text = site.get(colleague, page)
         assert REASON in text
-        assert "has withdrawn" not in text
+        assert "Withdrew" not in text
     assert REASON not in site.get(site.member(1), f"{status}/sign")
     assert "no longer" in site.get(staff, path)
 
@@ -87,7 +87,7 @@ def test_an_ended_seat_is_doubtful_and_a_leaver_is_only_noted(site):
     db.run(members.accept_invitation, visitor(), token=_newest_token(), name="Successor", password=PASSWORD)
     assert sorted(list_changes(stage)) == ["left", "left", "removed"]
     page = site.get(stage.officers[0], f"/rounds/{stage.round.id}/countersign")
-    assert page.count("access was removed after they signed") == 1
+    assert page.count("signed, but their access was later removed") == 1
     assert page.count("is no longer a signer for") == 2
 
 

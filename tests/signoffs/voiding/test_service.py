@@ -183,7 +183,7 @@ def test_the_receipts_say_that_it_was_voided_and_verify(lite, key):
         assert verify_receipt_pdf(pdf, proof, key.vkey).holds
         text = extract_pdf_text(pdf, "-raw")
         assert "VOID." in text
-        assert "has withdrawn" not in text
+        assert "Withdrew" not in text
 
     proof = get_proof(approval)
     assert not verify_receipt_pdf(layout_v1.render_pdf(proof, "en"), proof, key.vkey).holds

@@ -143,7 +143,7 @@ def test_fifty_at_a_time(app):
     )
     assert taken.headers["Location"] == f"{home}/readings"
     again = one.get(f"{home}/readings")
-    assert "1 reading saved." in text_of(page(again.text))
+    assert "1 phonetic title saved." in text_of(page(again.text))
     assert 'name="work-1"' not in again.text
     assert 'name="work-2"' in again.text
     assert rows(stage)[0].reading == "ウミ"
@@ -156,9 +156,11 @@ def test_the_form_of_one_work_says_how_it_is_probably_read(app):
     stage = make_works_scenario()
     stage.fill(stage.one, ROCKET, TYPED)
     one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    assert "Check the suggested reading: シオサイロケット." in text_of(page(one.get(f"{home}/rows/1").text))
+    assert "Check the suggested phonetic title: シオサイロケット." in text_of(
+        page(one.get(f"{home}/rows/1").text)
+    )
     for path in (f"{home}/rows/2", f"{home}/rows/new"):
-        assert "Check the suggested reading" not in text_of(page(one.get(path).text))
+        assert "Check the suggested phonetic title" not in text_of(page(one.get(path).text))
 
 
 def test_without_the_dictionary_the_page_says_how_to_install_it(app, monkeypatch):

@@ -366,7 +366,7 @@ WARNED = {
     "an unknown kind": ("A,unheard of", "don’t recognise the type"),
     "a month too many": ("A,,2001-13", "not a valid date"),
     "a day too many": ("A,,2001-02-29", "not a valid date"),
-    "a year that is none": ("A,,20x1", "is not a date"),
+    "a year that is none": ("A,,20x1", "is not a valid date"),
     "a wrong check digit": ("A,,,9784088725094", "check"),
     "an address that runs a program": ("A,,,,javascript:alert(1)", "not a valid URL"),
     "an address that is none": ("A,,,,catalogue", "not a valid URL"),

@@ -232,7 +232,7 @@ def test_a_long_list_can_be_looked_through_from_the_page(app, monkeypatch):
     monkeypatch.setattr(duplicates, "MAX_INLINE_SCAN_ROWS", 2)
     one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
     stage.fill(stage.one, MIST, ROCKET, MIST)
-    assert "This can take a minute." in shown(one.get(f"{home}/doubles"))
+    assert "The check can take a minute." in shown(one.get(f"{home}/doubles"))
     answer = submit(one, f"{home}/doubles/look", on=f"{home}/doubles")
     assert answer.status_code == 303
     app.extensions["rensho-worker"]().drain(datetime.now(UTC))

@@ -292,7 +292,7 @@ def test_a_long_file_is_read_and_given_back_with_remarks_by_the_worker(app, memb
 def test_a_warning_keeps_the_listed_value_and_is_in_the_error_report(member):
     member.stage.fill(member.stage.one, WorkRow("霧", kind=WorkKind.tv, published="2011"))
     member.gives("題名,種別,年\n霧,テレビ,20x1\n".encode())
-    assert "is not a date" in member.client.get(f"{member.home}/remarks").text
+    assert "is not a valid date" in member.client.get(f"{member.home}/remarks").text
     member.sends("/confirm", do="replace")
     assert member.works() == [("霧", "2011")]
 
