@@ -103,7 +103,7 @@ JOB_LABELS: dict[str, LazyMessage] = {
     "letters.publish": msg("Publishing an embargoed letter"),
     "works.index": msg("Indexing works for search"),
     "signoffs.report_list_change": msg("Asking members to confirm a changed works list"),
-    "works.tell_of_claims": msg("Notifying members of shared works"),
+    "works.tell_of_claims": msg("Notifying members about shared works"),
 }
 MESSAGE_TABLE = TableSpec(
     columns=(

@@ -77,7 +77,7 @@ def test_refusals_are_sentences_and_a_status(run, monkeypatch):
     monkeypatch.setattr(client, "RETRY_DELAYS", ())
     for result, said in (
         (run("create-member", "category=games"), "names: This field is required."),
-        (run("create-member", "weight:=x"), "cannot be read"),
+        (run("create-member", "weight:=x"), "Invalid field"),
         (run("list-members", "-c", "nmae"), "names.ja"),
         (run("list-members", PORTAL_TOKEN="x", LC_ALL="ja_JP.UTF-8"), "トークン"),
         (run("list-members", PORTAL_URL="http://localhost:1"), "Could not connect to"),

@@ -236,7 +236,7 @@ def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
     with pytest.raises(log.LogInconsistentError, match="has 0 entries, but a signed checkpoint covers 5"):
         start(key)
     db.run(add, ACT, count=5, start=50)  # as many, but another history
-    with pytest.raises(log.LogInconsistentError, match="differs"):
+    with pytest.raises(log.LogInconsistentError, match="does not match the signed checkpoint"):
         start(key)
     db.run(add, ACT, count=3)
     with pytest.raises(log.LogInconsistentError, match="differs"):

@@ -92,7 +92,7 @@ def test_recipients_must_be_printable(sqlite_database):
     for key, lines, message in (
         ("cc", ["Minister \U00020000"], "U+20000"),
         ("cc", ["x"] * 21, "no more than 20 recipients"),
-        ("cc", ["x" * 201], "200 characters or fewer"),
+        ("cc", ["x" * 201], "no more than 200 characters"),
         ("recipients", ["省" * 200] * 3, "do not fit"),
     ):
         with pytest.raises(ValidationError) as error:

@@ -82,7 +82,7 @@ def capture_works_preview(member: Person, folder: Path) -> None:
     table.write_text(WORKS, encoding="utf-8-sig")
     member.clicks("Works")
     member.gives_the_file("File", table)
-    member.clicks("Read file")
+    member.clicks("Preview import")
     capture_both_languages(member, "works-preview")
 
 
@@ -112,7 +112,7 @@ def capture_issue(staff: Person, officer: Person, folder: Path) -> Path:
     staff.clicks("View issued letter")
     staff.waits_for("Schedule of works (CSV)")
     capture_both_languages(staff, "letter-issued")
-    staff.clicks("Publish public edition")
+    staff.clicks("Publish letter")
     return staff.downloads("Letter (PDF", "Recipient edition", folder)
 
 

@@ -130,7 +130,7 @@ def test_what_was_accepted_stays_and_what_is_missing_is_said(app):
     assert some.status_code == 422
     said = text_of(page(some.text))
     assert "2 exhibits added." in said
-    assert "Exhibit 3, Capture time: The capture date cannot be in the future." in said
+    assert "Exhibit 3, Time captured: The capture date cannot be in the future." in said
     assert "Exhibit 2: Select a file." in said
     assert "typed meanwhile" in some.text
     assert [one.number for one in kept(stage)] == [1, 4]

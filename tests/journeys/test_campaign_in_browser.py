@@ -236,7 +236,7 @@ def the_member_accepts_from_the_mail(naoko: Person) -> None:
 
 
 def the_member_joins_from_the_mail(naoko: Person) -> None:
-    naoko.opens_the_mail("Invitation for Takahashi Eizo Inc. to take part")
+    naoko.opens_the_mail("Takahashi Eizo Inc. is invited to take part")
     naoko.follows_the_link("/campaigns/")
     naoko.sees("A service returns clips that show our members' characters.")
     naoko.clicks("Take part")

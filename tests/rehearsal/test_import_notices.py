@@ -35,7 +35,7 @@ def test_text_lists_are_found_and_a_second_file_is_reported(given):
     result = read(given)
     assert result.lists["eclair"].name.lower() == "eclair.txt"
     (notice,) = result.notices
-    assert "yoshida.txt: File skipped" in str(notice)
+    assert "yoshida.txt: This file was skipped" in str(notice)
 
 
 def test_bad_optional_cells_are_warnings(given):

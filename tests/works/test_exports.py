@@ -231,7 +231,7 @@ def test_the_page_offers_every_format_and_says_what_is_left_out(app):
     for words in (
         "Includes 2 works",
         "1 work has an opt-out but no URL",
-        "1 work has no text and data mining opt-out",
+        "1 work has not been opted out of text and data mining",
     ):
         assert words in text
     for kind in exports.EXPORT_FORMATS:

@@ -66,7 +66,7 @@ def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
 
     assert "1 uploaded row has errors." in text
     row = f"{home}/mend/1"
-    assert "“20x1” is not a date." in shown(one.get(row))
+    assert "“20x1” is not a valid date." in shown(one.get(row))
     version = re.search(r'name="version"[^>]*value="(\d+)"', one.get(row).text).group(1)
     fields = {
         "title": "潮騒ロケット",

@@ -4,8 +4,7 @@ Implements the authorization code flow of OpenID Connect Core 1.0 with PKCE S256
 identification (RFC 9207) and the recommendations of RFC 9700. Authlib builds the authorization request and
 checks most claims. The checks it omits are added here, each citing the section that requires it.
 
-This module does not use the database: `portal.identity.sso.login` stores state and identifies the user. It is
-the only module that imports authlib and joserfc.
+This module does not use the database: `portal.identity.sso.login` stores state and identifies the user.
 """
 
 from __future__ import annotations

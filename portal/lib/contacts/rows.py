@@ -54,7 +54,12 @@ def read_rows(table: MappedTable, too_long: Collection[int], *, has_header: bool
         if line in too_long and has_header:
             problems.append(msg("This line has more cells than there are columns."))
         elif line in too_long:
-            problems.append(msg("This line has too many cells. Add a header row."))
+            problems.append(
+                msg(
+                    "This line has too many cells. Remove the extra cells, or add a header row naming each "
+                    "column."
+                )
+            )
         name = _TRAILING_HONORIFIC.sub("", name)
         rows.append(ContactRow(line, {**values, "name": name, "email": email}, tuple(problems)))
     return tuple(rows)

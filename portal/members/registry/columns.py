@@ -96,7 +96,7 @@ _FIELDS: Final = (
     TableField(
         "name_kana", msg("Phonetic name (katakana)"),
         ("name_kana", *_qualify_names(*READING_HEADINGS), "reading", "kana", "furigana", *READING_HEADINGS,
-         "カナ名称"),
+         "カナ名称", "phonetic name"),
     ),
     TableField(
         "category", msg("Category"),

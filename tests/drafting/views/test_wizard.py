@@ -210,7 +210,7 @@ def test_an_argument_that_no_longer_fits_the_law_is_named_and_can_be_taken_out(
     begun = fields(staff.get(address(stage)).text)
     staff.post(address(stage, "begin"), data={**begun, "source": "us"})
     shown = send(staff, address(stage, "law"), 422, jurisdictions="jp")
-    assert "No clause rebuts “Training is fair use”" in errors(shown)["frames"]
+    assert "No clause rebuts the argument “Training is fair use”" in errors(shown)["frames"]
     look = staff.get(address(stage, "look")).text
     assert f'href="{address(stage, "law")}?lacks=yes"' in look
     shown = staff.get(address(stage, "law")).text

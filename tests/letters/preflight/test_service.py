@@ -37,7 +37,7 @@ def test_an_unprintable_category_stops_the_vote_and_links_to_the_member(portal):
     for page in portal.list_pages_before_the_vote():
         assert "U+20000" in page
         assert f"/members/{member_id}/edit" in page
-    with pytest.raises(Conflict, match=r"VTuber.*U\+20000"):
+    with pytest.raises(Conflict, match=r"U\+20000.*VTuber"):
         portal.open()
     portal.update(Member, member_id, category="VTuber")
     portal.open()

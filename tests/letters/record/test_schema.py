@@ -201,7 +201,7 @@ def test_typed_mentions_are_found():
         ((*SIGNATORIES, SIGNATORIES[0]), (), {}, "one voice"),
         (SIGNATORIES, (ScheduledWork(("m9",), "t", {}, "tv"),), {}, "no signatory"),
         (SIGNATORIES, (ScheduledWork((), "t", {}, "tv"),), {}, "nobody"),
-        (SIGNATORIES, (), {"subject": {"en": "x"}}, "in every language"),
+        (SIGNATORIES, (), {"subject": {"en": "x"}}, "missing in one"),
         (SIGNATORIES, (), {"prevails": "fr"}, "prevails"),
         (SIGNATORIES, (), {"quorum": make_letter_content(3).quorum}, "as many signatories"),
         ((replace(SIGNATORIES[0], names={}),), (), {}, "needs a name"),

@@ -270,8 +270,11 @@ def test_a_file_becomes_lines(staff):
     assert "mizuki\taya@mizuki.example" in text
     fields = {
         name: html.unescape(value)
-        for name, value in re.findall(r'name="(import-state|previewed|table|lines)" value="([^"]*)"', text)
+        for name, value in re.findall(r'name="(import-state|previewed|table)" value="([^"]*)"', text)
     }
+    fields["lines"] = html.unescape(
+        re.search(r'name="lines"[^>]*>\r?\n?(.*?)</textarea>', text, re.DOTALL)[1]
+    )
     text = staff.post("/members/invitations", 422, **fields, roles="viewer", language="ja", encoding="utf-8")
     assert "Will be invited" in text  # The file is read as before if the chosen encoding does not fit.
 
@@ -296,11 +299,11 @@ def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
     assert stranger.post(path, **named) == path
     assert "We have not contacted your colleague" in stranger.get(
         path
-    ) or "ご紹介ありがとうございます" in stranger.get(path)
+    ) or "ご紹介いただいた方には" in stranger.get(path)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 1  # nobody was written to
     home = staff.get("/")
     assert "山田 一郎 suggested inviting 水城 彩 (aya@mizuki.example) instead." in home
-    here = re.search(r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite colleague', home).group(1)
+    here = re.search(r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite suggested colleague', home).group(1)
     assert "anyone with the invitation link could have made the suggestion" in staff.get(here)
     staff.post(f"{here}/named", page=here)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 2

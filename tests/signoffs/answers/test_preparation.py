@@ -92,7 +92,7 @@ def test_two_people_are_two_people(voting):
         voting.sign(0)
     clerk = colleague(voting, Role.contributor)
     prepare(voting, clerk)
-    with pytest.raises(Conflict, match="as Clerk prepared it"):
+    with pytest.raises(Conflict, match="prepared by Clerk without changing it"):
         voting.sign(0, consents={**CONSENTS, "naming": "unnamed"})
     with pytest.raises(Conflict, match="as Clerk prepared it"):
         voting.sign(0, "decline", reason="x")

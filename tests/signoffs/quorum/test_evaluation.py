@@ -282,7 +282,7 @@ def test_what_is_missing_in_words():
 
 def test_the_rule_in_words():
     assert str(describe_quorum_rule(parse_rule("2/3"))) == (
-        "The vote passes if at least 2/3 of all eligible members approve. Abstentions count as "
+        "The vote passes if at least 2/3 of all eligible members approve. Members that abstain are counted as "
         "declining. Approvals with a reservation are counted."
     )
     rule = bind_members(parse_rule({"kind": "must_include", "members": ["foo"]}), {"foo": "m2"})

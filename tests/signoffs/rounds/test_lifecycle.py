@@ -501,7 +501,7 @@ def test_countersigning_shows_the_text_it_is_for(lite):
             frame_digest=lite.round.frame_digest,
         )
     lite.countersign()
-    with pytest.raises(Conflict, match="all the required countersignatures"):
+    with pytest.raises(Conflict, match="already has all required countersignatures"):
         lite.countersign(1)
 
 

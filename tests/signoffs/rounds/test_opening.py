@@ -309,7 +309,7 @@ def test_the_page_opens_only_what_it_showed(site):  # noqa: F811
     assert seen(again)["roll"] != seen(page)["roll"]
     assert re.findall(
         r'<th scope="row">(.*?)</th>', again.split("Invited but not eligible</caption>")[1], re.DOTALL
-    )[0].count("changed")
+    )[0].count("Changed")
     changed = press(site, again, 409, open="1", **{"rule.1.at_least": "1/2"})
     assert "The approval rule has changed." in changed
     press(site, changed, 303, open="1")

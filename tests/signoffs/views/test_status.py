@@ -34,8 +34,7 @@ def test_staff_remind_resend_and_change_the_signer(site):
 def test_what_the_quorum_still_needs_is_translated(site):
     stage = site.stage
     send(stage, MAJORITY_OF_ANSWERS)
-    with site.client(stage.staff).session_transaction() as session:
-        session["language"] = "ja"
+    site.post(stage.staff, "/language", page="/account", language="ja")
     needed = re.search("不足：(.*?)</p>", site.get(stage.staff, f"/rounds/{stage.round.id}"))[1]
     assert needed.strip()
     assert not re.search("[a-z]", needed)

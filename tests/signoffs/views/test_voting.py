@@ -217,7 +217,7 @@ def test_a_moved_works_list_is_read_again(site):
     old = re.search(r'name="submission"[^>]*value="([^"]*)"', shown).group(1)
     site.stage.submissions[member.member_id] = make_submission(9, 2)
     page = site.post(member, path, 422, **SIGN, submission=old).get_data(as_text=True)
-    assert "Read it again" in page
+    assert "Your works list has changed. Check it before answering." in page
     assert not re.search(r'<input checked[^>]*name="text"', page)
 
 

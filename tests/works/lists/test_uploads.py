@@ -154,7 +154,7 @@ def test_bad_rows_wait_in_the_list_until_they_are_mended(member):
     assert member.works() == [("雲", "2013")]
     assert member.stage.list(member.stage.one).to_mend == 2
     text = member.reads("/mend")
-    assert "First published: “20x1” is not a date." in text
+    assert "First published: “20x1” is not a valid date." in text
     assert "Enter a title." in text
     refused = submit(member.client, f"{member.home}/submit", consent="public", version=member.version())
     assert refused.status_code == 422
@@ -212,7 +212,7 @@ def test_a_mended_row_takes_the_place_of_the_work_with_its_code(member):
     member.gives("作品番号,題名,権利開始日\n1,霧の駅,20x1\n".encode())
     member.sends("/confirm", do="add")
     form = member.client.get(f"{member.home}/mend/1").text
-    assert "replaces work 1 in your list" in form
+    assert "Work 1 in your list has the same internal code" in form
     assert "© A" in form
     row = {"title": "霧の駅", "kind": "tv", "published": "2011", "code": "1", "consent": "", "notice": "© A"}
     answer = submit(member.client, f"{member.home}/mend/1", **row, since="", version=member.version())
