@@ -239,7 +239,7 @@ def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
     with pytest.raises(log.LogInconsistentError, match="does not match the signed checkpoint"):
         start(key)
     db.run(add, ACT, count=3)
-    with pytest.raises(log.LogInconsistentError, match="differs"):
+    with pytest.raises(log.LogInconsistentError, match="does not match the signed checkpoint"):
         db.run(sign, ACT, key=key)
     assert db.read(lambda s, _a: log.get_latest_checkpoint(s), ACT) is None
     assert verify_checkpoint(key.memory.read_text(), key.verifier).size == 5

@@ -94,7 +94,7 @@ def test_two_people_are_two_people(voting):
     prepare(voting, clerk)
     with pytest.raises(Conflict, match="prepared by Clerk without changing it"):
         voting.sign(0, consents={**CONSENTS, "naming": "unnamed"})
-    with pytest.raises(Conflict, match="as Clerk prepared it"):
+    with pytest.raises(Conflict, match="prepared by Clerk without changing it"):
         voting.sign(0, "decline", reason="x")
     assert voting.sign(0).signoff.approves
     # taking it back needs no preparation: silence is not signed
