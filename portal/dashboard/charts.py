@@ -156,7 +156,7 @@ def _get_answer_labels() -> tuple[str, str, str, str]:
         gettext("Approved"),
         gettext("Other answers"),
         gettext("Not answered"),
-        gettext("Not participating"),
+        gettext("Not taking part"),
     )
 
 
@@ -266,7 +266,7 @@ def build_stage_chart(found: CampaignStats) -> ChartFigure:
     current = next((step.label for step in rungs if step.here), "")
     labels = ChartLabels("stages", title, gettext("Current stage: %(stage)s.", stage=current))
     rows: list[tuple[str, str | datetime, str]] = [
-        (rung.label, found.reached.get(stage, "–"), gettext("Current stage") if rung.here else "")
+        (rung.label, found.reached.get(stage, "—"), gettext("Current stage") if rung.here else "")
         for rung, stage in zip(rungs, STAGE_LABELS, strict=True)
     ]
     return ChartFigure(

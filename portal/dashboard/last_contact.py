@@ -22,7 +22,7 @@ PROGRESS_LABELS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
     MemberProgress.invited: (msg("Invited"), "plain"),
     MemberProgress.declined_part: (msg("Not taking part"), "plain"),
     MemberProgress.left: (msg("Left campaign"), "plain"),
-    MemberProgress.joined: (msg("Taking part"), "wait"),
+    MemberProgress.joined: (msg("Taking part"), "good"),
     MemberProgress.works: (msg("Works submitted"), "info"),
     MemberProgress.read: (msg("Draft read"), "info"),
     MemberProgress.approved: (msg("Approved"), "good"),
@@ -77,6 +77,7 @@ def _build_contact(
     newest = max(mails.values(), key=lambda mail: mail.at, default=None)
     # A receipt is sent at the same time as the action; the action is more informative.
     if newest is not None and (line.last is None or newest.at > line.last):
-        label = KIND_LABELS.get(newest.template, msg("Email"))
+        kind = KIND_LABELS.get(newest.template)
+        label = msg("Email sent: %(kind)s", kind=kind) if kind else msg("Email")
         return LastContact(newest.at, label, newest.template, lost, reminders)
     return LastContact(line.last, PROGRESS_LABELS[line.did][0], line.did.value, lost, reminders)

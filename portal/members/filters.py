@@ -22,12 +22,12 @@ def build_member_table_spec(categories: Collection[str], countries: Collection[s
     """Return the table specification for the member list."""
     return TableSpec(
         columns=(
-            TableColumn("name", msg("Name")),
+            TableColumn("name", msg("Member")),
             TableColumn("signatory", msg("Signer"), sorts=False),
             TableColumn("category", msg("Category")),
             TableColumn("country", msg("Country")),
             TableColumn("weight", msg("Voting weight"), numeric=True, falls=True),
-            TableColumn("reading", msg("Phonetic spelling (kana)")),
+            TableColumn("reading", msg("Phonetic name (katakana)")),
         ),
         sort="name",
         choices=(

@@ -136,7 +136,7 @@ def _describe_field_moves(duplicate: Member, survivor: Member) -> list[LazyMessa
         "corporate_number": msg("Corporate number (法人番号)"),
         "lei": msg("LEI"),
         "contact_email": msg("Legal department email address"),
-        "reading": msg("Phonetic spelling (kana)"),
+        "reading": msg("Phonetic name (katakana)"),
         "legal_name": msg("Legal name"),
     }
     messages = [

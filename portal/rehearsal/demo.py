@@ -379,7 +379,7 @@ def _cast_vote(act: Actor, row: Mapping[str, Any], round_id: str) -> None:
         decision="decline",
         shown=scenario.get_displayed_digests(ballot, act),
         key=new_id(),
-        reason="他の手続を優先するため。/ We pursue this in another way.",
+        reason="他の手続を優先するため。/ We are giving priority to other proceedings.",
     )
 
 

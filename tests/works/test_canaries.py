@@ -318,6 +318,6 @@ def test_the_sign_off_page_names_the_list_that_is_signed_for(planted: Planted) -
     text = " ".join(text_of(page(shown)).split())
     assert found is not None
     assert f"Submission {found.number}" in text
-    assert "Public 1 · Recipients only 1" in text
+    assert "Public (1) · Recipients only (1)" in text
     assert "Your list has 2 works." in text
     assert f'value="{found.digest}"' in shown

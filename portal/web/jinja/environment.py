@@ -48,6 +48,10 @@ def translate_plural_markup(singular: str, plural: str, count: int, /, **values:
 
 def _fill_placeholders(text: str, values: dict[str, Any]) -> Markup:
     language = current_language()
+    values = {
+        name: value.render(language) if isinstance(value, messages.LazyMessage) else value
+        for name, value in values.items()
+    }
     for name, value in values.items():
         if isinstance(value, str) and value.endswith("."):  # "Aoba Inc." at the end of a sentence
             text = text.replace(f"%({name})s.", f"%({name})s")

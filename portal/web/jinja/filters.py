@@ -45,6 +45,11 @@ def finalize(value: Any) -> Any:
     return _DOUBLED_FULL_STOP.sub(".", value.render(current_language()))
 
 
+def format_lead_in(label: str) -> str:
+    """Add a space after a *label* that ends in a colon, unless the colon is full-width."""
+    return label if label.endswith("：") else label + " "
+
+
 # --- User preferences ---
 
 
@@ -257,6 +262,7 @@ def format_line_breaks(text: str) -> Markup:
 
 
 FILTERS: Final = {
+    "lead_in": format_lead_in,
     "together": join_localized,
     "company": format_company_name,
     "person": format_person_name,

@@ -192,13 +192,21 @@ class _ColumnResolver:
                 open_questions += 1
                 if open_questions > MAX_QUESTIONS_PER_COLUMN:
                     continue
-            prompt = msg_plural(
-                "What does “%(text)s” mean in the column “%(column)s” (%(n)s row)?",
-                "What does “%(text)s” mean in the column “%(column)s” (%(n)s rows)?",
-                count,
-                text=spellings[word].strip()[:80],
-                column=self._heading(column),
-            )
+            values = {"text": spellings[word].strip()[:80], "column": self._heading(column)}
+            if len(options) > 1:
+                prompt = msg_plural(
+                    "What does “%(text)s” mean in the column “%(column)s” (%(n)s row)?",
+                    "What does “%(text)s” mean in the column “%(column)s” (%(n)s rows)?",
+                    count,
+                    **values,
+                )
+            else:
+                prompt = msg_plural(
+                    "We can’t use “%(text)s” in the column “%(column)s” (%(n)s row).",
+                    "We can’t use “%(text)s” in the column “%(column)s” (%(n)s rows).",
+                    count,
+                    **values,
+                )
             answers[word] = self._ask(key, prompt, options)
         return {text: answers[word] for text, word in words.items() if answers.get(word)}
 

@@ -247,7 +247,7 @@ def test_the_preview_is_what_a_mail_would_be(inside):
     inside.post("/account", **{**ACCOUNT, "calendar": "era"})
     page = inside.get("/account")
     assert "水城 彩 様" in page
-    assert msg("Letter subject").render("ja") in page
+    assert msg("Request concerning our members’ works").render("ja") in page
 
 
 def test_times_are_typed_in_the_persons_zone(inside):

@@ -127,7 +127,7 @@ def test_from_the_brief_to_the_carried_letter(site):
     for said in (
         "Countersign",
         "Preview letter (PDF)",
-        "2 / 2",
+        "2 (2 required)",
         "Officer 0, President",
         "株式会社第0社",
         'id="your-countersignature"',
