@@ -86,7 +86,7 @@ def test_who_has_left_keeps_the_text_its_answer_and_its_receipt_and_can_withdraw
     site.post(me, f"{home}/leave", page=home)
     page = site.get(me, f"{here}/sign")
     assert "Example Motion Labs" in page
-    assert "answer:</strong> Approved" in page
+    assert "answer: </strong>Approved" in page
     assert f'href="{here}/withdraw"' in page
     steps = site.get(me, f"{home}/steps")
     assert "Your company has answered." in steps
