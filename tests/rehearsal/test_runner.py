@@ -427,7 +427,7 @@ def catalogue(shared_data: Path, tmp_path_factory: pytest.TempPathFactory) -> Pa
     given = shared_data / "catalogue"
     run = run_command(folder / "var", "rehearse", given / "members.csv", given / "works", folder / "out")
     assert run.returncode == 0, run.stdout + run.stderr
-    assert "36 of 36 members named, 2030 works" in run.stdout
+    assert "36 of 36 members named, 2,030 works" in run.stdout
     return folder / "out"
 
 
