@@ -83,7 +83,7 @@ def _request_cosignature(
             raise PortalError(
                 msg(
                     "The witness has seen %(seen)s entries, but the log has only %(now)s. The database "
-                    "may be out of date, or another installation may be using the log key.",
+                    "may be out of date, or another installation may be using the log signing key.",
                     seen=old,
                     now=checkpoint.size,
                 )
@@ -120,7 +120,9 @@ def _submit(url: str, body: bytes) -> http_client.OutboundResponse:
 
 def _describe_status(status: int) -> LazyMessage:
     if status in {403, 404}:
-        return msg("The witness does not recognise the log key. Send the key to the witness operator.")
+        return msg(
+            "The witness does not recognise the log verification key. Send it to the witness operator."
+        )
     if status in {409, 422}:
         return msg(
             "The log is inconsistent with the witness’s record. Compare the database with its backups."

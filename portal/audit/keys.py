@@ -115,7 +115,7 @@ def _load_signer(path: Path, origin: str) -> Signer:
     except ValueError:
         seed = b""
     if len(seed) != 32:
-        raise NoteError(msg("The log key file must contain 64 hexadecimal digits."))
+        raise NoteError(msg("The log signing key file must contain 64 hexadecimal digits."))
     return Signer(origin, seed)
 
 

@@ -305,7 +305,10 @@ def require_consistent(session: Session, key: LogKey) -> None:
         ]
     except NoteError as error:
         raise LogInconsistentError(
-            msg("The latest checkpoint was not signed with the log key: %(reason)s", reason=error.sentence)
+            msg(
+                "The latest checkpoint does not match the log verification key: %(reason)s",
+                reason=error.sentence,
+            )
         ) from error
     current_size = get_log_size(
         session

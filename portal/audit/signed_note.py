@@ -65,12 +65,12 @@ class Verifier:
         """Parse ``name+hex(key id)+base64(type || key)``. Raises `NoteError` if it is invalid."""
         name, *rest = vkey.strip("\n").split("+", 2)
         if len(rest) != 2 or not is_key_name(name):
-            raise NoteError(msg("The verifier key must be in the format “name+key ID+key”."))
+            raise NoteError(msg("The log verification key must be in the format “name+key ID+key”."))
         material = from_base64(rest[1])
         if material is None or len(material) != 33 or material[:1] != ED25519:
-            raise NoteError(msg("The verifier key is not an Ed25519 key."))
+            raise NoteError(msg("The log verification key is not an Ed25519 key."))
         if rest[0] != compute_key_id(name, material[1:]).hex():
-            raise NoteError(msg("The verifier key’s ID does not match its name and key."))
+            raise NoteError(msg("The ID in the log verification key does not match its name and key."))
         return cls(name, material[1:])
 
     @property

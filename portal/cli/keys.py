@@ -135,7 +135,7 @@ def change_log_key() -> None:
     db.run(
         log.append, system_actor(datetime.now(UTC)), log.KEY_CHANGED, new_key.verifier.key_id.hex(), details
     )
-    print_message(msg("The log signing key is now %(key)s. Restart all processes.", key=new_key.vkey))
+    print_message(msg("The log verification key is now %(key)s. Restart all processes.", key=new_key.vkey))
     print_message(
         msg(
             "The log will be signed with both the old and new keys until you delete %(file)s.",
@@ -154,7 +154,10 @@ def attest() -> None:
     installation, act = current_app.extensions["rensho-house"], system_actor(datetime.now(UTC))
     if not installation.attesters:
         print_error(
-            msg("No witnesses or anchors are configured. Set RENSHO_LOG_WITNESSES or RENSHO_LOG_ANCHORS.")
+            msg(
+                "No witnesses or time-stamp authorities are configured. Set RENSHO_LOG_WITNESSES or "
+                "RENSHO_LOG_ANCHORS."
+            )
         )
         sys.exit(2)
     db.run(log.sign_checkpoint, act, key=installation.log_key)

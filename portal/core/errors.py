@@ -137,7 +137,7 @@ class DatabaseUnreachableError(DatabaseBusyError):
     def __init__(self) -> None:
         super().__init__(
             msg(
-                "The database is not responding. Try again shortly. If you submitted a form, check "
-                "whether it was processed before resubmitting it."
+                "The database is not responding. Try again shortly. Before resubmitting a form, check "
+                "whether it was processed."
             )
         )

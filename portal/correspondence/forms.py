@@ -28,12 +28,12 @@ CHANNEL_LABELS: dict[str, Any] = {
     DeliveryChannel.courier: _l("Courier"),
     DeliveryChannel.registered_post: _l("Registered post"),
     DeliveryChannel.web_form: _l("Recipient’s web form"),
-    DeliveryChannel.agent: _l("Served on an agent"),
+    DeliveryChannel.agent: _l("Service on an agent"),
 }
 ASSESSMENT_LABELS: dict[str, Any] = {
     Assessment.met: _l("Met"),
     Assessment.partly: _l("Partly met"),
-    Assessment.refused: _l("Refused"),
+    Assessment.refused: _l("Rejected by recipient"),
     Assessment.unanswered: _l("Not answered"),
 }
 
@@ -74,7 +74,7 @@ class ResponseForm(Form):
     """Record a response. `build_response_form` adds a field for each demand."""
 
     received_at = DateTimeLocalField(_l("Time received"), [InputRequired(), validate_year])
-    from_text = StringField(_l("Respondent"), [InputRequired(), Length(max=500)])
+    from_text = StringField(_l("Response from"), [InputRequired(), Length(max=500)])
     summary = TextAreaField(_l("Short summary"), [InputRequired(), Length(max=8_000)])
     file = FileField(_l("Copy of the response"))
 
@@ -169,7 +169,7 @@ class NoticeForm(StepUpForm):
 
     permission = Permission.letter_withdraw
     kind = RadioField(
-        _l("Register entry type"),
+        _l("Type of register entry"),
         [InputRequired()],
         choices=[
             ("withdrawal", _l("Member withdrawal")),

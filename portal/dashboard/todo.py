@@ -184,12 +184,12 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
         yield _build_campaign_todo(
             board,
             msg_plural(
-                "%(n)s shared work is unresolved.",
-                "%(n)s shared works are unresolved.",
+                "Ownership of %(n)s work is unresolved.",
+                "Ownership of %(n)s works is unresolved.",
                 board.claims,
             ),
             "works.claims",
-            msg("View shared works"),
+            msg("View ownership claims"),
             Permission.claim_settle,
         )
     if board.letter is not None and board.letter.latest is not None and board.issue is None:
@@ -313,10 +313,10 @@ def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoI
     if gone := supplements.list_unrecorded_withdrawals(session, issue):
         yield TodoItem(
             msg_plural(
-                "%(n)s member has withdrawn its approval of %(reference)s since the letter was given "
-                "its reference number.",
-                "%(n)s members have withdrawn their approval of %(reference)s since the letter was "
-                "given its reference number.",
+                "%(n)s member has withdrawn its approval of %(reference)s since the reference number "
+                "was assigned.",
+                "%(n)s members have withdrawn their approval of %(reference)s since the reference "
+                "number was assigned.",
                 len(gone),
                 reference=issue.reference,
             ),

@@ -206,9 +206,7 @@ def _run_with_retry(
             raise
         if _SQLITE_LOCKED in str(error.orig):
             raise DatabaseBusyError from error
-        raise Conflict(
-            msg("Another user changed this item at the same time as you. Reload the page.")
-        ) from error
+        raise Conflict(msg("Another user has just changed this item. Reload the page.")) from error
 
 
 @dataclass

@@ -46,7 +46,7 @@ JURISDICTION_LABELS: Final[Mapping[str, LazyMessage]] = {
     "us": msg("United States"),
 }
 STATE_LABELS: Final[Mapping[ClauseStatus, tuple[LazyMessage, str]]] = {
-    ClauseStatus.verified: (msg("Checked by AI"), "plain"),
+    ClauseStatus.verified: (msg("Citation checked by AI"), "plain"),
     ClauseStatus.uncited: (msg("Drafted by AI"), "plain"),
     ClauseStatus.released: (msg("Reviewed by counsel"), "good"),
     ClauseStatus.unverified: (msg("Needs legal review"), "wait"),

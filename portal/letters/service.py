@@ -235,10 +235,7 @@ def withdraw_issue(
     require_permission(act, Permission.letter_withdraw, about=step_up_binding(issue_id))
     if not reason.strip():
         raise Conflict(
-            msg(
-                "Enter a reason for withdrawing the letter. The reason will be shown to anyone who verifies "
-                "the letter."
-            )
+            msg("Enter a reason for the withdrawal. Anyone who verifies the letter will see this reason.")
         )
     if (row := session.get(Issue, issue_id)) and (error := check_public_text(session, row, reason)):
         raise Conflict(error)

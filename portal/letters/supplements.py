@@ -88,7 +88,7 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
     if pending := _find_pending_supplement(session, row):
         return pending
     if not _list_unsigned_ids(session, row):
-        raise Conflict(msg("All participating members have signed. Invite more members first."))
+        raise Conflict(msg("All members taking part have signed. Invite more members first."))
     of = SupplementedLetter(
         row.reference, row.record["date"], row.round_id, sorted(_get_signatory_ids(session, row))
     )

@@ -62,7 +62,7 @@ def list_campaign_events(
 
 _CLOSED: Mapping[str, LazyMessage] = {
     "carried": msg("Vote %(n)s passed"),
-    "lapsed": msg("Vote %(n)s failed (quorum not met)"),
+    "lapsed": msg("Vote %(n)s failed (not enough approvals)"),
     "cancelled": msg("Vote %(n)s cancelled"),
 }
 

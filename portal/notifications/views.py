@@ -40,7 +40,7 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "invitation_reminder": msg("Invitation reminder"),
     "campaigns/invited": msg("Campaign invitation"),
     "works/returned": msg("Works list returned"),
-    "works/claimed": msg("Shared works found"),
+    "works/claimed": msg("Works claimed by several members"),
     "drafting/published": msg("Draft published"),
     "drafting/answered": msg("Reply to a comment"),
     "drafting/decided": msg("Proposal accepted or rejected"),
@@ -103,7 +103,7 @@ JOB_LABELS: dict[str, LazyMessage] = {
     "letters.publish": msg("Publishing an embargoed letter"),
     "works.index": msg("Indexing works for search"),
     "signoffs.report_list_change": msg("Asking members to confirm a changed works list"),
-    "works.tell_of_claims": msg("Notifying members about shared works"),
+    "works.tell_of_claims": msg("Notifying members of works also claimed by others"),
 }
 MESSAGE_TABLE = TableSpec(
     columns=(

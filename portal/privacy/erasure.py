@@ -128,7 +128,7 @@ def _describe_retained_data(session: Session, person: identity.PersonView) -> It
             count,
         )
     if _has_signed(session, person.id):
-        yield msg("Job title and signing authority associated with the signed records")
+        yield msg("Job title and signing authority in the signed records")
     yield msg("Emails that mention the user but were sent to other people (until the retention period ends)")
     yield msg("Log entries (these contain no names)")
 

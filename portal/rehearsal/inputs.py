@@ -275,7 +275,7 @@ def _find_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, Path], 
             continue
         lists[code] = paths[0]
         unused = msg(
-            "This file was skipped because “%(name)s” is already being used for the same member.",
+            "This file was skipped because “%(name)s” is already used for the same member.",
             name=paths[0].name,
         )
         notices += [prefix_with_path(path, unused) for path in paths[1:]]

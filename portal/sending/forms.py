@@ -130,7 +130,7 @@ def _read_beside_file(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, 
     skipped = [row for row in parsed.report.skipped if has_address(row.text)]
     problems = (*parsed.problems, *(FieldError(msg("Line %(line)s", line=r.line), r.reason) for r in skipped))
     notices = (
-        Notice(notice.code, msg("In the pasted lines: %(notice)s", notice=notice.message))
+        Notice(notice.code, msg("In the pasted text: %(notice)s", notice=notice.message))
         for notice in parsed.report.notices
     )
     return parsed.signers, problems, tuple(notices)

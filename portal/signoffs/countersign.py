@@ -196,8 +196,8 @@ def _require_printable(texts: Iterable[str]) -> None:
         if not plain and (code := describe_unprintable_char(text, "serif-bold")):
             raise Conflict(
                 msg(
-                    "“%(text)s” contains a character that cannot be printed (%(code)s). Remove or "
-                    "replace it in your name or job title before signing.",
+                    "“%(text)s” contains a character that cannot be printed (%(code)s). Edit your name "
+                    "or job title before signing.",
                     text=escape_for_message(text),
                     code=code,
                 )

@@ -193,7 +193,7 @@ class SubmitListForm(Form):
 class ReturnListForm(Form):
     """The reason for returning a list. It is optional if individual works have remarks."""
 
-    reason = TextAreaField(_l("Changes required"), validators=[Optional(), Length(max=2000)])
+    reason = TextAreaField(_l("Requested changes"), validators=[Optional(), Length(max=2000)])
 
 
 class RemarkForm(Form):

@@ -78,5 +78,5 @@ def test_the_doctor_reads_files_outside_of_any_transaction(app, monkeypatch):
 
     monkeypatch.setattr(FileStore, "get", watched)
     said = app.test_cli_runner().invoke(args=["portal", "doctor"]).output
-    assert "All registered files are present" in said
+    assert "All stored files are present" in said
     assert set(open_ones) == {0}

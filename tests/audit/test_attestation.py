@@ -86,7 +86,10 @@ def test_an_answer_that_was_lost_is_asked_for_again(database, key):
     [
         ({"size": 9}, "has seen 9 entries"),
         ({"size": 3, "root": bytes(32)}, "inconsistent with the witness’s record"),
-        ({"knows": Signer("portal.example/log", bytes(32)).verifier}, "does not recognise the log key"),
+        (
+            {"knows": Signer("portal.example/log", bytes(32)).verifier},
+            "does not recognise the log verification key",
+        ),
         ({"key_id": bytes(4)}, "not signed with a known key"),
         ({"instead": (200, "<html>\n")}, "malformed"),
         ({"instead": (200, "x" * 200_000)}, "too large"),

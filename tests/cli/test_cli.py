@@ -337,7 +337,7 @@ def test_doctor_finds_a_changed_log_row(spoiled):
     assert said.returncode == 1, said.stdout + said.stderr
     assert said.stdout.count("BAD") >= 1
     assert "The log is intact" not in said.stdout
-    assert "All registered files are present" in said.stdout
+    assert "All stored files are present" in said.stdout
 
 
 @pytest.mark.parametrize("how", ["missing", "damaged"])

@@ -90,7 +90,7 @@ def test_a_delivery_and_a_response(app: Flask, out: CorrespondenceFixture) -> No
     assert submit(staff, new, **partly, demand_1="partly", demand_2="refused").status_code == 303
     seen = shown(member.get(home))
     assert "Partly met" in seen
-    assert "Refused" in seen
+    assert "Rejected by recipient" in seen
 
 
 def test_failed_delivery(app: Flask, out: CorrespondenceFixture) -> None:

@@ -134,10 +134,10 @@ def test_a_vote_that_lapsed_says_for_good_what_was_missing(voting):
     stage, votes = voting.stage, f"/drafts/{voting.stage.letter_id}/rounds"
     stage.sign(0)
     signoffs.close_due_rounds(stage.at(stage.staff, NOW + 5 * DAY))
-    assert "The quorum was not met when the vote closed" in voting.text()
+    assert "The vote closed without enough approvals" in voting.text()
     first = stage.round.id
     stage.open("2/3", deadline=NOW + 9 * DAY)
-    assert "The quorum was not met when the vote closed" not in voting.text()
+    assert "The vote closed without enough approvals" not in voting.text()
     text = voting.client.get(votes).text
     assert text.index("Vote 2") < text.index("Vote 1")
     assert "1 more approval" in text.split("Vote 1")[1]

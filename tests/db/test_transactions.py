@@ -109,7 +109,7 @@ def test_a_lost_race_is_tried_once_more(things):
 
 def test_a_race_lost_twice_is_a_conflict(things):
     run(add, name="taken")
-    with pytest.raises(Conflict, match="at the same time"):
+    with pytest.raises(Conflict, match="has just changed this item"):
         run(add, name="taken")
 
 

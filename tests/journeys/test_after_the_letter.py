@@ -104,7 +104,7 @@ def a_partial_response_leads_to_a_follow_up(all_: Coalition) -> None:
     staff = all_.staff_at_the_correspondence()
     staff.clicks("Record response")
     staff.fills("Time received", now())
-    staff.fills("Respondent", "General Counsel")
+    staff.fills("Response from", "General Counsel")
     staff.fills("Short summary", "Some outputs are filtered now.")
     for choice in staff.page.get_by_label("Partly met").all():
         choice.check()

@@ -124,7 +124,7 @@ def test_a_paste_beside_a_file_keeps_its_notices(site, office):
     path, table = f"/drafts/{office.letter.id}/signers", b"Company,Name,Email\nYuhi,Sato,sato@yuhi.example"
     lines = "Company,Name,Email,Email\nAsahi,Ito,ito@asahi.example,ito@old.example"
     page = site.post(office.staff, path, 200, lines=lines, file=(io.BytesIO(table), "a.csv")).text
-    assert "In the pasted lines: Columns 3" in page
+    assert "In the pasted text: Columns 3" in page
     checked = re.search(r'name="checked" value="(.*?)"', page)[1]
     fields = {**read_preview_fields(page), "lines": lines, "checked": checked}
     site.post(office.staff, path, 200, **{**fields, "checked": "other notices"})

@@ -194,7 +194,7 @@ def test_a_reason_stays_when_the_proof_is_stale(app):
     assert "The second demand was met." in wrong.text
     empty = staff.post(f"{home}/withdraw", data={**typed, "reason": " "})
     assert empty.status_code == 422
-    assert "Enter a reason for withdrawing the letter" in empty.text
+    assert "Enter a reason for the withdrawal" in empty.text
 
 
 # --- checking, by anyone --------------------------------------------------------------------------

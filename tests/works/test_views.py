@@ -98,7 +98,7 @@ def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
     assert submit(one, f"{home}/submit", version=version, consent="public").status_code == 303
     text = shown(one.get(home))
     assert "2 works submitted (submission 1)." in text
-    assert "If you need to edit it, ask the association" in text
+    assert "To edit it, ask the association" in text
     found = stage.list(stage.one).submission
     assert found.digest in form  # the page named what would be signed
 

@@ -203,7 +203,7 @@ def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) ->
     return paging.page(lines, lambda member: member.member_id)
 
 
-@api.at("POST /rounds/{round_id}/remind", WRITE, msg("Remind members who have not answered"))
+@api.at("POST /rounds/{round_id}/remind", WRITE, msg("Remind members that have not answered"))
 def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
     """Remind the members that have not answered.
 

@@ -120,7 +120,7 @@ def return_submission(session: Session, act: Actor, submission_id: Id, body: Rea
     return Submission.of(works.return_submission(session, act, reason=body.reason, **target))
 
 
-@api.at("GET /campaigns/{campaign_id}/claims", READ, msg("List shared works"))
+@api.at("GET /campaigns/{campaign_id}/claims", READ, msg("List works claimed by more than one member"))
 def list_claims(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Claim]:
     """List the works that several members claim. A work is left out of the letter until it is settled."""
     campaign_claims = works.list_work_claims(

@@ -129,7 +129,7 @@ def build_regulator_letter(case: EscalationCase) -> Document:
 _TERMS: Final[Sequence[DocumentPart]] = (
     (
         msg("Works and uses"),
-        [msg("(Insert the works, the territory, the term and whether the use is training, output or both.)")],
+        [msg("(Insert the works, territory and term, and whether the use is for training, output or both.)")],
     ),
     (
         msg("Safeguards"),

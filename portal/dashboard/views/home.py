@@ -212,7 +212,7 @@ def _describe_works_status(steps: MemberChecklist) -> LazyMessage:
     if steps.submission is None:
         return msg("Upload a CSV or Excel file listing the works this letter covers.")
     if steps.submission.state == "returned":
-        return msg("The association has returned your works list. Correct the list and resubmit it.")
+        return msg("The association has returned your works list. Correct and resubmit it.")
     if steps.claims:
         return msg_plural(
             "%(n)s of your works is also listed by another member. State who owns the work.",
@@ -287,7 +287,7 @@ def _build_letter_item(steps: MemberChecklist) -> dict[str, Any]:
         "action": None,
     }
     if steps.issue is None or steps.issue.state == "reserved":
-        return {**task, "text": msg("Available once the quorum is met and the letter is countersigned.")}
+        return {**task, "text": msg("Available once the letter is approved and countersigned.")}
     return {
         **task,
         "state": "done",

@@ -29,7 +29,7 @@ KIND_LABELS: dict[dashboard_search.SearchKind, LazyMessage] = {
     dashboard_search.SearchKind.exhibits: msg("Exhibits"),
 }
 ISSUE_LABELS: dict[str, tuple[LazyMessage, str]] = {
-    "reserved": (msg("Sealing"), "wait"),
+    "reserved": (msg("Being sealed"), "wait"),
     "sealed": (msg("Issued"), "good"),
     "published": (msg("Published"), "good"),
     "superseded": (msg("Superseded"), "plain"),

@@ -89,7 +89,7 @@ class ClauseForm(Form):
         ]
         self.optional.choices = [
             ("no", _l("All letters of the matching type and jurisdiction")),
-            ("yes", _l("Only letters whose brief specifies this clause")),
+            ("yes", _l("Only letters where this clause is selected")),
         ]
 
     def show(self, clause: Clause, number: int) -> None:

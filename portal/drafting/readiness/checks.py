@@ -17,7 +17,11 @@ __all__ = ["CHECKS", "CheckResult", "ReadinessInput", "Severity", "allows_openin
 CheckFunction = Callable[[CheckContext], Iterator[CheckResult]]
 
 CHECKS: Final[tuple[tuple[str, LazyMessage, CheckFunction], ...]] = (
-    ("sender", msg("The letter identifies the sender and who it represents."), content_checks.check_sender),
+    (
+        "sender",
+        msg("The letter identifies the sender and who the sender represents."),
+        content_checks.check_sender,
+    ),
     ("categories", msg("The members’ industries are stated."), content_checks.check_categories),
     ("flagships", msg("All featured members are taking part."), consistency_checks.check_flagships),
     ("product", msg("The product and its release date are stated."), content_checks.check_product),

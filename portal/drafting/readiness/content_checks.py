@@ -45,7 +45,7 @@ def check_sender(reading: CheckContext) -> Iterator[CheckResult]:
         named = any(name in passage.text for passage in candidates for name in names)
         return named and any(matches_pattern("elements.sender", passage) for passage in candidates)
 
-    sentence = msg("The letter does not identify the sender and who it represents.")
+    sentence = msg("The letter does not identify the sender and who the sender represents.")
     yield from _warn_if_missing(reading, "sender", sentence, has)
 
 
@@ -144,7 +144,9 @@ def check_counter_arguments(reading: CheckContext) -> Iterator[CheckResult]:
         sentence = (
             msg("The recipient’s arguments are not addressed.")
             if wanted == "any"
-            else msg("The letter does not address this argument from the brief: %(frame)s.", frame=wanted)
+            else msg(
+                "The letter does not address this argument from the questionnaire: %(frame)s.", frame=wanted
+            )
         )
         yield from _warn_if_missing(reading, "frame", sentence, has)
 

@@ -180,7 +180,7 @@ def moderate_proposal(proposal_id: str) -> ResponseReturnValue:
 
 def _describe_moderation(*, let: bool) -> LazyMessage:
     if let:
-        return msg("Shared with all participating members.")
+        return msg("Shared with all members taking part.")
     return msg("Hidden from other members. The author will see your reason.")
 
 
@@ -312,7 +312,7 @@ def rules(campaign_id: str) -> ResponseReturnValue:
             policy.set_discussion_rules, act, campaign_id=campaign_id, shared=shared, named=form.named.data
         )
         return flash_and_redirect(
-            msg("Settings saved. The new settings also apply to existing comments and proposals."),
+            msg("Settings saved. They also apply to existing comments and proposals."),
             ".letters",
             campaign_id=campaign_id,
         )

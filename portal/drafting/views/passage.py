@@ -48,9 +48,9 @@ class AudienceForm(Form):
     def heard_by(self, how: DiscussionRules) -> Any:
         """Set the audience choices available to the actor in this campaign, and return the form."""
         is_staff = current_actor().is_staff
-        everybody = _l("All participating members")
+        everybody = _l("All members taking part")
         if how.shared is SharingMode.moderated and not is_staff:
-            everybody = _l("All participating members, after staff review")
+            everybody = _l("All members taking part, after staff review")
         self.audience.choices = [(Audience.staff.value, _l("Staff only"))]
         if is_staff or how.shared is not SharingMode.nobody:
             self.audience.choices.append((Audience.participants.value, everybody))

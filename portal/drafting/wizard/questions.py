@@ -64,7 +64,7 @@ DEMAND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "filter-outputs": msg("Filter the product’s outputs"),
     "remove-outputs": msg("Remove the outputs shown in the exhibits"),
     "disclose-sources": msg("Disclose training data sources"),
-    "eu-training-summary": msg("Publish the summary of training content (EU)"),
+    "eu-training-summary": msg("Publish a summary of training content (EU)"),
     "uk-training-location": msg("Disclose where the model was trained (UK)"),
     "preserve-evidence": msg("Preserve records"),
     "delete-copies": msg("Delete copies of members’ works and retrain the model"),
@@ -257,10 +257,7 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 msg("Agent’s name"),
                 needed=False,
                 optional=True,
-                hint=msg(
-                    "Complete this field if the recipient has an agent that accepts legal notices on "
-                    "its behalf."
-                ),
+                hint=msg("Complete this field if an agent accepts legal notices for the recipient."),
             ),
             *builder.texts(
                 "addressee.agent.address",
@@ -423,7 +420,7 @@ def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
 
     yield from builder.rows("demands", demand, msg("Demand %(n)s"))
     yield QuestionGroup(
-        msg("Claims about individual outputs"),
+        msg("Claims about individual AI outputs"),
         builder.texts(
             "channel",
             msg("Contact point for members’ claims"),

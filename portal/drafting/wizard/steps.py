@@ -49,7 +49,7 @@ STEP_TITLES: Final[Mapping[WizardStep, LazyMessage]] = {
     WizardStep.coalition: msg("Your members"),
     WizardStep.addressee: msg("Recipient and delivery"),
     WizardStep.product: msg("AI product"),
-    WizardStep.facts: msg("Events"),
+    WizardStep.facts: msg("Facts and events"),
     WizardStep.law: msg("Law and arguments"),
     WizardStep.demands: msg("Your demands"),
 }

@@ -139,9 +139,7 @@ def _locate_error(
     if where == "channel":
         return FieldError(
             where,
-            msg(
-                "One of your demands refers to a contact point for members’ claims. Enter the contact point."
-            ),
+            msg("Enter the contact point for members’ claims. One of your demands refers to it."),
         )
     if where.startswith("demands["):
         return FieldError(

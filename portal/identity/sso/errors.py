@@ -74,8 +74,8 @@ ADVICE: Final[Mapping[str, LazyMessage]] = {
     "state": msg("Use this browser to sign in again."),
     "cancelled": msg("Try again, or sign in with your password."),
     "unknown": msg(
-        "Sign in with your password, then link your company account under “Your account”. If you are a "
-        "new user, open your invitation link and accept with your company account."
+        "Sign in with your password, then link your company account under “Your account”. If you are "
+        "new, open your invitation and accept it with your company account."
     ),
     "known-address": msg("Sign in with your password, then link your company account under “Your account”."),
     "other-person": msg(

@@ -50,10 +50,10 @@ FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
     (r".*/schedule\.[a-z]+\.xlsx", msg("Schedule of works as a spreadsheet (only the CSV file is sealed)")),
     (r"checking/letter\.tlog-proof", msg("Transparency log proof for these files")),
     (r"checking/seal\.pem", msg("The association’s seal certificate")),
-    (r"checking/log\.vkey", msg("The association’s transparency log key")),
+    (r"checking/log\.vkey", msg("The association’s log verification key")),
     (
         r"checking/log\.now\.vkey",
-        msg("Current log key, for verifying checkpoint.txt and the proof for the archival copies"),
+        msg("Current log verification key, for checkpoint.txt and the proof for the archival copies"),
     ),
     (r"checking/checkpoint\.txt", msg("Signed log checkpoint at the time of export")),
     (r"association/record\.full\.json", msg("Full record, cryptographically linked to both editions")),
@@ -119,8 +119,8 @@ _STEPS: Final = (
         "Windows: certutil -hashfile public\\letter.public.pdf SHA256)."
     ),
     msg(
-        "The keys in this bundle could themselves have been forged. Get the seal certificate and log "
-        "key directly from the association and compare them with the files in checking/."
+        "The keys in this bundle could themselves be forged. Get the seal certificate and log "
+        "verification key directly from the association and compare them with the files in checking/."
     ),
     msg(
         "Upload the PDF to the portal’s “Verify a letter” page, or verify it offline using the free "

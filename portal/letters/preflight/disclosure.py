@@ -42,7 +42,7 @@ def _describe_risk(found: Disclosure) -> LazyMessage:
     if found.effect is Effect.omitted:
         return msg(
             "Exhibit %(n)s mentions %(name)s. The text containing the name will be omitted from any "
-            "edition in which that name is withheld.",
+            "edition that withholds the name.",
             n=found.exhibit,
             name=found.term,
         )
@@ -55,8 +55,8 @@ def _describe_risk(found: Disclosure) -> LazyMessage:
         )
     if found.kind is TermKind.company:
         return msg(
-            "The letter mentions %(name)s. It can be issued only if that member approves the letter and "
-            "agrees to be named publicly.",
+            "The letter mentions %(name)s and can be issued only if that member approves it and agrees "
+            "to be named publicly.",
             name=found.term,
         )
     return msg(

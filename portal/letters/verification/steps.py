@@ -321,7 +321,7 @@ def _check_log_proof(
     name = StepName.log
     if not log_vkey or not proof_text:
         return _impossible_step(
-            name, msg("The transparency log key or the letter’s log proof was not provided.")
+            name, msg("The log verification key or the letter’s log proof was not provided.")
         )
     try:
         verifier, proof = Verifier.parse(log_vkey.strip()), TlogProof.parse(proof_text)

@@ -58,10 +58,7 @@ class WithdrawForm(StepUpForm):
         _l("Reason for withdrawal"),
         validators=[
             DataRequired(
-                _l(
-                    "Enter a reason for withdrawing the letter. The reason will be shown to anyone who "
-                    "verifies the letter."
-                )
+                _l("Enter a reason for the withdrawal. Anyone who verifies the letter will see this reason.")
             ),
             Length(max=2000),
         ],

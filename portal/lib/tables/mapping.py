@@ -148,7 +148,7 @@ class _Mapper:
             if match.exactness is Exactness.weak and match.key not in self.fields:
                 message = msg(
                     "Column %(column)s was skipped because its values do not match the field "
-                    "“%(field)s”. To import it, change the column mapping.",
+                    "“%(field)s”. To import the column, change the mapping.",
                     column=self._describe(position),
                     field=label,
                 )

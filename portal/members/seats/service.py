@@ -496,8 +496,8 @@ def choose_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) 
     if not identity.may_act_for(session, session_id=session_id, member_id=selected.member_id):
         raise Forbidden(
             msg(
-                "Single sign-on is limited to one company. To switch to another organisation, sign out, "
-                "then sign in with your password."
+                "You cannot switch organisations while using single sign-on. Sign out, then sign in "
+                "with your password."
             )
         )
     return identity.set_seat(session, act, session_id=session_id, seat_id=selected.id)

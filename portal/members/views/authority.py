@@ -59,7 +59,7 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
         except PortalError as error:
             problems = collect_form_errors(form, error)
         else:
-            message = msg("Request submitted for verification.")
+            message = msg("Verification request submitted.")
             return flash_and_redirect(message, "members.authority", authority_id=claim.id)
     page = render_template("members/claim.html", form=form, seat=seat, problems=problems)
     return page, 422 if request.method == "POST" else 200

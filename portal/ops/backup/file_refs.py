@@ -68,4 +68,4 @@ def verify_stored_files(digests: Iterable[str], files: FileStore) -> list[tuple[
             bad.append((False, msg("%(digest)s: %(reason)s", digest=digest, reason=error.sentence)))
         except StorageUnavailableError as error:
             return [(False, error.sentence)]
-    return bad or [(True, msg("All registered files are present and their hashes match."))]
+    return bad or [(True, msg("All stored files are present and match their hashes."))]

@@ -118,8 +118,7 @@ def object_to_amendments(
     if status is None or status.bearing is AnswerValidity.stale or not status.answer.approves:
         raise Conflict(
             msg(
-                "You do not need to object. No approval from your company will carry over to the "
-                "corrected text."
+                "You do not need to object. Your company has no approval to carry over to the corrected text."
             )
         )
     if status.until is None:

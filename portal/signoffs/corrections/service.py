@@ -45,14 +45,14 @@ from portal.signoffs.seat_check import is_same_person, needs_second_person, requ
 
 AMENDMENT_FORMAT: Final = "rensho/amendment/1"
 CHANGE_CATEGORY_LABELS: Final[Mapping[ChangeCategory, LazyMessage]] = {
-    ChangeCategory.structure: msg("Change to a paragraph or its position, number or deadline"),
+    ChangeCategory.structure: msg("Change to paragraph structure, order, numbering or a deadline"),
     ChangeCategory.demand: msg("Change to a demand"),
     ChangeCategory.negation: msg("Change involving a negative (such as “not”)"),
     ChangeCategory.figure: msg("Change to a number, date or amount"),
     ChangeCategory.force: msg("Change in obligation or scope"),
     ChangeCategory.name: msg("Change to a name or defined term"),
     ChangeCategory.heading: msg("Change to a heading"),
-    ChangeCategory.wording: msg("Change to a word"),
+    ChangeCategory.wording: msg("Change of wording"),
     ChangeCategory.marks: msg("Punctuation change that may affect the meaning"),
 }
 """User-facing description of each category."""

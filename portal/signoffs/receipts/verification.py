@@ -157,7 +157,7 @@ def _check_inclusion(document: Mapping[str, Any], vkey: str) -> ReceiptCheck:
                 name,
                 title,
                 holds=False,
-                seen=msg("The key named in the receipt differs from the verification key."),
+                seen=msg("The receipt’s key differs from the log verification key."),
             )
         proof = TlogProof.parse(document["proof"])
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra or b""), Verifier.parse(vkey.strip()))

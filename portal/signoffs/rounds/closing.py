@@ -80,10 +80,7 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
         )
     if verdict.provisional:
         raise Conflict(
-            msg(
-                "Outstanding answers could change the result. Wait until they arrive or until the "
-                "deadline passes."
-            )
+            msg("Outstanding answers could change the result. Wait until they arrive or the deadline passes.")
         )
     return _mark_carried(session, act, row)
 

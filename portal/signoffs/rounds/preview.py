@@ -199,20 +199,20 @@ def _list_member_warnings(facts: RollFacts, *, collects_works: bool = True) -> t
     lacks = []
     if not facts.has_signatory:
         lacks.append(
-            msg("No verified signer. The member cannot answer yet and is counted as not having answered.")
+            msg("No verified signer. The member cannot answer yet and counts as not having answered.")
         )
     if collects_works and facts.submission is None:
         lacks.append(
             msg(
-                "No works list. For its works to appear in the letter, the member must submit a list before "
-                "signing."
+                "No works list. The member must submit one before signing, or its works will not appear "
+                "in the letter."
             )
         )
     elif facts.submission == "returned":
         lacks.append(
             msg(
-                "Works list returned. For its works to appear in the letter, the member must resubmit "
-                "the list before signing."
+                "Works list returned. The member must resubmit it before signing, or its works will not "
+                "appear in the letter."
             )
         )
     return tuple(lacks)

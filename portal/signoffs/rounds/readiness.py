@@ -133,8 +133,8 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
         )
     if facts.unsettled:
         sentence = msg_plural(
-            "%(n)s shared work is unresolved and will be left out of the schedule of works.",
-            "%(n)s shared works are unresolved and will be left out of the schedule of works.",
+            "%(n)s work claimed by several members is unresolved and will not be listed in the letter.",
+            "%(n)s works claimed by several members are unresolved and will not be listed in the letter.",
             facts.unsettled,
         )
         items.append(CheckResult("claims", Severity.mind, sentence, "claims"))

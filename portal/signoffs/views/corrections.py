@@ -117,7 +117,7 @@ def correct(round_id: str) -> ResponseReturnValue:
                 texts={code: form[f"text_{code}"].data for code in texts},
                 reason=form.reason.data or "",
             )
-            sentence = msg("Correction proposed. It takes effect once confirmed.")
+            sentence = msg("Correction proposed. It will take effect once confirmed.")
             return flash_and_redirect(sentence, "signoffs.correction", round_id=round_id)
         except NotFound:
             raise

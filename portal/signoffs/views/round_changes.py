@@ -84,7 +84,7 @@ def tighten(round_id: str) -> ResponseReturnValue:
     except PortalError as error:
         return render_round_page(act, round_id, to_form_errors(error))
     return flash_and_redirect(
-        msg("Members can now see less information about each other."), "signoffs.show", round_id=round_id
+        msg("Members can now see less about each other."), "signoffs.show", round_id=round_id
     )
 
 

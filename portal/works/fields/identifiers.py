@@ -243,8 +243,7 @@ def _format_error(scheme: IdentifierScheme, text: str) -> InvalidIdentifierError
 def _checksum_error(scheme: IdentifierScheme, text: str) -> InvalidIdentifierError:
     return InvalidIdentifierError(
         msg(
-            "%(scheme)s “%(text)s” has an incorrect check digit. Make sure you have entered the number "
-            "correctly.",
+            "%(scheme)s “%(text)s” has an incorrect check digit. Check the number for typos.",
             text=text,
             scheme=SCHEME_NAMES[scheme],
         )

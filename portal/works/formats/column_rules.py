@@ -103,7 +103,8 @@ def restrict_listings(resolved: ResolvedColumns, found: Iterable[tuple[int, Work
         if not isinstance(current, WorkListing) or order.index(listing) > order.index(current):
             cells[index] = listing.value
             message = msg(
-                "The listing was set to “%(listing)s” because the column “%(column)s” contains “%(text)s”.",
+                "The listing option was set to “%(listing)s” because column “%(column)s” contains "
+                "“%(text)s”.",
                 column=heading,
                 text=text[:80],
                 listing=LISTING_LABELS[listing],

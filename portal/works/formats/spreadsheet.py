@@ -87,7 +87,7 @@ SMALL_ROWS: Final = 2_000
 SMALL_BYTES: Final = 512 << 10
 
 NO_TITLES: Final = msg(
-    "No title column found. Give that column the heading “%(ja)s” or “%(en)s”, as in the template.",
+    "No title column found. Use the heading “%(ja)s” or “%(en)s” for titles, as in the template.",
     ja=COLUMN_HEADERS[WorkField.title_main][1],
     en=COLUMN_HEADERS[WorkField.title_main][0],
 )

@@ -438,10 +438,7 @@ def open_list_for_editing(
         raise StaleDataError(msg("The list has changed since you opened it. Review it and try again."))
     if row.state in {ListState.submitted, ListState.accepted}:
         raise Conflict(
-            msg(
-                "This list has been submitted. If you need to edit it, ask the association to return it to "
-                "you."
-            )
+            msg("This list has been submitted. To edit it, ask the association to return it to you.")
         )
     return row
 

@@ -87,7 +87,7 @@ def test_where_the_passage_moved_on_staff_see_both_texts(app, stage):
 def test_staff_say_who_reads_what_members_write(app, stage):
     staff, me = client_of(app, stage.staff), client_of(app, member(stage))
     rules, here = f"/campaigns/{stage.campaign_id}/discussion", passage(stage)
-    assert "All participating members" not in me.get(here).text
+    assert "All members taking part" not in me.get(here).text
     assert submit(staff, rules, shared="never").status_code == 422
     submit(staff, rules, shared="moderated", named="y")
     how = db.read(policy.get_discussion_rules, stage.staff, campaign_id=stage.campaign_id)

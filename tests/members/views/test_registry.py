@@ -304,7 +304,7 @@ def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
     home = staff.get("/")
     assert "山田 一郎 suggested inviting 水城 彩 (aya@mizuki.example) instead." in home
     here = re.search(r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite suggested colleague', home).group(1)
-    assert "anyone with the invitation link could have made the suggestion" in staff.get(here)
+    assert "anyone with the invitation link could have suggested them" in staff.get(here)
     staff.post(f"{here}/named", page=here)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 2
     assert "suggested inviting" not in staff.get("/")

@@ -183,7 +183,7 @@ def test_it_promises_changes_until_the_vote_ends_and_withdrawing_until_the_numbe
     assert "You can change your answer until the vote closes, and withdraw it until the letter" in page
     site.post(me, path, **SIGN)
     page = site.get(me, path)
-    assert "You can change your answer below until the vote ends." in page
+    assert "You can change your answer below until the vote closes." in page
     assert "Withdraw answer</a></p>" in page  # a link of its own, no piece of a sentence
     site.post(site.member(1), path, **SIGN)
     assert "you cannot sign again after withdrawing" not in site.get(me, f"/rounds/{round_id}/withdraw")

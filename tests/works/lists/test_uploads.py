@@ -122,7 +122,7 @@ def test_a_file_updates_what_it_names_and_leaves_the_rest(member):
     member.gives("作品番号,題名,年\n2,雲の駅,2019\n1,霧,\n9,灯台,2020\n".encode())
     preview = member.preview()
     assert (preview.new, preview.changed, preview.gone) == (1, 1, 1)
-    assert "Only in your current list" in member.reads("/preview")
+    assert "Not in the file" in member.reads("/preview")
     assert member.sends("/confirm", do="add").status_code == 303
     assert member.works() == [("霧", ""), ("雲の駅", "2019"), ("潮", ""), ("灯台", "2020")]
     rows = db.read(works.get_draft_works, member.stage.one, **member.here())
