@@ -45,7 +45,7 @@ EXPORT_TABLES: Final = {
     "participants": ExportTable(msg("Participation"), "campaigns"),
     "exhibits": ExportTable(msg("Exhibits"), "campaigns"),
     "submissions": ExportTable(msg("Submitted works lists"), "campaigns"),
-    "claims": ExportTable(msg("Works claimed by more than one member"), "campaigns"),
+    "claims": ExportTable(msg("Works claimed by several members"), "campaigns"),
     "drafts": ExportTable(msg("Drafts"), "campaigns"),
     "revisions": ExportTable(msg("Revisions"), "drafts"),
     "comments": ExportTable(msg("Comments"), "drafts"),

@@ -40,7 +40,7 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "invitation_reminder": msg("Invitation reminder"),
     "campaigns/invited": msg("Campaign invitation"),
     "works/returned": msg("Works list returned"),
-    "works/claimed": msg("Works claimed by several members"),
+    "works/claimed": msg("Notice of works claimed by several members"),
     "drafting/published": msg("Draft published"),
     "drafting/answered": msg("Reply to a comment"),
     "drafting/decided": msg("Proposal accepted or rejected"),

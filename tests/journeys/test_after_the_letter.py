@@ -132,7 +132,7 @@ def three_join(all_: Coalition, letter: str) -> list[str]:
     for one in joiners:
         one.opens(f"{vote}/sign")
         one.page.get_by_text("About this vote").click()
-        one.sees("Supplement to")
+        one.sees("Original letter")
         one.proves_who_it_is()
         one.clicks("Approve and sign")
         one.sees("This is your receipt.")

@@ -36,7 +36,9 @@ SCOPE_LABELS: Final[Mapping[Scope, LazyMessage]] = {
     Scope.works_read: msg("View submitted works"),
     Scope.works_write: msg("Accept and return works lists"),
     Scope.letters_read: msg("View drafts, revisions and issued letters"),
-    Scope.letters_write: msg("Create and edit drafts, and publish revisions and issued letters"),
+    Scope.letters_write: msg(
+        "Create and edit drafts, publish revisions, and publish letters that have been issued"
+    ),
     Scope.rounds_read: msg("View votes and see who has answered"),
     Scope.rounds_write: msg("Open, extend, close and cancel votes"),
     Scope.requests_write: msg("Send letters for signature and choose signers"),

@@ -108,7 +108,7 @@ class OfflineAnswerForm(OfflineSourceForm):
     listing = RadioField(
         _l("Who may see your works list?"),
         choices=[
-            ("", _l("Not stated (withheld)")),
+            ("", _l("Not stated (the list is withheld)")),
             ("public", _l("The public, if we are named publicly")),
             ("addressee", _l("Only the recipients")),
             ("withheld", _l("Nobody")),

@@ -147,10 +147,10 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
         items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
     elif facts.strangers:
         sentence = msg_plural(
-            "The example %(names)s in the brief does not match any eligible member or listed work and "
-            "will be left out of the letter.",
-            "The examples %(names)s in the brief do not match any eligible member or listed work and "
-            "will be left out of the letter.",
+            "The brief gives %(names)s as an example, but this matches no eligible member or listed "
+            "work and will be left out of the letter.",
+            "The brief gives %(names)s as examples, but these match no eligible member or listed work "
+            "and will be left out of the letter.",
             len(facts.strangers),
             names=join_clauses(quoted, together=True),
         )
