@@ -121,7 +121,7 @@ def _submit(url: str, body: bytes) -> http_client.OutboundResponse:
 def _describe_status(status: int) -> LazyMessage:
     if status in {403, 404}:
         return msg(
-            "The witness does not recognise the log verification key. Send it to the witness operator."
+            "The witness does not recognise the log verification key. Send the key to the witness’s operator."
         )
     if status in {409, 422}:
         return msg(

@@ -80,7 +80,7 @@ def _find_problems(session: Session, key: LogKey | None) -> Iterator[LazyMessage
             expected, _make_node_reader(frontier)
         ):
             yield msg(
-                "The root hash of the checkpoint for log size %(size)s does not match the log entries.",
+                "The log entries do not match the root hash in the checkpoint for log size %(size)s.",
                 size=expected,
             )
         session.expunge(row)
@@ -144,7 +144,11 @@ def _node_problems(session: Session, nodes: list[tuple[int, int, bytes]]) -> Ite
     }
     for level, place, value in nodes:
         if stored.get((level, place)) != value:
-            yield msg("Node %(place)s at level %(level)s is missing or incorrect.", place=place, level=level)
+            yield msg(
+                "Merkle tree node %(place)s at level %(level)s is missing or incorrect.",
+                place=place,
+                level=level,
+            )
 
 
 def _count_problems(session: Session, entries: int, nodes: int) -> Iterator[LazyMessage]:
@@ -156,7 +160,7 @@ def _count_problems(session: Session, entries: int, nodes: int) -> Iterator[Lazy
         )
     stored = session.scalar(sa.select(sa.func.count()).select_from(LogNode)) or 0
     if stored != nodes:
-        yield msg("Expected %(nodes)s nodes but found %(stored)s.", stored=stored, nodes=nodes)
+        yield msg("Expected %(nodes)s Merkle tree nodes but found %(stored)s.", stored=stored, nodes=nodes)
 
 
 def _load_signed_roots(session: Session) -> dict[int, bytes]:

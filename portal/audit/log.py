@@ -306,7 +306,7 @@ def require_consistent(session: Session, key: LogKey) -> None:
     except NoteError as error:
         raise LogInconsistentError(
             msg(
-                "The latest checkpoint does not match the log verification key: %(reason)s",
+                "The latest checkpoint could not be verified with the log verification key: %(reason)s",
                 reason=error.sentence,
             )
         ) from error

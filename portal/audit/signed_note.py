@@ -158,10 +158,10 @@ def split_note(note: str) -> tuple[str, list[tuple[str, bytes, bytes]]]:
     _check_characters(note)
     text, gap, tail = note.rpartition("\n\n")
     if not gap or not tail.endswith("\n"):
-        raise NoteError(msg("The note must consist of text, a blank line and signature lines."))
+        raise NoteError(msg("A signed note must consist of text, a blank line and signature lines."))
     lines = tail[:-1].split("\n")
     if len(lines) > MAX_SIGNATURES:
-        raise NoteError(msg("The note has too many signatures."))
+        raise NoteError(msg("The signed note has too many signatures."))
     return text + "\n", [_parse_signature_line(line) for line in lines]
 
 
@@ -169,7 +169,7 @@ def _parse_signature_line(line: str) -> tuple[str, bytes, bytes]:
     dash, *rest = line.split(" ")
     material = from_base64(rest[1]) if len(rest) == 2 else None
     if dash != "—" or material is None or len(material) < 5 or not is_key_name(rest[0]):
-        raise NoteError(msg("The note has a malformed signature line."))
+        raise NoteError(msg("The signed note has a malformed signature line."))
     return rest[0], material[:4], material[4:]
 
 
@@ -294,9 +294,9 @@ def is_key_name(name: str) -> bool:
 
 def _check_characters(text: str) -> None:
     if len(text) > MAX_BYTES:
-        raise NoteError(msg("The text is too long for a note or proof."))
+        raise NoteError(msg("The text is too long to be a signed note or a proof."))
     if _CONTROL.search(text):
-        raise NoteError(msg("A note must not contain control characters other than line feeds."))
+        raise NoteError(msg("A signed note must not contain control characters other than line feeds."))
     try:
         text.encode()
     except UnicodeEncodeError as error:

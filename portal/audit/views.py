@@ -144,7 +144,7 @@ def _load_proof(session: Session, act: Actor, *, position: int) -> str:
     if public_entry is None:
         raise NotFound
     if signed is None or position >= signed.size:
-        raise NotFound(msg("This entry is not in a checkpoint yet. Try again in an hour."))
+        raise NotFound(msg("This entry is not yet covered by a checkpoint. Try again in an hour."))
     return log.build_inclusion_proof(session, position, signed).text()
 
 

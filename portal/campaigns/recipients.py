@@ -39,8 +39,8 @@ def list_recipient_errors(addressee: Mapping[str, Any]) -> list[FieldError]:
         return errors
     if count_printed_lines(addressee.get("recipients", ())) > MAX_BLOCK_LINES:
         message = msg(
-            "The recipients do not fit on the letter’s first page. Shorten their names or move some "
-            "recipients to “Copies to”."
+            "The list of recipients does not fit on the letter’s first page. Shorten the names or move "
+            "some recipients to “Copies to”."
         )
         return [FieldError("recipients", message)]
     return []

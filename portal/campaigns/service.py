@@ -222,7 +222,9 @@ def set_letter_options(
     row = db.lock_row(session, Campaign, campaign_id)
     stored, order_rule = _to_stored_options(options), order_rule or row.order_rule
     if order_rule not in set(OrderRule):
-        raise ValidationError([FieldError("order_rule", msg("Select a valid order of signatories."))])
+        raise ValidationError(
+            [FieldError("order_rule", msg("Select the order in which signatories are listed."))]
+        )
     if (stored, order_rule) != (row.letter_options or {}, row.order_rule):
         row.letter_options, row.order_rule = stored, order_rule
         log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})
@@ -517,7 +519,7 @@ def _validate_campaign(title: Text, addressee: Mapping[str, Any], order_rule: st
         problems.append(FieldError("addressee_en", msg("Enter the recipient’s name.")))
     problems += list_addressee_errors(addressee) + list_recipient_errors(addressee)
     if order_rule not in set(OrderRule):
-        problems.append(FieldError("order_rule", msg("Select a valid order of signatories.")))
+        problems.append(FieldError("order_rule", msg("Select the order in which signatories are listed.")))
     if problems:
         raise ValidationError(problems)
 

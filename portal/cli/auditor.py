@@ -65,7 +65,9 @@ def auditor_role(role: str) -> None:
     rensho auditor-role | psql "$DATABASE_URL"
     """
     if not re.fullmatch(r"[a-z_][a-z0-9_]{0,62}", role):
-        print_error(msg("A role name can contain only a–z, 0–9 and _, and cannot start with a digit."))
+        print_error(
+            msg("A database role name can contain only a–z, 0–9 and _, and cannot start with a digit.")
+        )
         raise SystemExit(2)
     click.echo("BEGIN;")
     for statement in role_sql(role):

@@ -130,9 +130,9 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None) -> None:
     if not result.may_sweep:
         print_message(
             msg(
-                "File clean-up is disabled because another installation may be using the same files. "
-                "Once that installation has been retired, delete the “owner” file from the “files” and "
-                "“passing” folders."
+                "Clean-up of unused files is disabled because another installation may share the same "
+                "storage. Once that installation has been retired, delete the file named “owner” from "
+                "the folders named “files” and “passing”."
             )
         )
     print_message(msg("You can now start the portal. Any queued emails in the backup will be sent."))

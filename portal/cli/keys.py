@@ -110,7 +110,9 @@ def renew_secret() -> None:
             )
         )
         sys.exit(1)
-    print_message(msg("You can remove the old secret key 12 hours after all processes have been restarted."))
+    print_message(
+        msg("Wait 12 hours after all processes have been restarted. You can then remove the old secret key.")
+    )
 
 
 @group.group("log-key")
@@ -167,7 +169,9 @@ def attest() -> None:
         if reason
     ]
     for latest in db.read(attestation.list_latest_attestations, act):
-        print_message(msg("Entries attested by %(name)s: %(size)s", name=latest.name, size=latest.size))
+        print_message(
+            msg("Number of entries attested by %(name)s: %(size)s", name=latest.name, size=latest.size)
+        )
     for name, reason in failed:
         print_error(msg("Could not get an attestation from %(name)s. %(reason)s", name=name, reason=reason))
     sys.exit(1 if failed else 0)

@@ -63,7 +63,7 @@ def build_quorum_chart(vote: VoteStats | None) -> ChartFigure:
                 said=labels,
                 have=gettext("Current"),
                 possible=gettext("If all remaining members approve"),
-                need=gettext("Minimum required or maximum allowed"),
+                need=gettext("Threshold (minimum required or maximum allowed)"),
                 width=width,
             )
         )
@@ -236,9 +236,14 @@ def _build_map_note(works: WorksStatistics, bases: Mapping[str, int]) -> str:
     missing = sum(not maps.is_on_map(code) for code in {*works.territories, *bases})
     notes = [
         gettext(
-            "Numbers show how many works are claimed in each territory. Rings show where members are based."
+            "Numbers show how many works members claim rights to in each territory. Rings show where "
+            "members are based."
         ),
-        ngettext("%(num)s work is claimed worldwide.", "%(num)s works are claimed worldwide.", worldwide),
+        ngettext(
+            "Worldwide rights are claimed for %(num)s work.",
+            "Worldwide rights are claimed for %(num)s works.",
+            worldwide,
+        ),
         ngettext(
             "%(num)s work has no territory specified.", "%(num)s works have no territory specified.", silent
         ),

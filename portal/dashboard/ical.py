@@ -54,7 +54,7 @@ def _build_demand_events(session: Session, act: Actor, campaign_id: str) -> Iter
                     dtstamp=issue.reserved_at,
                     dtstart=demand.deadline,
                     summary=gettext(
-                        "%(reference)s: demand %(n)s is due", reference=issue.reference, n=demand.number
+                        "%(reference)s: deadline for demand %(n)s", reference=issue.reference, n=demand.number
                     ),
                     transp="TRANSPARENT",
                 )

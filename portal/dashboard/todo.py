@@ -119,7 +119,7 @@ def get_next_step(board: CampaignStatus) -> TodoItem | None:
         return TodoItem(
             msg("The letter has not been sent to members yet.")
             if round_ is None
-            else msg("The letter needs a new vote."),
+            else msg("A new vote on the letter is needed."),
             "sending.review",
             {"letter_id": board.letter.id},
             msg("Review and send"),
@@ -171,8 +171,8 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
         review = _build_campaign_todo(
             board,
             msg_plural(
-                "%(n)s works list is awaiting acceptance.",
-                "%(n)s works lists are awaiting acceptance.",
+                "%(n)s works list is waiting to be accepted.",
+                "%(n)s works lists are waiting to be accepted.",
                 waiting,
             ),
             "works.show",
@@ -297,8 +297,8 @@ def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStat
         yield from _list_withdrawal_todos(session, entry.issue)
         if overdue := sum(standing.overdue for standing in entry.demands):
             sentence = msg_plural(
-                "%(n)s demand in %(reference)s is overdue.",
-                "%(n)s demands in %(reference)s are overdue.",
+                "The deadline for %(n)s demand in %(reference)s has passed.",
+                "The deadlines for %(n)s demands in %(reference)s have passed.",
                 overdue,
                 reference=reference,
             )

@@ -245,7 +245,7 @@ def _validate_capture(captured_at: datetime, data: bytes, now: datetime) -> Iter
 
 def _validate_digest(digest: str, described: str | None) -> Iterator[FieldError]:
     if described is not None and digest != described:
-        yield FieldError("file", msg("This file does not match the one described in the brief."))
+        yield FieldError("file", msg("This file does not match the exhibit described in the questionnaire."))
 
 
 def _invalid_image_errors() -> Iterator[FieldError]:

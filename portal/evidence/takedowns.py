@@ -135,7 +135,7 @@ def _get_rejection_reason(
     unsettled = not_owned.get(matches[0].number)
     if unsettled:
         return msg(
-            "Another member has also listed “%(title)s”. Resolve its ownership first.",
+            "Another member has also listed “%(title)s”. Resolve the ownership of this work first.",
             title=line,
         )
     if unsettled is not None:

@@ -54,7 +54,7 @@ PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.invitation_follow: msg("Resend invitations and set reminders"),
     Permission.seat_manage: msg("Edit and remove users"),
     Permission.authority_read: msg(
-        "View your signing authority (company admins and staff can also view other users’ authority)"
+        "View your signing authority (company admins and staff can also view that of other users)"
     ),
     Permission.authority_claim: msg("Request verification of another user’s signing authority"),
     Permission.authority_verify: msg("Verify or reject signing authority"),
@@ -90,7 +90,7 @@ PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.comment_write: msg("Comment on drafts and propose changes"),
     Permission.comment_moderate: msg("Choose whether members can see a comment"),
     Permission.proposal_decide: msg("Accept or reject proposals"),
-    Permission.wording_clear: msg("Review wording flagged for competition law concerns and clear it for use"),
+    Permission.wording_clear: msg("Review and approve wording flagged for competition law concerns"),
     Permission.clause_read: msg("View the clause library"),
     Permission.clause_edit: msg("Add clauses and edit the association’s own clauses"),
     Permission.clause_release: msg("Mark clauses as reviewed"),
@@ -98,7 +98,9 @@ PERMISSION_LABELS: Final[Mapping[Permission, LazyMessage]] = {
     Permission.round_open: msg("Open new votes"),
     Permission.round_close: msg("Close votes and record them as passed"),
     Permission.round_cancel: msg("Cancel votes"),
-    Permission.round_change: msg("Extend vote deadlines and limit what members can see about each other"),
+    Permission.round_change: msg(
+        "Extend the deadline for a vote and limit what members can see about each other"
+    ),
     Permission.round_remind: msg("Send vote reminders"),
     Permission.signoff_read: msg("View answers and receipts"),
     Permission.answer_prepare: msg("Prepare the company’s answer for the signer"),

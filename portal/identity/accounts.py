@@ -157,8 +157,8 @@ def _is_email_taken(session: Session, email: str, person_id: str) -> bool:
 def _invalid_link_error() -> NotFound:
     return NotFound(
         msg(
-            "This link is invalid or has expired. Links are valid for one hour and can be used only "
-            "once, by the user who requested them."
+            "This link is invalid or has expired. A link is valid for one hour, works only once and "
+            "must be opened by the user who requested it."
         )
     )
 

@@ -38,9 +38,9 @@ class AuthorityKind(StrEnum):
 
 
 KIND_LABELS: Final[Mapping[AuthorityKind, LazyMessage]] = {
-    AuthorityKind.representative: msg("Representative director (company register extract)"),
+    AuthorityKind.representative: msg("Representative director (shown in a company register extract)"),
     AuthorityKind.power_of_attorney: msg("Power of attorney"),
-    AuthorityKind.internal_rule: msg("Delegation under internal rules"),
+    AuthorityKind.internal_rule: msg("Delegated under the company’s internal rules"),
     AuthorityKind.office: msg("Position in the association"),
     AuthorityKind.stated: msg("Declared in the invitation"),
 }

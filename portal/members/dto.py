@@ -27,7 +27,7 @@ ROLE_LABELS: Final[Mapping[Role, tuple[LazyMessage, LazyMessage]]] = {
     Role.signatory: (msg("Signer"), msg("gives the company’s binding approval")),
     Role.manager: (msg("Company admin"), msg("invites and removes the company’s users")),
     Role.case_manager: (msg("Campaign manager"), msg("runs campaigns")),
-    Role.counsel: (msg("Counsel"), msg("approves wording and monitors competition law compliance")),
+    Role.counsel: (msg("Counsel"), msg("approves wording and monitors compliance with competition law")),
     Role.officer: (msg("Officer"), msg("countersigns letters for the association")),
     Role.auditor: (msg("Auditor"), msg("has read-only access to everything")),
     Role.administrator: (

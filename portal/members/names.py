@@ -183,11 +183,11 @@ def describe_list_position(member: Nameable, rule: OrderRule | str) -> LazyMessa
     initial = _reading_key(reading)[0][:1]
     if rule is OrderRule.category and member.category:
         return msg(
-            "Listed under %(sign)s within its category (phonetic name: %(reading)s).",
+            "Listed under “%(sign)s” within the member’s category (phonetic name: %(reading)s).",
             sign=initial,
             reading=reading,
         )
-    return msg("Listed under %(sign)s (phonetic name: %(reading)s).", sign=initial, reading=reading)
+    return msg("Listed under “%(sign)s” (phonetic name: %(reading)s).", sign=initial, reading=reading)
 
 
 def describe_order_rule(rule: OrderRule | str) -> LazyMessage:

@@ -40,7 +40,7 @@ def process_bounces(act: Actor, data: bytes) -> BounceCounts:
     if len(data) > dsn.MAX_MAILBOX_BYTES:
         raise PortalError(
             msg(
-                "The mailbox is larger than %(most)s MB. Split it into smaller files.",
+                "The mailbox file is larger than %(most)s MB. Split it into smaller files.",
                 most=dsn.MAX_MAILBOX_BYTES >> 20,
             )
         )

@@ -133,8 +133,8 @@ def resend_message(session: Session, act: Actor, *, message_id: str) -> str:
     if row.template in SECRET_LINK_TEMPLATES:
         raise Conflict(
             msg(
-                "Emails with personal links cannot be resent. Send a new one from the page where you "
-                "sent the original."
+                "Emails containing personal links cannot be resent. Send a new email from the page you "
+                "used to send the original."
             )
         )
     moved = sa.select(Message.id).where(

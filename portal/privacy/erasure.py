@@ -102,7 +102,11 @@ def _describe_deleted_data(session: Session, person: identity.PersonView) -> Ite
     if count := sum(
         _count_rows(session, table, "person_id", person.id) for table in ("session", "account_event")
     ):
-        yield msg_plural("%(n)s sign-in or account change", "%(n)s sign-ins and account changes", count)
+        yield msg_plural(
+            "%(n)s record of a sign-in or account change",
+            "%(n)s records of sign-ins and account changes",
+            count,
+        )
     if _count_rows(session, "officer_signature", "person_id", person.id):
         yield msg("Saved signature (it remains on letters already countersigned)")
     addresses = _list_email_addresses(session, person)

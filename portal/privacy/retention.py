@@ -45,12 +45,12 @@ RETENTION_RULES: Final = (
             "supporting documents, time, IP address and browser"
         ),
         msg("To prove that a letter was approved, in the event of a legal claim"),
-        until=msg("As long as the letter may be relied on, even if the account is erased"),
+        until=msg("For as long as the letter may be relied on, even if the account is erased"),
     ),
     RetentionRule(
         "log",
         msg("Activity log"),
-        msg("To prove that records have not been altered (people are identified only by salted hashes)"),
+        msg("To prove that records have not been altered (people are identified by codes, not by name)"),
         until=msg("Indefinitely"),
     ),
     RetentionRule(
@@ -89,8 +89,8 @@ RETENTION_RULES: Final = (
     RetentionRule(
         "mails",
         msg(
-            "Sent emails: email address and content (for campaign emails, the retention period runs "
-            "from the campaign’s last email)"
+            "Sent emails: email address and content (for emails about a campaign, the retention period "
+            "starts when the last one is sent)"
         ),
         msg("To let staff check that a company was notified in time"),
         days=365,

@@ -229,7 +229,9 @@ def _read_members(path: Path, *, needs_codes: bool = True) -> members.ParsedMemb
     ]
     for row, line in zip(read.rows, read.lines, strict=True):
         if needs_codes and not row.slug:
-            message = msg("Enter a member code (slug) so that the member can be matched to its works list.")
+            message = msg(
+                "Add a member code (slug) to this row so that the member can be matched to its works list."
+            )
             problems.append(FieldError(f"{path}, line {line}", message))
         problems += _check_printable(f"{path}, line {line}", *row.names.values())
     if not read.rows and not problems:
@@ -275,7 +277,7 @@ def _find_works_lists(folder: Path, codes: list[str]) -> tuple[dict[str, Path], 
             continue
         lists[code] = paths[0]
         unused = msg(
-            "This file was skipped because “%(name)s” is already used for the same member.",
+            "This file was skipped because “%(name)s” is being used as this member’s works list.",
             name=paths[0].name,
         )
         notices += [prefix_with_path(path, unused) for path in paths[1:]]

@@ -161,7 +161,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
     )
     message = TextAreaField(_l("Personal message (optional)"), validators=[Length(max=2_000)])
     note = TextAreaField(_l("Changes and reasons"), validators=[Length(max=MAX_NOTE)])
-    strict = BooleanField(_l("Use the Strict assurance level"))
+    strict = BooleanField(_l("Use the “Strict” assurance level"))
     order_rule = SelectField(
         _l("Order of signatories"), choices=list(ORDER_LABELS.items()), validate_choice=False
     )

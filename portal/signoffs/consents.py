@@ -122,9 +122,9 @@ def describe_naming(naming: Naming) -> LazyMessage:
     return {
         Naming.public: msg("Named in both the recipient and public editions."),
         Naming.addressee: msg(
-            "Named in the recipient edition, and counted but not named in the public edition."
+            "Named in the recipient edition. Included in the total, but not named, in the public edition."
         ),
-        Naming.unnamed: msg("Counted, but not named in either edition."),
+        Naming.unnamed: msg("Included in the total, but not named in either edition."),
     }[naming]
 
 

@@ -148,7 +148,7 @@ def return_letter_to_drafting(
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
         raise ValidationError(
-            [FieldError("reason", msg("Enter a reason of up to %(most)s characters.", most=MAX_REASON))]
+            [FieldError("reason", msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON))]
         )
     if row.frozen_at is not None or countersigning.state is not CountersigningState.open:
         raise Conflict(msg("Countersigning has ended, so the letter cannot be sent back."))

@@ -151,8 +151,8 @@ def _require_same_seat() -> None:
         )
         raise StaleDataError(
             msg(
-                "You opened this page for %(then)s but are now acting for %(now)s. Nothing was changed. "
-                "Switch organisation and reload the page.",
+                "You opened this page while acting for %(then)s, but you are now acting for %(now)s. "
+                "Nothing was changed. Switch organisation and reload the page.",
                 now=current_label,
                 then=form_label,
             )

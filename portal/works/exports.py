@@ -73,8 +73,8 @@ EXPORT_FORMATS: Final[Mapping[str, WorksExportFormat]] = {
     "tdmrep": WorksExportFormat(
         "TDMRep",
         msg(
-            "For your web servers. Notifies crawlers that you reserve text and data mining rights, and "
-            "provides contact details."
+            "For your web servers. Notifies web crawlers that you reserve text and data mining rights, "
+            "and gives your contact details."
         ),
         "-tdmrep.zip",
         "application/zip",
@@ -203,7 +203,7 @@ def _write_reservations(export: WorksExportContent, language: str) -> bytes:
         url for url, is_reserved in zip(fields["url"], fields["reserved"], strict=True) if is_reserved and url
     ]
     if not tdmrep.group_by_site(addresses):
-        raise Conflict(msg("No works have both a URL and a text and data mining opt-out."))
+        raise Conflict(msg("There are no works with a URL that are opted out of text and data mining."))
     return tdmrep.build_tdmrep_archive(addresses, export.holder, language)
 
 

@@ -332,7 +332,7 @@ def enqueue_submit_list(
         kind=SUBMIT_LIST_TASK,
         key=f"{SUBMIT_LIST_TASK}:{campaign_id}:{member_id}:{shown}:{consent}",
         title=msg("Submit works list"),
-        steps=(TaskStep(msg("Lock the list and check for works claimed by others")),),
+        steps=(TaskStep(msg("Lock the list and check for works also claimed by other members")),),
         payload={"campaign_id": campaign_id, "member_id": member_id, "consent": consent, "shown": shown},
         onward=NextLink(f"/campaigns/{campaign_id}/works", msg("View works list")),
     )

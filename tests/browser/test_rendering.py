@@ -55,7 +55,7 @@ def test_nothing_moves_on_a_slow_line(browser: Browser, demonstration: Site, who
 @pytest.mark.parametrize(
     ("who", "pattern", "begins", "ends"),
     [
-        ("sakura", "/members", "<header", '<details class="account"'),
+        ("sakura", "/members", "<header", '<details class="account'),
         ("sakura", "/members", "<tbody", "</tr>"),
         ("sakura", "/authority/*", 'class="acts"', "<a "),
         ("shota", "/campaigns/*/steps", '<li class="task', "<p>"),

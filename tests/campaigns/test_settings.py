@@ -93,7 +93,7 @@ def test_recipients_must_be_printable(sqlite_database):
         ("cc", ["Minister \U00020000"], "U+20000"),
         ("cc", ["x"] * 21, "no more than 20 recipients"),
         ("cc", ["x" * 201], "no more than 200 characters"),
-        ("recipients", ["省" * 200] * 3, "do not fit"),
+        ("recipients", ["省" * 200] * 3, "does not fit"),
     ):
         with pytest.raises(ValidationError) as error:
             db.run(

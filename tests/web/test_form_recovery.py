@@ -80,7 +80,7 @@ def test_a_form_acts_for_whom_its_page_was_opened(browser, person):
     answer = browser.client.post(address, data={**fields, "email": "new-address@a.example"})
     assert answer.status_code == 409
     PageValidator(answer.text)
-    assert "You opened this page for A Inc. but are now acting for B Inc." in answer.text
+    assert "You opened this page while acting for A Inc., but you are now acting for B Inc." in answer.text
     assert "new-address@a.example" in answer.text  # not lost
     assert "/seats" in answer.text
 

@@ -190,7 +190,7 @@ def test_only_works_with_a_reservation_and_an_address_are_declared(database):
 def test_without_any_there_is_no_file(database):
     stage = make_works_scenario()
     stage.fill(stage.one, OPEN, SILENT, HOMELESS)
-    with pytest.raises(Conflict, match="both a URL and a text and data mining opt-out"):
+    with pytest.raises(Conflict, match="no works with a URL that are opted out"):
         exports.write_works_export(content(stage, stage.one, "tdmrep"), "tdmrep", "en")
 
 

@@ -44,5 +44,5 @@ SCOPE_LABELS: Final[Mapping[Scope, LazyMessage]] = {
     Scope.requests_write: msg("Send letters for signature and choose signers"),
     Scope.deliveries_read: msg("View deliveries, responses and enquiries"),
     Scope.deliveries_write: msg("Record deliveries and responses"),
-    Scope.log_read: msg("View log entries and the list of email recipients"),
+    Scope.log_read: msg("View log entries and see who emails were sent to"),
 }

@@ -62,5 +62,7 @@ def write_export_file(kind: str, name: str, headings: Sequence[str], cells: Sequ
     if len(cells) >= _MAX_SHEET_ROWS or any(
         len(cell) > _MAX_CELL_CHARACTERS for row in cells for cell in row
     ):
-        raise Conflict(msg("The data is too large for a worksheet or cell. Export the table as CSV instead."))
+        raise Conflict(
+            msg("The data exceeds the size limit for a worksheet or cell. Export the table as CSV instead.")
+        )
     return write_workbook(name, headings, cells)

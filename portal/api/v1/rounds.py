@@ -203,7 +203,7 @@ def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) ->
     return paging.page(lines, lambda member: member.member_id)
 
 
-@api.at("POST /rounds/{round_id}/remind", WRITE, msg("Remind members that have not answered"))
+@api.at("POST /rounds/{round_id}/remind", WRITE, msg("Send a reminder to members that have not answered"))
 def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
     """Remind the members that have not answered.
 
@@ -212,7 +212,7 @@ def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
     return Reminded.of(reminders.send_manual_reminder_batch(session, act, round_id=round_id))
 
 
-@api.at("POST /rounds/{round_id}/close", WRITE, msg("Close a vote as passed"))
+@api.at("POST /rounds/{round_id}/close", WRITE, msg("Close a vote and declare it passed"))
 def close_round(session: Session, act: Actor, round_id: Id) -> Round:
     """Declare the vote carried. Returns 409 unless the quorum is reached and certain to stay so."""
     return _serialize_round(signoffs.close_round(session, act, round_id=round_id))

@@ -110,7 +110,10 @@ def build_regulator_letter(case: EscalationCase) -> Document:
             "explanation from %(addressee)s and take such measures as are within your powers.",
             **case.who,
         ),
-        msg("The association makes this request in its own name and can provide the exhibits if required."),
+        msg(
+            "The association makes this request in its own name and can provide the supporting exhibits "
+            "if required."
+        ),
     ]
     to = (msg("Recipient"), [msg("(Insert the ministry or authority and the department.)")])
     parts = [
@@ -133,7 +136,7 @@ _TERMS: Final[Sequence[DocumentPart]] = (
     ),
     (
         msg("Safeguards"),
-        [msg("(Insert terms for filters, attribution, reporting, audits and removal of works.)")],
+        [msg("(Insert terms covering filters, attribution, reporting, audits and the removal of works.)")],
     ),
     (
         msg("Past use"),
@@ -159,7 +162,7 @@ _TERMS: Final[Sequence[DocumentPart]] = (
 )
 _GENERAL_SCOPE: Final[DocumentPart] = (
     msg("Works and uses"),
-    [msg("(Insert the works, uses, territory and term.)")],
+    [msg("(Insert the works, permitted uses, territory and licence period.)")],
 )
 """Replaces the first three terms, which are about AI, for a letter on another subject."""
 

@@ -127,7 +127,7 @@ def record_negotiation_opinion(
         raise Conflict(_NO_MANDATE)
     if clearance.circle != circle:
         raise StaleDataError(
-            msg("A mandate has just been granted or revoked. Review the list of members again.")
+            msg("A member has just granted or revoked a mandate. Review the list of members again.")
         )
     row = NegotiationOpinion(
         campaign_id=campaign_id,

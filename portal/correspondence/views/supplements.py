@@ -34,7 +34,7 @@ def supplements(issue_id: str) -> ResponseReturnValue:
             "correspondence/supplements.html", view=view, form=form, problems=result.problems
         )
         return page, result.status
-    message = msg("Supplement added to the register. Use the draft below to notify the recipient.")
+    message = msg("Supplement added to the register. Use the draft notice below to inform the recipient.")
     return flash_and_redirect(message, ".prepared", issue_id=issue_id, purpose="supplement")
 
 

@@ -210,7 +210,7 @@ def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
 
 def _describe_works_status(steps: MemberChecklist) -> LazyMessage:
     if steps.submission is None:
-        return msg("Upload a CSV or Excel file listing the works this letter covers.")
+        return msg("Upload a CSV or Excel file listing your company’s works covered by this letter.")
     if steps.submission.state == "returned":
         return msg("The association has returned your works list. Correct and resubmit it.")
     if steps.claims:

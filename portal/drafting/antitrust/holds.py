@@ -192,7 +192,7 @@ def decide_hold(session: Session, act: Actor, *, hold_id: str, clear: bool, reas
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
         raise ValidationError(
-            [FieldError("reason", msg("Enter a reason of up to %(most)s characters.", most=MAX_REASON))]
+            [FieldError("reason", msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON))]
         )
     row.decision = WordingDecision.cleared if clear else WordingDecision.refused
     row.decided_at, row.decided_by, row.decided_by_name = act.at, act.person_id, act.person_name

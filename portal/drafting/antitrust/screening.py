@@ -39,7 +39,7 @@ CONCERN_LABELS: Final[Mapping[AntitrustConcern, LazyMessage]] = {
     AntitrustConcern.boycott: msg("a boycott"),
     AntitrustConcern.refusal: msg("a collective refusal to license or deal"),
     AntitrustConcern.sharing: msg("market or customer allocation"),
-    AntitrustConcern.exchange: msg("sharing confidential information with competitors"),
+    AntitrustConcern.exchange: msg("an exchange of confidential information between competitors"),
 }
 
 

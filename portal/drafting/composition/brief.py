@@ -251,7 +251,7 @@ def parse_partial_brief(value: Mapping[str, Any]) -> tuple[Brief, list[FieldErro
     """
     reader = BriefFieldReader(_parse_languages(value.get("languages")))
     if value.get("format") != FORMAT:
-        reader.refuse("format", msg("The format must be “%(format)s”.", format=FORMAT))
+        reader.refuse("format", msg("Set “format” to “%(format)s”.", format=FORMAT))
     reader.known(value, "", {"format", "jurisdiction", *Brief.__dataclass_fields__})
     exhibits = _parse_exhibits(reader, value)
     brief = Brief(

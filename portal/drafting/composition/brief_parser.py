@@ -93,7 +93,8 @@ class BriefFieldReader:
         items, where = value.get(key, []), f"{within}{key}"
         if not isinstance(items, list) or not all(isinstance(item, Mapping) for item in items):
             self.refuse(
-                where, msg("This value must be a list. Put [[%(key)s]] before each entry.", key=where)
+                where,
+                msg("This value must be a list. Start each entry with the line [[%(key)s]].", key=where),
             )
             return []
         if len(items) < least:
@@ -105,7 +106,9 @@ class BriefFieldReader:
         if not isinstance(items, list) or any(
             not isinstance(item, str) or check_text(item, 200) for item in items
         ):
-            self.refuse(where, msg('Enter a list of short strings, for example ["opt-out"].'))
+            self.refuse(
+                where, msg('Enter a list of short values in quotation marks, for example ["opt-out"].')
+            )
             return ()
         return tuple(items)
 
@@ -117,7 +120,7 @@ class BriefFieldReader:
         raw = value.get("address", {})
         for language, lines in raw.items() if isinstance(raw, Mapping) else ():
             if language not in self.languages:
-                self.refuse(f"{where}.{language}", msg("The letter does not use this language."))
+                self.refuse(f"{where}.{language}", msg("This language is not one of the letter’s languages."))
             elif not isinstance(lines, list) or any(
                 not isinstance(line, str) or check_text(line, 200) for line in lines
             ):
@@ -147,13 +150,13 @@ class BriefFieldReader:
         if raw is None:
             return None
         if not isinstance(raw, Mapping):
-            self.refuse(where, msg('Enter the text for each language: { en = "…", ja = "…" }.'))
+            self.refuse(where, msg('Enter the text for each language in the format { en = "…", ja = "…" }.'))
             return None
         result = {}
         for language in self.languages:
             text = raw.get(language)
             error = (
-                msg("Enter the text for “%(language)s”.", language=language)
+                msg("Enter the text in the language “%(language)s”.", language=language)
                 if not isinstance(text, str)
                 else check_text(text, most)
             )
@@ -173,7 +176,7 @@ class BriefFieldReader:
             except ValueError:
                 pass
         if raw is not None:
-            self.refuse(where, msg("Enter a date in the format 2026-12-18."))
+            self.refuse(where, msg("Enter a date in the format YYYY-MM-DD, for example 2026-12-18."))
         return None
 
     def instant(self, value: Mapping[str, Any], key: str, where: str) -> datetime | None:

@@ -179,12 +179,15 @@ class _Composer:
         result = {}
         for language in self.brief.languages:
             if language not in clause.text:
-                self.refuse(clause.id, msg("This clause has no text in “%(language)s”.", language=language))
+                self.refuse(
+                    clause.id,
+                    msg("This clause has no text in the language “%(language)s”.", language=language),
+                )
                 continue
             slots = self.slots(language)
             for place in SLOT.findall(clause.text[language]):
                 if not slots[place]:
-                    self.refuse(place, msg("This information is required. Add it to the brief."))
+                    self.refuse(place, msg("This information is required. Add it to the questionnaire."))
             if marks:
                 slots = {place: escape_inline(words) for place, words in slots.items()}
             text = clause.text[language]
@@ -361,7 +364,7 @@ class _Composer:
         self.refuse(
             f"demands[{number}].clause",
             msg(
-                "Demand “%(id)s” is not in the library. Choose from: %(known)s.",
+                "Demand “%(id)s” is not in the clause library. Choose from: %(known)s.",
                 id=demand.clause,
                 known=", ".join(clause.id for clause in available),
             ),

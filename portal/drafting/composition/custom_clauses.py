@@ -108,7 +108,10 @@ def _check_texts(clause: Clause) -> Iterator[FieldError]:
         for required in clause.keep.get(language, ()):
             if required not in words:
                 yield FieldError(
-                    f"keep_{language}", msg("“%(words)s” does not appear in the clause text.", words=required)
+                    f"keep_{language}",
+                    msg(
+                        "The required phrase “%(words)s” does not appear in the clause text.", words=required
+                    ),
                 )
 
 

@@ -118,7 +118,7 @@ def add_clause_version(session: Session, act: Actor, *, clause: Clause, after: i
         if newest.number != after:
             raise StaleDataError(msg("Another user has updated this clause. Review the new version first."))
         if custom_clauses.clause_to_json(newest.clause) == custom_clauses.clause_to_json(clause):
-            raise Conflict(msg("This clause is the same as the latest version. Make a change before saving."))
+            raise Conflict(msg("You have not changed this clause. Make a change before saving."))
         number = after + 1
     session.add(
         ClauseVersion(
@@ -192,7 +192,7 @@ def _record_decision(session: Session, act: Actor, clause: Clause, kind: Release
 def _check_reason(where: str, reason: str) -> list[FieldError]:
     if 0 < len(reason.strip()) <= MAX_REASON:
         return []
-    message: LazyMessage = msg("Enter a reason of up to %(most)s characters.", most=MAX_REASON)
+    message: LazyMessage = msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON)
     return [FieldError(where, message)]
 
 

@@ -114,7 +114,7 @@ def clean_comment_text(text: str, field: str, *, may_be_empty: bool = False) -> 
         sentence = msg("Enter some text.")
     elif len(text) > MAX_COMMENT_LENGTH:
         sentence = msg(
-            "Use %(most)s characters or fewer (currently %(have)s).",
+            "Use %(most)s characters or fewer. You have entered %(have)s.",
             have=len(text),
             most=MAX_COMMENT_LENGTH,
         )

@@ -186,7 +186,7 @@ class _Package:
         try:
             root = etree.fromstring(data, parser)
         except etree.XMLSyntaxError as error:
-            raise make_file_error(msg("Part of the file could not be read: %(name)s.", name=name)) from error
+            raise make_file_error(msg("Part of the file (%(name)s) could not be read.", name=name)) from error
         if root.getroottree().docinfo.internalDTD is not None:
             raise make_file_error(
                 msg(

@@ -62,7 +62,7 @@ LOSS_MESSAGES: Final[Mapping[Loss, LazyMessage]] = {
     Loss.embedded: msg("An embedded document was removed."),
     Loss.equation: msg("Equations were removed."),
     Loss.symbol: msg("Characters in symbol fonts were removed."),
-    Loss.ruby: msg("Phonetic guides (ruby) were removed."),
+    Loss.ruby: msg("Phonetic guides (furigana) were removed."),
     Loss.link: msg("Unsupported links were converted to plain text."),
     Loss.underline: msg("Underlining was removed. Use bold or italic instead."),
     Loss.raised_text: msg("Superscript and subscript were converted to normal text."),

@@ -19,7 +19,7 @@ CheckFunction = Callable[[CheckContext], Iterator[CheckResult]]
 CHECKS: Final[tuple[tuple[str, LazyMessage, CheckFunction], ...]] = (
     (
         "sender",
-        msg("The letter identifies the sender and who the sender represents."),
+        msg("The letter states who is sending it and on whose behalf."),
         content_checks.check_sender,
     ),
     ("categories", msg("The members’ industries are stated."), content_checks.check_categories),

@@ -173,12 +173,12 @@ def check_deadlines(reading: CheckContext) -> Iterator[CheckResult]:
             continue
         if day <= inputs.today:
             sentence = msg(
-                "The deadline (%(day)s) is before the earliest date the letter can be sent.",
+                "The deadline (%(day)s) falls before the earliest date on which the letter can be sent.",
                 day=lazy_date(day),
             )
             yield passage.item("deadlines", Severity.mind, sentence)
         elif inputs.due is not None and day <= inputs.due:
-            sentence = msg("The deadline (%(day)s) is before the vote closes.", day=lazy_date(day))
+            sentence = msg("The deadline (%(day)s) falls before the vote closes.", day=lazy_date(day))
             yield passage.item("deadlines", Severity.mind, sentence)
         elif not is_working_day(day, inputs.country):
             sentence = msg(

@@ -45,7 +45,7 @@ def check_sender(reading: CheckContext) -> Iterator[CheckResult]:
         named = any(name in passage.text for passage in candidates for name in names)
         return named and any(matches_pattern("elements.sender", passage) for passage in candidates)
 
-    sentence = msg("The letter does not identify the sender and who the sender represents.")
+    sentence = msg("The letter does not state who is sending it and on whose behalf.")
     yield from _warn_if_missing(reading, "sender", sentence, has)
 
 
@@ -177,7 +177,7 @@ def check_demand_count(reading: CheckContext) -> Iterator[CheckResult]:
     if not count:
         yield CheckResult("demands", Severity.mind, msg("The letter has no demands."), "text")
     elif count > MAX_RECOMMENDED_DEMANDS:
-        sentence = msg("The letter has %(n)s demands. Consider reducing the number.", n=count)
+        sentence = msg("The letter has %(n)s demands. Consider making fewer.", n=count)
         yield CheckResult("demands", Severity.mind, sentence, "text")
 
 
@@ -195,7 +195,9 @@ def check_concrete_demands(reading: CheckContext) -> Iterator[CheckResult]:
             passage.language, 0
         ):
             yield passage.item(
-                "concrete", Severity.mind, msg("Specify the action you want and what it applies to.")
+                "concrete",
+                Severity.mind,
+                msg("State what the recipient must do and what the demand applies to."),
             )
 
 

@@ -201,7 +201,7 @@ def check_text(text: str, max_characters: int) -> LazyMessage | None:
     """Like `check_line`, but also reject an unfilled ``{placeholder}``."""
     problem = check_line(text, max_characters)
     if problem is None and re.search(r"\{[^{}]*\}", text):
-        return msg("Fill in the placeholder in curly brackets.")
+        return msg("Replace the placeholder in curly brackets with your own text.")
     return problem
 
 
@@ -211,7 +211,9 @@ def check_line(text: str, max_characters: int) -> LazyMessage | None:
         return msg("Enter some text.")
     if len(text) > max_characters:
         return msg(
-            "Use %(most)s characters or fewer (currently %(have)s).", have=len(text), most=max_characters
+            "Use %(most)s characters or fewer. You have entered %(have)s.",
+            have=len(text),
+            most=max_characters,
         )
     code_point = find_unprintable(text)
     if code_point is not None:

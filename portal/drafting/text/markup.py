@@ -116,7 +116,10 @@ def check_marks(source: str) -> LazyMessage | None:
             return sentence
     left = _MARK.sub("", source)
     if _UNCLOSED_MARKUP.search(left):
-        return msg("Close the emphasis with * or the footnote with ]. To show an asterisk, type \\* instead.")
+        return msg(
+            "A closing mark is missing. End emphasised text with * and a footnote with ]. To show an "
+            "asterisk, type \\*."
+        )
     if "^[]" in source:
         return msg("A footnote is empty. Enter its text or delete it.")
     return None

@@ -163,7 +163,7 @@ class SourceParser:
         elif self.subject is None and not self.entries:
             self.subject = heading.text
         else:
-            self.report(chunk.line, msg("Use ## for headings. A single # is only for the subject."))
+            self.report(chunk.line, msg("Start headings with ##. Use a single # only for the subject."))
 
     def _add_row(self, chunk: Chunk, text: str) -> None:
         last = self.entries[-1] if self.entries else None

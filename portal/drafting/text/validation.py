@@ -121,7 +121,7 @@ def _find_id_errors(sections: Sequence[Section], language: str) -> Iterator[Fiel
             yield FieldError(where, msg("Two sections have the same ID."))
         blocks = [block.id for block in section.blocks]
         if len(set(blocks)) != len(blocks) or not all(IDENTIFIER.fullmatch(block_id) for block_id in blocks):
-            yield FieldError(where, msg("This section has a duplicate or invalid paragraph ID."))
+            yield FieldError(where, msg("A paragraph in this section has a duplicate or invalid ID."))
 
 
 def _find_numbering_errors(sections: Sequence[Section], language: str) -> Iterator[FieldError]:

@@ -312,7 +312,7 @@ def rules(campaign_id: str) -> ResponseReturnValue:
             policy.set_discussion_rules, act, campaign_id=campaign_id, shared=shared, named=form.named.data
         )
         return flash_and_redirect(
-            msg("Settings saved. They also apply to existing comments and proposals."),
+            msg("Settings saved. The new settings also apply to existing comments and proposals."),
             ".letters",
             campaign_id=campaign_id,
         )

@@ -67,7 +67,7 @@ def brief(campaign_id: str) -> ResponseReturnValue:
     letters = db.read(service.list_letters, act, campaign_id=campaign_id)
     form = WizardStartForm()
     form.source.choices = [
-        ("", msg("None (clear all answers)").render(current_language())),
+        ("", msg("Blank questionnaire (clear all answers)").render(current_language())),
         *(
             (
                 letter.id,
@@ -364,7 +364,7 @@ def redirect_after_compose(letter: service.LetterView) -> ResponseReturnValue:
     if not db.read(list_missing_exhibits, current_actor(), letter.campaign_id):
         return flash_and_redirect(msg("Letter created."), "drafting.edit", letter_id=letter.id)
     notice = Markup('{} <a href="{}">{}</a>').format(
-        msg("Letter created. Some exhibits still need a file.").render(current_language()),
+        msg("Letter created. You still need to upload files for some exhibits.").render(current_language()),
         url_for("evidence.several", campaign_id=letter.campaign_id, letter=letter.id),
         msg("Upload exhibit files").render(current_language()),
     )

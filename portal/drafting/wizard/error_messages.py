@@ -14,9 +14,9 @@ _MISSING_ANSWERS: Final[Mapping[str, LazyMessage]] = {
     "languages": msg("Select at least one language."),
     "fields": msg("Enter the industries your members work in."),
     "about": msg("Describe the association in every language of the letter, or leave the description blank."),
-    "delivery": msg("Enter the delivery method for the letter."),
-    "addressee.agent.names": msg("Enter the agent’s name or clear the agent’s details."),
-    "addressee.agent.address": msg("Enter the agent’s address or clear the agent’s details."),
+    "delivery": msg("Enter how the letter will be delivered."),
+    "addressee.agent.names": msg("Enter the agent’s name, or leave all the agent fields blank."),
+    "addressee.agent.address": msg("Enter the agent’s postal address, or leave all the agent fields blank."),
     "product.names": msg("Enter the product name."),
     "product.kind": msg("Enter a short description of the product."),
     "product.launched": msg("Enter the product’s release date."),
@@ -29,7 +29,7 @@ _MISSING_ANSWERS: Final[Mapping[str, LazyMessage]] = {
 _PARSER_ERRORS: Final[Mapping[str, LazyMessage]] = {
     "prevails": msg("Select one of the letter’s languages."),
     "addressee.address": msg(
-        "To name an agent, first add the recipient’s postal address to the campaign details."
+        "To name an agent for service, first add the recipient’s postal address to the campaign details."
     ),
     "facts": msg("Add at least one fact."),
     "demands": msg("Add at least one demand."),

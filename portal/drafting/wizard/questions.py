@@ -61,8 +61,8 @@ BASIS_CHOICES: Final[Mapping[FactBasis, LazyMessage]] = {
 }
 DEMAND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "stop-training": msg("Stop using members’ works for AI training without permission"),
-    "filter-outputs": msg("Filter the product’s outputs"),
-    "remove-outputs": msg("Remove the outputs shown in the exhibits"),
+    "filter-outputs": msg("Filter the content that the product generates"),
+    "remove-outputs": msg("Remove the AI-generated content shown in the exhibits"),
     "disclose-sources": msg("Disclose training data sources"),
     "eu-training-summary": msg("Publish a summary of training content (EU)"),
     "uk-training-location": msg("Disclose where the model was trained (UK)"),
@@ -168,7 +168,7 @@ def _ask_coalition(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             *builder.texts(
                 "fields",
                 msg("Members’ industries"),
-                hint=msg("Completes the phrase “… whose members are active in …”."),
+                hint=msg("Your answer completes the phrase “… whose members are active in …”."),
             ),
             builder.one(
                 "coalition.categories",
@@ -205,7 +205,7 @@ def _ask_flagship(builder: QuestionBuilder, row: str) -> Iterable[WizardQuestion
         msg("Member"),
         options=(("", EMPTY_CHOICE_LABEL), *options.items()),
         needed=True,
-        hint=msg("The letter names this member only if the member consents when signing."),
+        hint=msg("This member is named in the letter only if it consents when signing."),
     )
     yield builder.one(
         f"{row}.works",
@@ -315,7 +315,7 @@ def _ask_facts(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 QuestionKind.numbers,
                 msg("Exhibits"),
                 options=exhibits,
-                hint=msg("Select at least one exhibit if you observed this fact."),
+                hint=msg("If this is an observed fact, select at least one exhibit."),
             )
 
     return builder.rows("facts", fact, msg("Fact %(n)s"))
@@ -420,7 +420,7 @@ def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
 
     yield from builder.rows("demands", demand, msg("Demand %(n)s"))
     yield QuestionGroup(
-        msg("Claims about individual AI outputs"),
+        msg("Claims about specific AI-generated content"),
         builder.texts(
             "channel",
             msg("Contact point for members’ claims"),
@@ -455,7 +455,7 @@ def _ask_tone(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 QuestionKind.one,
                 msg("Prevailing language if the texts differ"),
                 options=language_options,
-                hint=msg("Ignored if you select only one language."),
+                hint=msg("This does not apply if you select only one language."),
             ),
             builder.one(
                 "translation",

@@ -43,8 +43,8 @@ class StaleStepError(StaleDataError):
     def __init__(self, theirs: SavedStep) -> None:
         super().__init__(
             msg(
-                "%(name)s saved changes to this page while you were editing. Compare their answers with "
-                "yours, then save again.",
+                "%(name)s saved changes to this page while you were editing. Compare the saved answers "
+                "with yours, then save again.",
                 name=theirs.saved_by_name or msg("Another user"),
             )
         )

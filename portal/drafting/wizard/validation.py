@@ -139,7 +139,9 @@ def _locate_error(
     if where == "channel":
         return FieldError(
             where,
-            msg("Enter the contact point for members’ claims. One of your demands refers to it."),
+            msg(
+                "One of your demands refers to a contact point for members’ claims. Enter the contact point."
+            ),
         )
     if where.startswith("demands["):
         return FieldError(

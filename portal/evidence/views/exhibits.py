@@ -89,7 +89,8 @@ def edit(exhibit_id: str) -> ResponseReturnValue:
             problems = error.problems
         else:
             message = msg(
-                "Exhibit %(n)s saved. Votes that have already been opened still use the earlier version.",
+                "Exhibit %(n)s saved. Votes opened before this change still use the earlier version of "
+                "the exhibit.",
                 n=exhibit.number,
             )
             return flash_and_redirect(message, "evidence.index", campaign_id=exhibit.campaign_id)
@@ -102,7 +103,7 @@ def remove(exhibit_id: str) -> ResponseReturnValue:
     """Remove an exhibit."""
     exhibit = db.run(service.remove_exhibit, current_actor(), exhibit_id=exhibit_id)
     message = msg(
-        "Exhibit %(n)s removed. It is still included in votes that have already been opened.",
+        "Exhibit %(n)s removed. Votes opened before this change still include the exhibit.",
         n=exhibit.number,
     )
     return flash_and_redirect(message, "evidence.index", campaign_id=exhibit.campaign_id)

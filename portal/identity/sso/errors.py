@@ -15,8 +15,8 @@ from portal.core.i18n.messages import LazyMessage, msg
 REASONS: Final[Mapping[str, LazyMessage]] = {
     # Callback
     "state": msg(
-        "This sign-in request was started in another browser, is more than 10 minutes old or has "
-        "already been used."
+        "This sign-in attempt was started in another browser, is more than 10 minutes old or has "
+        "already been completed."
     ),
     "parameters": msg("A required parameter in the response is missing or duplicated."),
     "response-iss": msg("The response names a different identity provider (iss)."),
@@ -29,14 +29,15 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
     "discovery": msg("The discovery document is invalid or belongs to another identity provider."),
     # Token response
     "token-refused": msg(
-        "The identity provider rejected the authorisation code or the client ID and secret."
+        "The identity provider rejected either the authorisation code or the client credentials (ID and "
+        "secret)."
     ),
     "token-type": msg("The token type is not Bearer."),
     "no-id-token": msg("The response contains no ID token."),
     # ID token
     "malformed": msg("The ID token is not a signed JSON Web Token, or one of its claims has the wrong type."),
     "algorithm": msg("The ID token is not signed with RS256, PS256, ES256 or EdDSA."),
-    "header-key": msg("The ID token specifies its own key, which is not allowed."),
+    "header-key": msg("The ID token must not specify its own signing key."),
     "token-kind": msg("The token is not an ID token."),
     "no-key": msg("None of the identity provider’s keys matches the ID token."),
     "two-keys": msg("More than one of the identity provider’s keys matches the ID token."),
@@ -51,7 +52,7 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
     "at-hash": msg("The ID token does not match the access token (at_hash)."),
     "auth-time": msg("The authentication time is missing or not recent enough (auth_time)."),
     "sub": msg("The ID token’s subject is missing or invalid (sub)."),
-    "userinfo-sub": msg("The identity provider returned userinfo for a different user."),
+    "userinfo-sub": msg("The identity provider returned the details of a different user (userinfo)."),
     # User identity
     "email-unverified": msg("The identity provider has not verified the email address (email_verified)."),
     "email-other": msg("The email address from the identity provider does not match the invitation."),
@@ -59,9 +60,9 @@ REASONS: Final[Mapping[str, LazyMessage]] = {
     "unknown": msg("This company account is not linked to a portal account."),
     "known-address": msg("An account with this email address already exists."),
     "other-person": msg("This company account is linked to another user."),
-    "other-provider": msg("This account is linked through a different identity provider."),
+    "other-provider": msg("This account is linked to a different identity provider."),
     "no-seat": msg(
-        "Your portal account does not have access to the company that uses this identity provider."
+        "You are not registered in the portal as a user of the company that uses this identity provider."
     ),
     "person-disabled": msg("This account is disabled."),
     "provider-disabled": msg("This identity provider has been disabled."),
@@ -79,7 +80,8 @@ ADVICE: Final[Mapping[str, LazyMessage]] = {
     ),
     "known-address": msg("Sign in with your password, then link your company account under “Your account”."),
     "other-person": msg(
-        "Sign in as the user linked to this company account, or unlink it from that user first."
+        "Sign in as the user linked to this company account, or first unlink the company account from "
+        "that user."
     ),
     "no-seat": msg("Contact your company admin."),
     "person-disabled": msg("Contact the association."),

@@ -68,8 +68,8 @@ def unlink_account(session: Session, act: Actor, *, link_id: str) -> None:
     if not _has_other_sign_in_method(session, person, row.id):
         raise Conflict(
             msg(
-                "This company account is your only sign-in method. Set a password before you unlink the "
-                "account."
+                "This company account is your only way to sign in. Before unlinking it, set a portal "
+                "password."
             )
         )
     provider = session.get_one(OidcProvider, row.provider_id)

@@ -27,12 +27,13 @@ FOLDERS: Final[Mapping[str, LazyMessage]] = {
     "addressee": msg("Recipient edition. Share it only with the recipient."),
     "exhibits": msg("Original files of the exhibits enclosed with the letter."),
     "own": msg(
-        "Your company’s receipt, showing what your company approved, with proof that its answer was logged."
+        "Your company’s receipt, showing what it approved and proving that its answer was recorded in "
+        "the log."
     ),
     "checking": msg("Files for verifying either edition offline."),
     "association": msg(
-        "Approval records and exhibits, only for the association to retain or use in court. Do not "
-        "share these files, as they identify members that asked not to be named."
+        "Approval records and exhibits, solely for the association’s own files or for use in court. Do "
+        "not share them, as they identify members that asked not to be named."
     ),
 }
 FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
@@ -43,19 +44,19 @@ FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
     ),
     (
         r"checking/letter\.archival\.tlog-proof",
-        msg("Transparency log proof for the archival copies"),
+        msg("Proof that the archival copies are in the transparency log"),
     ),
     (r".*/record\.[a-z]+\.json", msg("Machine-readable record of this edition (rensho/letter/1)")),
     (r".*/schedule\.[a-z]+\.csv", msg("Schedule of works for this edition")),
     (r".*/schedule\.[a-z]+\.xlsx", msg("Schedule of works as a spreadsheet (only the CSV file is sealed)")),
-    (r"checking/letter\.tlog-proof", msg("Transparency log proof for these files")),
+    (r"checking/letter\.tlog-proof", msg("Proof that these files are in the transparency log")),
     (r"checking/seal\.pem", msg("The association’s seal certificate")),
     (r"checking/log\.vkey", msg("The association’s log verification key")),
     (
         r"checking/log\.now\.vkey",
-        msg("Current log verification key, for checkpoint.txt and the proof for the archival copies"),
+        msg("Current log verification key, used to verify checkpoint.txt and the archival copies’ proof"),
     ),
-    (r"checking/checkpoint\.txt", msg("Signed log checkpoint at the time of export")),
+    (r"checking/checkpoint\.txt", msg("Signed checkpoint of the transparency log at the time of export")),
     (r"association/record\.full\.json", msg("Full record, cryptographically linked to both editions")),
     (r"association/certificate\.pdf", msg("Certificate of approval")),
     (r"association/receipts/.*", msg("Member’s approval receipt")),
@@ -119,8 +120,9 @@ _STEPS: Final = (
         "Windows: certutil -hashfile public\\letter.public.pdf SHA256)."
     ),
     msg(
-        "The keys in this bundle could themselves be forged. Get the seal certificate and log "
-        "verification key directly from the association and compare them with the files in checking/."
+        "The keys in this bundle could themselves be forged. Obtain the seal certificate and the log "
+        "verification key directly from the association, and compare them with the files in the "
+        "checking/ folder."
     ),
     msg(
         "Upload the PDF to the portal’s “Verify a letter” page, or verify it offline using the free "
@@ -128,8 +130,8 @@ _STEPS: Final = (
         "--proof checking/letter.tlog-proof public/letter.public.pdf"
     ),
     msg(
-        "A PDF reader that supports signatures should show exactly one signature, covering the whole "
-        "document and allowing no changes."
+        "PDF software that supports digital signatures should show exactly one signature, which covers "
+        "the whole document and allows no changes."
     ),
 )
 

@@ -41,26 +41,26 @@ def get_fix(found: Disclosure) -> str:
 def _describe_risk(found: Disclosure) -> LazyMessage:
     if found.effect is Effect.omitted:
         return msg(
-            "Exhibit %(n)s mentions %(name)s. The text containing the name will be omitted from any "
-            "edition that withholds the name.",
+            "Exhibit %(n)s mentions %(name)s. Any edition that withholds this name will omit the text "
+            "in which it appears.",
             n=found.exhibit,
             name=found.term,
         )
     if found.effect is Effect.warns:
         return msg(
-            "The letter may refer to %(name)s, whose name may need to be withheld. Check this text: "
-            "“%(passage)s”",
+            "The letter appears to mention %(name)s, a name that may need to be withheld. Check this "
+            "text: “%(passage)s”",
             name=found.term,
             passage=found.passage,
         )
     if found.kind is TermKind.company:
         return msg(
-            "The letter mentions %(name)s and can be issued only if that member approves it and agrees "
-            "to be named publicly.",
+            "The letter mentions %(name)s, so it can be issued only if that member approves the letter "
+            "and agrees to be named publicly.",
             name=found.term,
         )
     return msg(
-        "The letter mentions the work “%(name)s” and cannot be issued if the owner signs without "
-        "agreeing to list the work publicly.",
+        "The letter mentions the work “%(name)s”. If the work’s owner signs without agreeing to list it "
+        "publicly, the letter cannot be issued.",
         name=found.term,
     )

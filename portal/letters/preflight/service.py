@@ -158,7 +158,7 @@ def _check_withdrawals(session: Session, round_id: str) -> Iterator[Finding]:
     """Report the offline withdrawals for which `closing.freeze_for_issue` would reject the letter."""
     for withdrawal in list_pending_withdrawals(session, round_id):
         message = msg(
-            "The withdrawal by %(company)s is awaiting confirmation.",
+            "%(company)s’s withdrawal of its answer is awaiting confirmation by staff.",
             company=LocalizedName("—", names=withdrawal.names),
         )
         yield Finding("withdrawal", message, True, "offline", withdrawal.id)

@@ -57,8 +57,8 @@ class Disclosure:
             )
         if self.effect is Effect.warns:
             return msg(
-                "The letter may refer to %(name)s, which is not named in %(edition)s. Check this text: "
-                "“%(passage)s”",
+                "The letter appears to mention %(name)s, a name that is withheld from %(edition)s. "
+                "Check this text: “%(passage)s”",
                 **params,
             )
         if self.kind is TermKind.company:

@@ -167,7 +167,10 @@ def _select_key(session: Any, token: Pkcs11Token) -> Any:
 
 
 _TOKEN_ERRORS: Final = (
-    msg("No token with a key was found using RENSHO_SEAL_MODULE. Check that the token is connected."),
+    msg(
+        "The module set in RENSHO_SEAL_MODULE found no token that holds a key. Check that the token is "
+        "connected."
+    ),
     msg("Token “%(name)s” (RENSHO_SEAL_TOKEN) not found. Available tokens: %(names)s."),
     msg("Several tokens were found: %(names)s. Set RENSHO_SEAL_TOKEN to the one with the seal key."),
 )

@@ -101,7 +101,7 @@ def find_signatures(data: bytes) -> list[SignatureRange]:
 def check_coverage(data: bytes, place: SignatureRange) -> LazyMessage | None:
     """Return an error unless the signed ranges cover the whole file except for the signature itself."""
     if not 0 < place.start < place.end <= len(data):
-        return msg("The signed byte ranges do not cover the start and end of the file.")
+        return msg("The signature does not cover both the start and the end of the file.")
     if place.end + place.rest != len(data):
         return msg(
             "%(bytes)s bytes are not covered by the signature. Data has been added or removed.",
@@ -214,7 +214,7 @@ def _check_attributes(signer: Any, digest: bytes, pinned: PinnedCertificate) -> 
         attributes[name] = attribute["values"][0]
     needed = {"content_type", "message_digest", "signing_certificate_v2"}
     if not needed <= attributes.keys() or attributes["content_type"].native != "data":
-        raise SignatureError(msg("The signature does not identify the signed content."))
+        raise SignatureError(msg("The signature lacks the details needed to identify what was signed."))
     if attributes["message_digest"].native != digest:
         raise SignatureError(msg("The signed content was changed after signing."))
     certificate = attributes["signing_certificate_v2"]["certs"][0]
@@ -233,7 +233,7 @@ def _check_key(signer: Any, pinned: PinnedCertificate) -> None:
         elif isinstance(key, ec.EllipticCurvePublicKey) and algorithm == _ECDSA_SHA256:
             key.verify(signature, signed, ec.ECDSA(hashes.SHA256()))
         else:
-            raise SignatureError(msg("The signature does not use the same algorithm as the seal."))
+            raise SignatureError(msg("The signature uses a different algorithm from the association’s seal."))
     except InvalidSignature as error:
         raise SignatureError(msg("The signature was not created with the association’s key.")) from error
 

@@ -292,7 +292,9 @@ def _check_record(case: _VerificationContext) -> VerificationStep:
         problem = msg("The letter cannot be regenerated from the embedded record.")
     if problem is not None:
         return _failed_step(name, problem)
-    return _passed_step(name, msg("The document matches a copy regenerated from the embedded record."))
+    return _passed_step(
+        name, msg("The document matches a copy recreated from the record embedded in the PDF.")
+    )
 
 
 def _check_embedded_files(case: _VerificationContext, projection: Mapping[str, Any]) -> LazyMessage | None:
@@ -311,7 +313,7 @@ def _check_embedded_files(case: _VerificationContext, projection: Mapping[str, A
         return msg("The record specifies a different seal certificate.")
     # The signature does not cover its timestamp, so anyone can add or remove one.
     if "timestamp" in case.facts and (case.facts["timestamp"] is not None) is not is_stamped:
-        return msg("The record and the signature disagree about whether a time stamp is present.")
+        return msg("The embedded record does not correctly state whether the signature has a time stamp.")
     return None
 
 
@@ -321,7 +323,8 @@ def _check_log_proof(
     name = StepName.log
     if not log_vkey or not proof_text:
         return _impossible_step(
-            name, msg("The log verification key or the letter’s log proof was not provided.")
+            name,
+            msg("Either the log verification key or the letter’s transparency log proof was not provided."),
         )
     try:
         verifier, proof = Verifier.parse(log_vkey.strip()), TlogProof.parse(proof_text)

@@ -52,7 +52,7 @@ def read_rows(table: MappedTable, too_long: Collection[int], *, has_header: bool
         elif len(addresses) > 1:
             problems.append(msg("Enter one email address on each line."))
         if line in too_long and has_header:
-            problems.append(msg("This line has more cells than there are columns."))
+            problems.append(msg("This line has more cells than the list has columns."))
         elif line in too_long:
             problems.append(
                 msg(

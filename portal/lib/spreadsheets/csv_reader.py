@@ -224,8 +224,8 @@ class _RowParser:
 def _quote_error(line: int) -> ReadError:
     return ReadError(
         msg(
-            'The row starting on line %(line)s has an unmatched quotation mark ("). To include one in a '
-            'cell, type it twice ("").',
+            'The row starting on line %(line)s has an unmatched quotation mark ("). To include a '
+            'quotation mark in a cell, type it twice ("").',
             line=line,
         ),
         line=line,

@@ -102,7 +102,11 @@ def _decode_as(data: bytes, name: str) -> str:
         offset = error.start if isinstance(error, UnicodeDecodeError) else 0
         line = data.count(b"\n", 0, offset) + 1
         raise ReadError(
-            msg("Line %(line)s contains characters that are not valid in %(name)s.", line=line, name=name),
+            msg(
+                "Line %(line)s contains characters that are not valid in the %(name)s encoding.",
+                line=line,
+                name=name,
+            ),
             line=line,
         ) from error
     if text is None:

@@ -119,8 +119,8 @@ def _check_split(lines: Sequence[str], separator: str) -> tuple[Notice, ...]:
     if any(_count_unlike_punctuation(line, separator) or _has_typed_cell(line, separator) for line in lines):
         return ()
     message = msg(
-        "Lines were split into columns at “%(separator)s”. If each line is a single value, select tab "
-        "as the separator.",
+        "Lines were split into columns at each “%(separator)s”. If the lines should not be split, "
+        "select tab as the separator.",
         separator=separator,
     )
     return (Notice("uncertain-separator", message),)

@@ -43,16 +43,16 @@ _ERROR_MESSAGES: Final[dict[str, LazyMessage]] = {
 }
 _NOTICE_MESSAGES: Final[dict[str, LazyMessage]] = {
     "uncalculated-formulas": msg(
-        "Some formulas have no saved result and were read as #CALC! (rows: %(rows)s). Open and save the "
-        "workbook, then upload it again."
+        "Some formulas have not been calculated and were read as “#CALC!” (rows: %(rows)s). Open and "
+        "save the workbook, then upload it again."
     ),
     "formula-zeros": msg(
         "Rows containing only formulas that return 0 were skipped (rows: %(rows)s). If these rows "
         "should have values, open and save the workbook, then upload it again."
     ),
     "zeros-among-text": msg(
-        "Some formulas in a text column return 0 (rows: %(rows)s). Check for references to empty cells, "
-        "or recalculate and save the workbook."
+        "Some formulas give 0 where text is expected (rows: %(rows)s). Check whether they refer to "
+        "empty cells, or recalculate and save the workbook."
     ),
     "years-in-date-cells": msg(
         "Some dates were read as years (rows: %(rows)s). For example, 7 July 1905 is read as 2015. If "

@@ -168,7 +168,7 @@ def _resolve_header(matcher: HeadingMatcher, grid: Grid, chosen: int | None) -> 
         return header.index, []
     message = msg(
         "Line %(line)s was used as the header row. If that line contains data rather than headings, "
-        "change the header row.",
+        "select a different header row.",
         line=grid.lines[header.index],
     )
     return header.index, [Notice("guessed-header", message)]

@@ -70,7 +70,7 @@ class RowSelection:
         if wide or len(rows) > 3:
             message = msg(
                 "Rows above the header row were skipped (rows: %(lines)s). If they contain data, move "
-                "them below the header row or select a different one.",
+                "them below the header row or choose a different header row.",
                 lines=self._format_lines(rows),
             )
             self.notices.append(Notice("rows-above-header", message))

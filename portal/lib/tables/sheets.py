@@ -49,8 +49,8 @@ def report_other_sheets(matcher: HeadingMatcher, table: Table) -> list[Notice]:
     if not names:
         return []
     message = msg(
-        "Only the sheet “%(sheet)s” was read. To import a different sheet (%(others)s), select it. To "
-        "import several, combine them into one.",
+        "Only the sheet “%(sheet)s” was read. You can select a different sheet (%(others)s). To import "
+        "several sheets, combine them into one first.",
         sheet=table.how.sheet,
         others=", ".join(names[:10]) + ("…" if len(names) > 10 else ""),
     )

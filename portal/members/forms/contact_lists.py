@@ -152,7 +152,7 @@ def _decode_carried_file() -> bytes | None:
     try:
         return base64.urlsafe_b64decode(request.form.get("table", "")) or None
     except ValueError as error:
-        raise ReadError(msg("The upload was incomplete. Upload the file again.")) from error
+        raise ReadError(msg("The file did not upload completely. Upload it again.")) from error
 
 
 def _save_changed_columns(

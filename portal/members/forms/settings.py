@@ -28,8 +28,8 @@ from portal.web.layout import CALENDAR_CHOICES, LANGUAGE_NAMES
 _ORDERS = [
     ("gojuon", _l("Japanese kana order")),
     ("alphabetical", _l("Alphabetical, by Latin-script name")),
-    ("category", _l("By category, then in kana order")),
-    ("associations_first", _l("Associations, then companies, in kana order")),
+    ("category", _l("By category, then in Japanese kana order")),
+    ("associations_first", _l("Associations first, then companies, each in Japanese kana order")),
 ]
 
 

@@ -135,7 +135,7 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
         first = seen.setdefault((member.id, address_key(line.email)), line.line)
         if first != line.line:
             value = f"{line.member}, {line.email}"
-            problems.append(msg("“%(value)s” is already on line %(line)s.", value=value, line=first))
+            problems.append(msg("“%(value)s” already appears on line %(line)s.", value=value, line=first))
         try:
             check_not_already_invited(session, act, line.email, member.id)
         except PortalError as refusal:
@@ -228,7 +228,9 @@ class _MemberIndex:
             return matches[0], None, ()
         if matches:
             message = msg(
-                "%(n)s members are named “%(name)s”. Use the member code instead.", n=len(matches), name=typed
+                "%(n)s members have the name “%(name)s”. Use the member code instead.",
+                n=len(matches),
+                name=typed,
             )
             return None, message, tuple(member.slug or member.id for member in matches)
         return None, msg("Member “%(name)s” not found.", name=typed), self._like(typed)

@@ -176,7 +176,7 @@ def _get_question_key(kind: str, word: str) -> str:
 
 def _ask_about_unknown_words(rows: Sequence[ContactRow], answers: Mapping[str, str]) -> list[Question]:
     """Ask once about each unknown role and language. Roles grant access, so nothing is assumed."""
-    default = (_USE_DEFAULT, msg("Use the default for this list"))
+    default = (_USE_DEFAULT, msg("Use the default selected for this list"))
     roles = (default, *((role.value, ROLE_LABELS[role][0]) for role in sorted(MEMBER_ROLES)))
     languages = (default, ("ja", msg("Japanese")), ("en", msg("English")))
     questions: dict[str, Question] = {}
@@ -207,7 +207,9 @@ def _parse_line(
     for word in unknown:
         answer = answers.get(_get_question_key("role", word))
         if not answer:
-            problems.append(msg("The role “%(word)s” cannot be assigned to a member’s users.", word=word))
+            problems.append(
+                msg("The role “%(word)s” cannot be assigned to users at a member company.", word=word)
+            )
         elif answer != _USE_DEFAULT:
             roles = (roles or frozenset()) | {Role(answer)}
     word = values.get("language", "")
@@ -239,7 +241,7 @@ def _get_recipient_errors(line: InvitationLine, seen: dict[tuple[str, str], int]
     if first == line.line:
         return []
     value = f"{line.member}, {line.email}"
-    return [msg("“%(value)s” is already on line %(line)s.", value=value, line=first)]
+    return [msg("“%(value)s” already appears on line %(line)s.", value=value, line=first)]
 
 
 def _parse_title(text: str) -> dict[str, str]:

@@ -35,8 +35,8 @@ def parse_reminder_days(text: str, last: int = LAST_DAY) -> tuple[tuple[int, ...
     invalid = [word for word in words if not re.fullmatch("[0-9]{1,2}", word) or not 1 <= int(word) <= last]
     if invalid or len(words) > MAX_REMINDER_DAYS:
         return (), msg(
-            "Enter up to %(most)s numbers from 1 to %(last)s, such as “3, 7, 11”, or leave blank for no "
-            "reminders.",
+            "Enter up to %(most)s numbers, each between 1 and %(last)s, such as “3, 7, 11”. Leave blank "
+            "for no reminders.",
             most=MAX_REMINDER_DAYS,
             last=last,
         )

@@ -145,7 +145,9 @@ def parse_row(
     for key, text in texts.items():
         if _means_no_value(key, texts):
             if key in NAME_FIELDS and text.isascii() and text.isalpha():
-                row.warnings[key] = msg("“%(text)s” looks like a placeholder and will be ignored.", text=text)
+                row.warnings[key] = msg(
+                    "“%(text)s” does not look like a real value and will be ignored.", text=text
+                )
             continue
         value = answers.get(get_question_key(key, text)) or _parse_cell(key, text, above.get(key, ""))
         if isinstance(value, str):
@@ -197,7 +199,10 @@ def _means_no_value(key: str, texts: Mapping[str, str]) -> bool:
 def _parse_cell(key: str, text: str, above: str) -> str | LazyMessage:
     """Return the value in the registry's notation, or an error message."""
     if is_error_value(text):
-        return msg("“%(text)s” is a spreadsheet error. Correct the formula or type the value.", text=text)
+        return msg(
+            "This cell contains the spreadsheet error “%(text)s”. Correct the formula or type the value.",
+            text=text,
+        )
     if not is_ditto(text):
         return text and _parse_value(key, text)
     if above and key in _REPEATABLE_FIELDS:

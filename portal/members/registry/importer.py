@@ -208,7 +208,7 @@ def _find_conflicts(
     for import_line in lines:
         number, member = import_line.line, import_line.member
         if member and first.setdefault(member.id, number) != number:
-            message = msg("This member is already on line %(line)s.", line=first[member.id])
+            message = msg("This member already appears on line %(line)s.", line=first[member.id])
             yield number, FieldError(f"line {number}", message)
         if not import_line.changes:
             continue

@@ -21,7 +21,8 @@ def check_printable(line: str) -> LazyMessage | None:
         return None
     if code := describe_unprintable_char(line) or describe_unprintable_char(line, "serif-bold"):
         return msg(
-            "The character %(code)s cannot be printed in letters. Use a different character.", code=code
+            "The character %(code)s cannot be printed in the letter PDF. Use a different character.",
+            code=code,
         )
     return None
 

@@ -61,7 +61,9 @@ def read_members_csv(data: bytes, choices: ImportChoices | None = None) -> Parse
     except ReadError as error:
         return ParsedMembersFile(problems=(FieldError(f"line {error.line or 1}", error.sentence),))
     if table.missing:
-        message = msg("No column of member names was found. Use the heading “Company name” or “会社名”.")
+        message = msg(
+            "No column of member names was found. Give that column the heading “Company name” or “会社名”."
+        )
         parsed = ParsedMembersFile(
             problems=(FieldError("line 1", message),), report=table.build_report(failed=len(table.lines))
         )
@@ -155,7 +157,7 @@ def _ask_about_unknown_words(table: MappedTable, answers: Mapping[str, str]) -> 
             question_key = cells.get_question_key(key, word)
             answer = answers.get(question_key, "")
             prompt = msg(
-                "Select the value that matches “%(word)s” in the column “%(column)s”.",
+                "The column “%(column)s” contains “%(word)s”. Select the value that this corresponds to.",
                 word=word,
                 column=table.heading(key),
             )
@@ -186,4 +188,4 @@ def _find_duplicates(
         ("name_ja" if "ja" in row.names else "name_en", name),
     ):
         if value and (first := seen.setdefault((key, value), line)) != line:
-            yield key, msg("“%(value)s” is already on line %(line)s.", value=value, line=first)
+            yield key, msg("“%(value)s” already appears on line %(line)s.", value=value, line=first)

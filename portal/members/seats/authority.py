@@ -255,7 +255,10 @@ def _lock_for_decision(
         raise Forbidden(msg("You cannot verify a request that you submitted. Ask a colleague."))
     if is_same_person_name(view.claimed_by_name, view.seat.person_name) and view.claimed_by is not None:
         raise Forbidden(
-            msg("The requester and the signer have the same name. Ask someone else to submit the request.")
+            msg(
+                "The person submitting the request has the same name as the signer. Ask someone else to "
+                "submit it."
+            )
         )
     if shown != view.digest:
         raise StaleDataError(msg("The request has changed since you opened it. Review it again."))

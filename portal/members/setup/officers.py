@@ -43,7 +43,7 @@ def get_self_appointment_error(session: Session, act: Actor) -> LazyMessage | No
     if any(seat.person_id == act.person_id and Role.officer in seat.roles for seat in staff):
         return msg("You are already an officer.")
     if association is None or association.assurance is not Assurance.standard:
-        return msg("At the Strict assurance level, you cannot assign yourself a role.")
+        return msg("You cannot assign yourself a role while the assurance level is set to Strict.")
     if len(administrators) > 1:
         return msg("Ask another administrator to make you an officer.")
     return None

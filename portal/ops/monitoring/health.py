@@ -111,7 +111,7 @@ def _check_clock(_house: Installation, act: Actor) -> LazyMessage | None:
     if database_time is not None and abs(database_time - act.at) > MAX_CLOCK_SKEW:
         return msg("The server and database clocks differ by more than a minute.")
     if last is not None and last - act.at > MAX_CLOCK_SKEW:
-        return msg("The server clock is more than a minute behind the latest log entry.")
+        return msg("The server clock is more than a minute behind the time of the latest log entry.")
     return None
 
 

@@ -151,8 +151,8 @@ def _require_same_answer(
     if resubmitted != original:
         raise StaleDataError(
             msg(
-                "This form has already been submitted with a different answer. To change that answer, "
-                "submit a new one."
+                "This form has already been submitted with a different answer. To change your company’s "
+                "answer, reload the page and answer again."
             )
         )
 

@@ -118,7 +118,8 @@ def object_to_amendments(
     if status is None or status.bearing is AnswerValidity.stale or not status.answer.approves:
         raise Conflict(
             msg(
-                "You do not need to object. Your company has no approval to carry over to the corrected text."
+                "You do not need to object, because your company has no approval that would carry over "
+                "to the corrected text."
             )
         )
     if status.until is None:

@@ -45,7 +45,7 @@ from portal.signoffs.seat_check import is_same_person, needs_second_person, requ
 
 AMENDMENT_FORMAT: Final = "rensho/amendment/1"
 CHANGE_CATEGORY_LABELS: Final[Mapping[ChangeCategory, LazyMessage]] = {
-    ChangeCategory.structure: msg("Change to paragraph structure, order, numbering or a deadline"),
+    ChangeCategory.structure: msg("Change to a deadline or to paragraph structure, order or numbering"),
     ChangeCategory.demand: msg("Change to a demand"),
     ChangeCategory.negation: msg("Change involving a negative (such as “not”)"),
     ChangeCategory.figure: msg("Change to a number, date or amount"),
@@ -319,7 +319,7 @@ def _truncate(text: str) -> str:
 
 def _require_open(view: RoundView, act: Actor) -> None:
     if not view.takes_acts(act.at):
-        raise Conflict(msg("This vote has ended, so its text cannot be corrected."))
+        raise Conflict(msg("This vote has ended, so the text of the letter cannot be corrected."))
 
 
 def _require_person_id(act: Actor) -> str:

@@ -57,7 +57,7 @@ def parse_rule(value: str | Json) -> dict[str, Any]:
         value = {"condition": value}
     problems = _check_unknown_fields(value, "", {"format", "abstentions", "reservations", "condition"})
     if value.get("format", FORMAT) != FORMAT:
-        problems.append(FieldError("format", msg("The format must be “%(format)s”.", format=FORMAT)))
+        problems.append(FieldError("format", msg("Set “format” to “%(format)s”.", format=FORMAT)))
     rule: dict[str, Any] = {
         "format": FORMAT,
         "abstentions": _parse_choice(value, "abstentions", ("against", "ignored"), problems, ""),
@@ -148,7 +148,8 @@ def bind_members(rule: Json, ids: Mapping[str, str]) -> dict[str, Any]:
         raise ValidationError(
             [
                 FieldError(
-                    "condition", msg("The rule names “%(key)s”, which is not an eligible member.", key=key)
+                    "condition",
+                    msg("The rule refers to “%(key)s”, which is not an eligible member.", key=key),
                 )
                 for key in missing
             ]
@@ -355,7 +356,7 @@ def describe_condition(condition: Json, names: NamesById) -> LazyMessage:
         )
     if kind == "declines_at_most":
         return msg_plural(
-            "at most %(n)s member declines", "at most %(n)s members decline", condition["at_most"]
+            "no more than %(n)s member declines", "no more than %(n)s members decline", condition["at_most"]
         )
     if kind == "works_at_least":
         return msg_plural(

@@ -150,14 +150,14 @@ def _check_inclusion(document: Mapping[str, Any], vkey: str) -> ReceiptCheck:
                 name,
                 title,
                 holds=False,
-                seen=msg("The file contains data that does not belong in a receipt."),
+                seen=msg("The file contains data that is not part of a valid receipt."),
             )
         if document["vkey"] != vkey.strip():
             return ReceiptCheck(
                 name,
                 title,
                 holds=False,
-                seen=msg("The receipt’s key differs from the log verification key."),
+                seen=msg("The key in the receipt does not match the log verification key."),
             )
         proof = TlogProof.parse(document["proof"])
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra or b""), Verifier.parse(vkey.strip()))

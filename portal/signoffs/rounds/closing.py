@@ -104,7 +104,7 @@ def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) ->
     reason = reason.strip()
     if not reason or len(reason) > MAX_REASON:
         raise ValidationError(
-            [FieldError("reason", msg("Enter a reason of up to %(most)s characters.", most=MAX_REASON))]
+            [FieldError("reason", msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON))]
         )
     return _mark_cancelled(session, act, row, reason)
 

@@ -94,7 +94,7 @@ def _validate_extension(current: datetime, requested: datetime, reason: str) -> 
         problems.append(FieldError("deadline", msg("Enter a deadline later than the current one.")))
     if not reason or len(reason) > MAX_REASON:
         problems.append(
-            FieldError("reason", msg("Enter a reason of up to %(most)s characters.", most=MAX_REASON))
+            FieldError("reason", msg("Enter a reason in %(most)s characters or fewer.", most=MAX_REASON))
         )
     if problems:
         raise ValidationError(problems)
@@ -140,7 +140,7 @@ def restrict_visibility(session: Session, act: Actor, *, round_id: str, visibili
     drafting.lock_letter(session, row.letter_id)
     _require_running(tally.build_round_view(session, row), act)
     if VISIBILITY_ORDER.index(visibility) < VISIBILITY_ORDER.index(row.visibility):
-        raise Conflict(msg("During a vote, you can only reduce what members see about each other."))
+        raise Conflict(msg("During a vote, you can let members see less about each other, but not more."))
     if visibility is not row.visibility:
         row.visibility = visibility
         session.flush()

@@ -211,8 +211,8 @@ def _list_member_warnings(facts: RollFacts, *, collects_works: bool = True) -> t
     elif facts.submission == "returned":
         lacks.append(
             msg(
-                "Works list returned. The member must resubmit it before signing, or its works will not "
-                "appear in the letter."
+                "Works list returned to the member. The member must resubmit it before signing, or its "
+                "works will not appear in the letter."
             )
         )
     return tuple(lacks)

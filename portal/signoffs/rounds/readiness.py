@@ -147,10 +147,10 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
         items.append(CheckResult("examples", Severity.mind, sentence, "letter"))
     elif facts.strangers:
         sentence = msg_plural(
-            "The brief gives %(names)s as an example, but this matches no eligible member or listed "
-            "work and will be left out of the letter.",
-            "The brief gives %(names)s as examples, but these match no eligible member or listed work "
-            "and will be left out of the letter.",
+            "The questionnaire gives %(names)s as an example, but it does not match any eligible member "
+            "or listed work and will be left out of the letter.",
+            "The questionnaire gives %(names)s as examples, but they do not match any eligible member "
+            "or listed work and will be left out of the letter.",
             len(facts.strangers),
             names=join_clauses(quoted, together=True),
         )
@@ -203,9 +203,9 @@ def _check_officers(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
         yield CheckResult("officers", Severity.stop, sentence, "officers")
     elif facts.officers_free < facts.officers_needed:
         sentence = msg(
-            "Too few officers can countersign (%(n)s available, %(needed)s required) because those who "
-            "publish the text or open the vote are excluded. Add an officer or ask a colleague to open "
-            "the vote.",
+            "Too few officers can countersign (%(n)s available, %(needed)s required). An officer who "
+            "publishes the text or opens the vote cannot countersign. Add an officer or ask a colleague "
+            "to open the vote.",
             needed=facts.officers_needed,
             n=facts.officers_free,
         )

@@ -142,7 +142,7 @@ def _check_answer(opened: LinkView, form: LinkForm) -> tuple[FieldError, ...]:
     try:
         if opened.for_works:
             raise Forbidden(
-                msg("You cannot sign because you have only been asked to provide the works list.")
+                msg("You cannot sign because you have been asked only to provide the works list.")
             )
         preconditions.require_open(view, act)
         preconditions.require_current(view, preconditions.SubmissionRef(None, None, 0), form.shown)

@@ -133,7 +133,7 @@ def _submit(
         raise
     except PortalError as error:
         return None, to_form_errors(error)
-    sentence = msg("Your entry has been recorded and will take effect once confirmed.")
+    sentence = msg("The details you entered have been recorded and will take effect once confirmed.")
     return flash_and_redirect(sentence, "signoffs.heard_answer", heard_id=entered.id), ()
 
 

@@ -25,7 +25,12 @@ class RepeatedSubmissionError(PortalError):
     code = "already-submitted"
 
     def __init__(self) -> None:
-        super().__init__(msg("This form has already been submitted. Check the result before trying again."))
+        super().__init__(
+            msg(
+                "This form has already been submitted. Check whether your action took effect before trying "
+                "again."
+            )
+        )
 
 
 @dataclass

@@ -126,7 +126,10 @@ def parse_cell_text(column: WorkField, cell: str) -> str:
         and (code := describe_unprintable_char(cleaned, "sans"))
     ):
         raise CellError(
-            msg("The character %(code)s cannot be printed in letters. Use a different character.", code=code)
+            msg(
+                "The character %(code)s cannot be printed in the letter PDF. Use a different character.",
+                code=code,
+            )
         )
     return cleaned
 
@@ -220,7 +223,8 @@ def parse_listing(given: str) -> WorkListing | None:
     if parsed is None:
         raise CellError(
             msg(
-                "We don’t recognise the listing option “%(text)s”. Use public, recipients only or withheld.",
+                "We don’t recognise the listing option “%(text)s”. Use “public”, “recipients only” or "
+                "“withheld”.",
                 text=given,
             )
         )
@@ -309,7 +313,8 @@ def parse_ownership_share(given: str, *, percent: bool = False) -> Fraction | No
     if parsed is None and not _is_blank(given):
         raise CellError(
             msg(
-                "“%(text)s” is not a valid share. Enter a percentage or fraction, such as 50%% or 1/3.",
+                "“%(text)s” is not a valid share. Enter a percentage or fraction of up to 100%%, such "
+                "as 50%% or 1/3.",
                 text=given[:80],
             )
         )

@@ -281,8 +281,9 @@ class _ColumnResolver:
         ]
         if column in TITLE_FIELDS:
             message = msg_plural(
-                "In the column “%(column)s”, %(n)s placeholder (“%(text)s”) was treated as blank.",
-                "In the column “%(column)s”, %(n)s placeholders such as “%(text)s” were treated as blank.",
+                "In the column “%(column)s”, %(n)s cell containing only “%(text)s” was treated as blank.",
+                "In the column “%(column)s”, %(n)s cells containing only “%(text)s” or similar were "
+                "treated as blank.",
                 len(emptied),
                 column=self._heading(column),
                 text=next(iter(emptied.values())),
@@ -381,8 +382,8 @@ class _ColumnResolver:
         answers = self._ask_about_words(column, unclear, LISTING_LABELS)
         undecided = {
             text: msg(
-                "We don’t recognise “%(text)s”, so this work will be withheld until you choose where it "
-                "may be listed.",
+                "We don’t recognise “%(text)s”, so this work will be withheld from the letter until you "
+                "choose where it may be listed.",
                 text=text[:80],
             )
             for text in unclear

@@ -144,8 +144,8 @@ def _build_readme(servers: Sequence[TdmSite], language: str) -> str:
 
 _README_PARAGRAPHS: Final = (
     msg(
-        "These files notify crawlers that you reserve text and data mining rights. They use the TDM "
-        "Reservation Protocol, published by a W3C Community Group."
+        "These files notify web crawlers that you reserve text and data mining rights. The files use "
+        "the TDM Reservation Protocol, published by a W3C Community Group."
     ),
     msg("Copy each folder’s contents to the matching web server’s document root, so that these URLs work:"),
     msg(
@@ -158,7 +158,7 @@ _README_PARAGRAPHS: Final = (
     ),
     msg("Folders whose names start with a dot may be hidden. Be sure to copy them too."),
     msg(
-        "These files do not block crawlers, nor do they cover copies of your works hosted elsewhere. "
-        "Ask your lawyers whether the files give sufficient protection."
+        "These files do not block web crawlers, nor do they cover copies of your works hosted "
+        "elsewhere. Ask your lawyers whether the files give sufficient protection."
     ),
 )

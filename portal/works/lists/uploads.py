@@ -453,5 +453,5 @@ def _get_pending_upload(session: Session, campaign_id: str, member_id: str) -> t
     row = find_list(session, campaign_id, member_id)
     upload = session.get(Upload, row.id) if row is not None else None
     if row is None or upload is None:
-        raise NotFound(msg("There is no upload to confirm."))
+        raise NotFound(msg("No uploaded file is awaiting confirmation."))
     return row, upload

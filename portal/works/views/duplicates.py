@@ -72,7 +72,9 @@ def decide_double(campaign_id: str) -> ResponseReturnValue:
     if action == "ask":
         db.run(duplicates.mark_rows_distinct, act, **scope, **pair, apart=False)
         return flash_and_redirect(
-            msg("Works marked as possible duplicates again."), ".show_doubles", campaign_id=campaign_id
+            msg("These works are now marked as possible duplicates again."),
+            ".show_doubles",
+            campaign_id=campaign_id,
         )
     if action == "two":
         db.run(duplicates.mark_rows_distinct, act, **scope, **pair)

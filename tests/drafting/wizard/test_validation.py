@@ -48,7 +48,7 @@ def list_errors(parts: Parts, known: WizardContext = KNOWN, clauses: Sequence[Cl
     [
         ("tone", "prevails", "fr", "prevails: Select one of the letter’s languages"),
         ("tone", "tone", "rude", "tone: Select an option."),
-        ("addressee", "addressee.agent", AGENT, "Postal address: To name an agent, first add the recipient’s postal address"),
+        ("addressee", "addressee.agent", AGENT, "Postal address: To name an agent for service, first add the recipient’s postal address"),
         ("coalition", "coalition.flagships", [{"member": "A", "works": ["{x}"]}], "coalition.flagships[1].works: Use up to"),
         ("product", "product.launched", "soon", "product.launched: Enter a valid date"),
         ("product", "product.names.en", "{name}", "product.names.en: Remove the curly brackets."),

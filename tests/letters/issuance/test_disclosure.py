@@ -160,7 +160,7 @@ def test_only_member_of_a_required_category_is_warned_and_not_pointed_at(campaig
             ],
         }
     )
-    assert ["can tell that you signed" in campaign.read_as(n) for n in (0, 1)] == [False, True]
+    assert ["can work out that you signed" in campaign.read_as(n) for n in (0, 1)] == [False, True]
     public, _end = json.JSONDecoder().raw_decode(campaign.project())
     assert "music" not in json.dumps({**public, "sections": None})
 

@@ -115,12 +115,12 @@ def test_the_certificate_says_of_everybody_on_the_roll_who_answered_what_and_how
     )
     pdf = render_certificate_pdf(db.read(letters.get_full_record, stage.staff, view.id))
     read = strip_whitespace(extract_pdf_text(pdf, "-raw"))
-    for number, answer in enumerate(("approves", "declines", "abstains")):
-        assert f"株式会社第{number}社Answer:{answer}Answeredby:Signatory{number}Placed:" in read
-    assert read.count("Onwhatauthority:Director") == 3
+    for number, answer in enumerate(("Approved", "Declined", "Abstained")):
+        assert f"株式会社第{number}社Answer:{answer}Answeredby:Signatory{number}Answeredat:" in read
+    assert read.count("authority:Director") == 3
     assert read.count("Noanswertothistext") == 2
     assert read.count("長") >= 1_990
     *_, territories, stages, timeline = alternatives(pdf)
     assert territories.startswith("Territories.")
-    assert "21 November 2026: quiet outreach" in stages
+    assert "21 November 2026: Private outreach" in stages
     assert "Vote 1 passed" in timeline

@@ -15,7 +15,7 @@ _SHARE = re.compile(
 )
 _CATEGORY = re.compile(r"at least (\d+) members? in the category “([^”]*)” approves?")
 _COUNT = re.compile(r"at least (\d+) members? approves?")
-_DECLINES = re.compile(r"at most (\d+) members? declines?")
+_DECLINES = re.compile(r"no more than (\d+) members? declines?")
 _WORKS = re.compile("the approving members have listed at least (\\d+) works?")
 _NAMES = re.compile(r"((?:m\d+(?:, | and )?)+) approves?")  # fmt: skip
 
