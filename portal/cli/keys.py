@@ -79,7 +79,12 @@ def change_secret() -> None:
         )
         sys.exit(2)
     if previous_path.exists():
-        print_error(msg("The previous secret key is still valid. Delete %(file)s first.", file=previous_path))
+        print_error(
+            msg(
+                "The previous secret key is still valid. Delete %(file)s before rotating the key again.",
+                file=previous_path,
+            )
+        )
         sys.exit(1)
     keys.write_file_atomically(previous_path, current_path.read_bytes(), 0o600, replace=True)
     keys.write_file_atomically(current_path, os.urandom(32).hex().encode(), 0o600, replace=True)

@@ -133,8 +133,8 @@ def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
         )
     if facts.unsettled:
         sentence = msg_plural(
-            "%(n)s work claimed by several members is unresolved and will not be listed in the letter.",
-            "%(n)s works claimed by several members are unresolved and will not be listed in the letter.",
+            "%(n)s work has unresolved ownership claims and will not be listed in the letter.",
+            "%(n)s works have unresolved ownership claims and will not be listed in the letter.",
             facts.unsettled,
         )
         items.append(CheckResult("claims", Severity.mind, sentence, "claims"))

@@ -1,9 +1,7 @@
 """Workbook cells are read as displayed, with their layout, in XLSX, ODS and XLS alike."""
 
 import io
-import shutil
 import struct
-import subprocess
 from datetime import date
 from pathlib import Path
 
@@ -83,22 +81,12 @@ def build_sample():
     return out.getvalue()
 
 
-@pytest.fixture(
-    scope="module",
-    params=["xlsx", *(pytest.param(kind, marks=pytest.mark.integration) for kind in ("ods", "xls"))],
-)
-def sample(request, tmp_path_factory):
+@pytest.fixture(scope="module", params=["xlsx", "ods", "xls"])
+def sample(request):
+    """Return the sample. After changing it, save it again with ``soffice --convert-to ods`` and ``xls``."""
     if request.param == "xlsx":
         return build_sample()
-    program = shutil.which("soffice")
-    if not program or not list(Path(program).resolve().parent.parent.glob("*/libsclo.*")):
-        pytest.skip("LibreOffice Calc is not installed")
-    folder = tmp_path_factory.mktemp("workbook")
-    (folder / "sample.xlsx").write_bytes(build_sample())
-    profile = f"-env:UserInstallation={(folder / 'profile').as_uri()}"
-    command = [program, profile, "--headless", "--convert-to", request.param, "sample.xlsx"]
-    subprocess.run(command, cwd=folder, check=True, capture_output=True, timeout=120)
-    return (folder / f"sample.{request.param}").read_bytes()
+    return (Path(__file__).parent / "saved" / f"sample.{request.param}").read_bytes()
 
 
 def test_layout_is_reported(sample):

@@ -94,7 +94,7 @@ def test_titles_that_nobody_has_settled_are_named_before_the_vote(site, monkeypa
     answer = site.post(
         site.stage.staff, path, 200, **fields, deadline=deadline, officers_needed="1", check="1"
     ).get_data(as_text=True)
-    assert "2 works claimed by several members are unresolved and will not be listed in the letter." in answer
+    assert "2 works have unresolved ownership claims and will not be listed in the letter." in answer
     assert re.search(r'href="/campaigns/\w+/works/claims"', answer)
     assert asked[0] == {member_id: one.id for member_id, one in site.stage.submissions.items()}
 
