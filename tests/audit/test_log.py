@@ -243,7 +243,7 @@ def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
         db.run(sign, ACT, key=key)
     assert db.read(lambda s, _a: log.get_latest_checkpoint(s), ACT) is None
     assert verify_checkpoint(key.memory.read_text(), key.verifier).size == 5
-    assert any("differs" in str(p) for p in check(key).problems)
+    assert any("does not match the signed checkpoint" in str(p) for p in check(key).problems)
     fresh.dispose()
 
 
@@ -296,8 +296,8 @@ def forge(database, *statements):
         ("UPDATE log_entry SET entry = (SELECT entry FROM log_entry WHERE position = 1) WHERE position = 3", "root"),
         ("DELETE FROM log_entry WHERE position = 3", "Entry 3 is missing"),
         ("DELETE FROM log_entry WHERE position = 6", "The recorded log size is 7, but there are 6"),
-        ("DELETE FROM log_node WHERE level = 1 AND place = 0", "Node 0 at level 1"),
-        ("UPDATE log_node SET hash = (SELECT hash FROM log_node WHERE level=0 AND place=0) WHERE level = 1 AND place = 1", "Node 1 at level 1"),
+        ("DELETE FROM log_node WHERE level = 1 AND place = 0", "node 0 at level 1"),
+        ("UPDATE log_node SET hash = (SELECT hash FROM log_node WHERE level=0 AND place=0) WHERE level = 1 AND place = 1", "node 1 at level 1"),
         ("UPDATE log_head SET size = 6", "The recorded log size is 6"),
         ("INSERT INTO log_node (level, place, hash) SELECT 5, 5, hash FROM log_node WHERE level=0 AND place=0", "nodes"),
         ("UPDATE log_checkpoint SET text = replace(text, '7', '6')", "Checkpoint for log size 7"),

@@ -199,7 +199,7 @@ def test_an_import_says_which_names_are_there_already(staff, pair):
         "/members/import", data={"csrf_token": token, "file": (BytesIO(table.encode()), "members.csv")}
     )
     assert answer.status_code == 200
-    assert answer.text.count(">Same name<") == 1  # mizuki is entered already, and shown as a change
+    assert answer.text.count(">Duplicate name<") == 1  # mizuki is entered already, and shown as a change
     assert "1 row has the same name as an existing member" in answer.text
 
 

@@ -212,7 +212,7 @@ def draw_year_histograms(
     drawn: list[Shape] = []
     y = 0.0
     for label, (row, other) in rows.items():
-        total = f"{label} ({sum(row) + other})"
+        total = f"{label} {sum(row) + other}"
         lines = wrap_label(total, left - 12 if beside else width, 2)
         y += 6.0 if beside else len(lines) * CHART_LINE_HEIGHT + 12
         base = y + 52

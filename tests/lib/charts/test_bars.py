@@ -197,7 +197,7 @@ def test_the_picture_equals_the_table(width):
     bars = find_shapes(picture, "fill-have")
     assert get_label_texts(picture, "value") == ["4", "8", "2", "1"]
     assert [bar.height for bar in bars] == [18, 36, 9, 4.5]
-    assert "Film (14)" in get_label_texts(picture)
+    assert "Film 14" in get_label_texts(picture)
 
 
 @BOTH

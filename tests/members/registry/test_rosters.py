@@ -56,7 +56,7 @@ def test_a_roster_is_read_without_warnings(text, expected):
         ("code", "a b", "The member code can contain only"),
         ("category", "#N/A", "spreadsheet error"),
         ("kind", "gold", "Enter “company” or “association”"),
-        ("name_ja", "TBD", "placeholder"),
+        ("name_ja", "TBD", "does not look like a real value"),
     ],
 )
 def test_a_bad_optional_cell_warns_and_keeps_the_row(heading, cell, cause):

@@ -167,7 +167,7 @@ def test_what_is_signed_has_the_examples_and_what_nobody_has_is_said_before(voti
     terms = signoffs.RoundTerms(DEADLINE)
     ahead = db.read(signoffs.preview_round, voting.staff, letter_id=voting.letter_id, rule="2/3", terms=terms)
     item = next(one for one in ahead.items if one.code == "examples")
-    assert "The example “Nobody Films”" in item.sentence.render("en")
+    assert "gives “Nobody Films” as an example" in item.sentence.render("en")
     voting.open()
     frozen = voting.round.frame["coalition"]
     assert [one["member"] for one in frozen["flagships"]] == voting.member_ids[:2]

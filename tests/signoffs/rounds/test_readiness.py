@@ -66,7 +66,7 @@ def test_a_ready_letter_may_be_voted_on():
         ({"carried_round": True}, "carried-round", Severity.stop, "already been approved"),
         ({"roll": ()}, "roll", Severity.stop, "until members join"),
         ({"deadline": AT + timedelta(minutes=59)}, "deadline", Severity.stop, "at least one hour"),
-        ({"unsettled": 3}, "claims", Severity.mind, "3 shared works"),
+        ({"unsettled": 3}, "claims", Severity.mind, "3 works have unresolved"),
         ({"reachable": False}, "rule", Severity.stop, "cannot be met"),
         ({"seal": SealFacts(AT + timedelta(days=27))}, "seal", Severity.stop, "expires on 18 Dec 2026"),
         ({"seal": SealFacts(LATER, msg("The file is not there."))}, "seal", Severity.stop, "not there"),

@@ -273,7 +273,7 @@ def test_where_nobody_can_sign_managers_are_written_to(lite):
     (first, of_first), (second, of_second) = mails()
     assert {first, second} >= {"manager1@example.example"}
     for context in (of_first, of_second):
-        for language, until in (("en", "Answer by: Sat"), ("ja", "ご回答期限：")):
+        for language, until in (("en", "Answer due: Sat"), ("ja", "ご回答期限：")):
             _subject, text = delivery.render_email("signoffs/reminder", language, context, MAIL)
             assert until in text
             assert f"/rounds/{lite.round.id}/sign" in text

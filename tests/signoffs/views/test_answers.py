@@ -117,12 +117,12 @@ def test_whoever_cannot_sign_is_told_whom_to_ask(site):
         (
             "gojuon",
             "カブシキガイシャガクエンシャ",
-            "Listed under カ (phonetic name: カブシキガイシャガクエンシャ).",
+            "Listed under “カ” (phonetic name: カブシキガイシャガクエンシャ).",
         ),
         ("gojuon", "", "Listed alphabetically as “Gakuen, Inc.”."),
         ("alphabetical", "ガクエン", "Listed alphabetically as “Gakuen, Inc.”."),
-        ("category", "ガクエン", "Listed under カ within its category (phonetic name: ガクエン)."),
-        ("associations_first", "ガクエン", "Listed under カ (phonetic name: ガクエン)."),
+        ("category", "ガクエン", "Listed under “カ” within the member’s category (phonetic name: ガクエン)."),
+        ("associations_first", "ガクエン", "Listed under “カ” (phonetic name: ガクエン)."),
     ],
 )
 def test_where_a_company_is_listed(rule, reading, told):

@@ -35,7 +35,7 @@ def test_what_the_quorum_still_needs_is_translated(site):
     stage = site.stage
     send(stage, MAJORITY_OF_ANSWERS)
     site.post(stage.staff, "/language", page="/account", language="ja")
-    needed = re.search("不足：(.*?)</p>", site.get(stage.staff, f"/rounds/{stage.round.id}"))[1]
+    needed = re.search("成立まで：(.*?)</p>", site.get(stage.staff, f"/rounds/{stage.round.id}"))[1]
     assert needed.strip()
     assert not re.search("[a-z]", needed)
 

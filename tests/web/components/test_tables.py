@@ -198,7 +198,7 @@ def test_heads_say_how_the_list_is_sorted_and_keep_its_filters(app, staff):
     assert [one.get("aria-sort") for name, one in heads.items() if name != "Voting weight"] == [None] * (
         len(heads) - 1
     )
-    href = heads["Name"].find("a").get("href")
+    href = heads["Member"].find("a").get("href")
     assert "category=c0" in href
     assert "search=%E3%83%9F%E3%83%89%E3%83%AA" in href
     assert "sort=" not in href, "the default is not written out"

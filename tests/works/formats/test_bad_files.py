@@ -315,9 +315,13 @@ def test_what_gets_past_the_guard_dies_alone(monkeypatch):
         (
             "題名\n霧\n".encode(),
             ReadOptions("euc_jp"),
-            "Line 1 contains characters that are not valid in euc_jp",
+            "Line 1 contains characters that are not valid in the euc_jp encoding",
         ),
-        (b"Title\nA\n\xff\n", ReadOptions("utf-8"), "Line 3 contains characters that are not valid in utf-8"),
+        (
+            b"Title\nA\n\xff\n",
+            ReadOptions("utf-8"),
+            "Line 3 contains characters that are not valid in the utf-8 encoding",
+        ),
         (b"Title\nA\n", ReadOptions("nothing"), "Unknown encoding"),
         (b"Title\nA\n", ReadOptions("zlib"), "Unknown encoding"),
         (b"Title\nA\n", ReadOptions("punycode"), "Unknown encoding"),

@@ -17,7 +17,7 @@ def member(app):
 def test_every_row_is_accounted_for(member):
     member.gives(b"Our films,\nTitle,Share\nQuiet Pier,12.5%\n,50%\nNight Ferry,\nTotal,\n")
     text = member.reads("/preview")
-    assert re.search(r"Total rows\s*6\s*Ready to import\s*2\s*With errors\s*1\s*Skipped rows\s*3", text)
+    assert re.search(r"Total rows\s*6\s*Ready to import\s*2\s*Rows with errors\s*1\s*Skipped rows\s*3", text)
     assert "Our films" in text
     assert "12.5%" in text
 

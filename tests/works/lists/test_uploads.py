@@ -212,7 +212,7 @@ def test_a_mended_row_takes_the_place_of_the_work_with_its_code(member):
     member.gives("作品番号,題名,権利開始日\n1,霧の駅,20x1\n".encode())
     member.sends("/confirm", do="add")
     form = member.client.get(f"{member.home}/mend/1").text
-    assert "Work 1 in your list has the same internal code" in form
+    assert "Work number 1 in your list has the same internal code" in form
     assert "© A" in form
     row = {"title": "霧の駅", "kind": "tv", "published": "2011", "code": "1", "consent": "", "notice": "© A"}
     answer = submit(member.client, f"{member.home}/mend/1", **row, since="", version=member.version())
