@@ -1,4 +1,4 @@
-"""The PDF preview on the signing page."""
+"""What the signing page shows of the letter's files: the PDF preview, and later the issued letter."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from portal import db
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.letters.issuance.signer_preview import render_signer_preview
+from portal.letters.signer_summary import SignerSummary, find_signer_summary
 from portal.letters.views.base import bp, current_installation
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -19,6 +20,14 @@ from portal.signoffs.requests.service import LinkView
 from portal.signoffs.views.links import with_link
 from portal.web.access import public, route
 from portal.web.context import current_actor
+
+
+@bp.app_template_global()
+def issued_letter_of(round_: RoundView, for_member: bool) -> SignerSummary | None:
+    """Return the summary of the letter that was issued from the round, if any."""
+    if round_.frozen_at is None:
+        return None
+    return db.read(find_signer_summary, current_actor(), round_=round_, for_member=for_member)
 
 
 @route(bp, "/rounds/<round_id>/preview.pdf", Permission.round_read)
