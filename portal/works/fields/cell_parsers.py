@@ -246,11 +246,14 @@ def parse_holder_role(given: str) -> HolderRole | None:
     return parsed
 
 
+RIGHTS_SEPARATOR: Final = re.compile(r"[|;,、，；\n/・]")
+
+
 def parse_rights(given: str) -> tuple[WorkRight, ...]:
     """Parse the rights that the member holds, in enum order. An empty tuple means all rights."""
     if _is_blank(given) and not is_negation(given):
         return ()
-    parts = [fold_text(part) for part in re.split(r"[|;,、，；\n/・]", given) if part.strip()]
+    parts = [fold_text(part) for part in RIGHTS_SEPARATOR.split(given) if part.strip()]
     if any(part in _ALL_RIGHTS for part in parts):
         return ()
     parsed = {_RIGHTS.get(part) for part in parts}

@@ -33,6 +33,7 @@ from portal.lib.tables.serialization import (
     report_from_json,
     report_to_json,
 )
+from portal.works import remarks
 from portal.works.dto import UploadPreview, UploadView
 from portal.works.fields.columns import TITLE_FIELDS, ColumnMapping, WorkField, normalize_header
 from portal.works.fields.validation import WorkColumns
@@ -290,6 +291,8 @@ def confirm_upload(
         session, act, row, taken=replaced if add else sa.true(), added_from=before + 1, mending=True
     )
     session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id, replaced if add else sa.true()))
+    if not add:
+        remarks.clear_remark_positions(session, row)
     _delete_superseded_invalid_rows(session, row, upload, content["unread"] if add else None)
     _copy_staged_rows(session, upload.upload_id, row.id, before, add=add)
     _store_invalid_rows(session, row, content["unread"])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from typing import Any, Final
 
 from flask import request
@@ -18,8 +19,9 @@ from portal.web.form_recovery import preserve_fields
 from portal.works import service
 from portal.works.fields import cell_parsers
 from portal.works.fields.cell_parsers import CellError
-from portal.works.fields.columns import WorkField
+from portal.works.fields.columns import TITLE_FIELDS, WorkField
 from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
+from portal.works.fields.work import WorkKind
 from portal.works.forms import WorkForm
 from portal.works.lists import invalid_rows
 from portal.works.views.base import bp, member_scope, render_page
@@ -45,7 +47,7 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
     act = current_actor()
     scope = member_scope(act, campaign_id)
     row = db.read(service.get_invalid_row, act, **scope, number=number)
-    before = WorkForm.of(row.target.row) if row.target else {}
+    before = WorkForm.of(row.target.row) if row.target else {"kind": WorkKind.other.value}
     initial = {**before, **_to_form_data(row.cells)}
     target = row.target.number if row.target else None
     form = WorkForm(
@@ -95,31 +97,50 @@ _SELECT_PARSERS: Final[Mapping[WorkField, Callable[[str], Any]]] = {
 """Select fields and their parsers. The form cannot display arbitrary text in these."""
 
 
-def _to_form_data(cells: Mapping[WorkField, str]) -> dict[str, str]:
-    """Convert an invalid row's cells to initial form data, unchanged where there is a text field."""
-    initial = {column.value: text for column, text in cells.items() if column not in _SELECT_PARSERS}
-    for column, rule in _SELECT_PARSERS.items():
-        if text := cells.get(column, ""):
-            initial[column.value] = _to_choice_value(rule, text)
-    numbers = [cells.get(WorkField.identifiers, "")]
-    numbers += [
-        f"{SCHEME_NAMES[scheme]} {initial.pop(scheme.value)}"
-        for scheme in IdentifierScheme
-        if initial.get(scheme.value)
-    ]
-    initial["identifiers"] = "\n".join(filter(None, numbers))
-    if not cells.get(WorkField.title_main):
-        initial["title"] = cells.get(WorkField.title_ja) or cells.get(WorkField.title_en) or ""
+def _to_form_data(cells: Mapping[WorkField, str]) -> dict[str, str | list[str]]:
+    """Convert an invalid row's cells to initial form data. Fields without a usable cell are left out."""
+    texts = {column: _clean_cell(column, text) for column, text in cells.items()}
+    initial: dict[str, str | list[str]] = {}
+    identifiers: list[str] = []
+    for column, text in texts.items():
+        if column in _SELECT_PARSERS:
+            with suppress(CellError):
+                initial[column.value] = _to_choice_value(_SELECT_PARSERS[column](text))
+        elif column is WorkField.rights:
+            initial["rights"] = _list_known_rights(text)
+        elif column is WorkField.identifiers or column.value in SCHEME_NAMES:
+            identifiers += _list_identifiers(column, text)
+        else:
+            initial[column.value] = text
+    if identifiers:
+        initial["identifiers"] = "\n".join(identifiers)
+    if title := next(filter(None, map(texts.get, TITLE_FIELDS)), None):
+        initial["title"] = title
     return initial
 
 
-def _to_choice_value(rule: Callable[[str], Any], text: str) -> str:
+def _clean_cell(column: WorkField, text: str) -> str:
+    """Clean a cell as the import does. A browser would join the lines of a one-line field without a space."""
     try:
-        parsed = rule(text)
+        return cell_parsers.parse_cell_text(column, text)
     except CellError:
-        return ""
-    return (
-        {True: "yes", False: "no", None: ""}.get(parsed, "")
-        if parsed in {True, False, None}
-        else parsed.value
-    )
+        return text
+
+
+def _to_choice_value(parsed: Any) -> str:
+    return str({True: "yes", False: "no", None: ""}.get(parsed, parsed))
+
+
+def _list_known_rights(text: str) -> list[str]:
+    """Return the rights that can be recognized in a cell. Dropping them all would claim every right."""
+    with suppress(CellError):
+        return [right.value for right in cell_parsers.parse_rights(text)]
+    parts = cell_parsers.RIGHTS_SEPARATOR.split(text)
+    return [right for part in parts if part != text for right in _list_known_rights(part)]
+
+
+def _list_identifiers(column: WorkField, text: str) -> list[str]:
+    """Return a cell's identifiers with their schemes, or its text if one of them is invalid."""
+    with suppress(CellError):
+        return [str(identifier) for identifier in cell_parsers.parse_identifiers(column, text)]
+    return [text if column is WorkField.identifiers else f"{SCHEME_NAMES[IdentifierScheme(column)]} {text}"]

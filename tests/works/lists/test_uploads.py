@@ -4,16 +4,20 @@ import io
 import json
 import re
 import zlib
+from dataclasses import replace
 from datetime import UTC, datetime
 
+import lxml.html
 import pytest
+from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.core.errors import Forbidden, StaleDataError
 from portal.tasks import service as tasks
 from portal.works import service as works
 from portal.works.fields.columns import WorkField
-from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.fields.identifiers import IdentifierScheme, parse_identifier
+from portal.works.fields.work import WorkKind, WorkRight, WorkRow
 from portal.works.formats.spreadsheet import ReadOptions, WorksImportOptions, read_works_file
 from portal.works.models import Upload
 from tests.application.html_checks import page, text_of
@@ -187,6 +191,48 @@ def test_bad_rows_wait_in_the_list_until_they_are_mended(member):
     assert member.stage.list(member.stage.one).to_mend == 0
     answer = submit(member.client, f"{member.home}/submit", consent="public", version=member.version())
     assert answer.status_code == 303
+
+
+def fix_first_row(member, **changes):
+    """Submit the first invalid row's form as a browser would, and return the list's works."""
+    path = f"{member.home}/mend/1"
+    (form,) = lxml.html.fromstring(member.client.get(path).text).xpath("//form[.//*[@name='share']]")
+    fields = MultiDict([pair for pair in form.form_values() if pair[0] not in changes] + [*changes.items()])
+    assert member.client.post(path, data=fields).status_code == 303
+    return list(db.read(works.get_draft_works, member.stage.one, **member.here()))
+
+
+@pytest.mark.parametrize(
+    ("heading", "cell"),
+    [
+        ("Rights", "reproduction|adaptation"),
+        ("Rights", "翻案"),
+        ("ISBN", "9784088725093|9780306406157"),
+        ("Copyright notice", "© Aoba\nAnimation"),
+        ("Copyright notice", "'=Aoba"),
+        ("Listing", "withheld"),
+    ],
+)
+def test_fixed_row_equals_the_row_imported_without_the_error(member, heading, cell):
+    table = f'Title,{heading},Your share\nDelta Bridge,"{cell}",250%\n'
+    member.gives(table.encode())
+    member.sends("/confirm", do="replace")
+    (expected,) = read_works_file(table.replace("250%", "25%").encode()).rows
+    assert fix_first_row(member, share="25%") == [replace(expected, line=0)]
+
+
+def test_fixed_row_keeps_the_rights_that_were_recognized(member):
+    member.gives(b"Title,Rights\nDelta Bridge,adaptation|juggling\n")
+    member.sends("/confirm", do="replace")
+    assert fix_first_row(member)[0].rights == (WorkRight.adaptation,)
+
+
+def test_fixed_row_keeps_the_title_and_identifiers_of_the_work_that_it_replaces(member):
+    work = WorkRow("Mist", code="1", identifiers=(parse_identifier(IdentifierScheme.isbn, "9784088725093"),))
+    member.stage.fill(member.stage.one, work)
+    member.gives(b"Your code,Title,Your share\n1,,250%\n")
+    member.sends("/confirm", do="add")
+    assert fix_first_row(member, share="") == [work]
 
 
 def test_a_corrected_file_settles_what_waited(member):

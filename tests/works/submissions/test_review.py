@@ -33,6 +33,7 @@ from portal.works.fields.work import (
     WorkRight,
     WorkRow,
 )
+from portal.works.formats.spreadsheet import read_works_file
 from portal.works.forms import WorkForm
 from portal.works.matching import diff
 from portal.works.matching.diff import COMPARED_FIELDS, WorkDifference, diff_works
@@ -190,6 +191,20 @@ def test_works_with_remarks_are_found_again_in_a_list_put_in_anew(stage):
     stage.fill(stage.one, WorkRow("夜"), replace(ROCKET, reading="シオサイ"), MIST)
     assert own(stage) == [(1, 3, ()), (2, 2, ("reading",)), (3, None, ())]
     assert before(stage, stage.submit(stage.one))[0] == (1, 3, (), False)
+
+
+@pytest.mark.parametrize(("add", "place"), [(False, 3), (True, 2)])
+def test_remark_follows_its_work_when_a_file_is_uploaded(lite, add, place):
+    lite.fill(lite.one, WorkRow("Alpha Voyage"), WorkRow("Beta Garden"))
+    first = lite.submit(lite.one)
+    remark(lite, first, 2)
+    send_back(lite, first)
+    data, here = b"Title\nNew Opening\nAlpha Voyage\nBeta Garden\n", lite.here(lite.one)
+    upload = db.run(
+        works.save_upload, lite.one, **here, file_name="works.csv", data=data, result=read_works_file(data)
+    )
+    db.run(works.confirm_upload, lite.one, **here, shown=upload.id, add=add)
+    assert own(lite) == [(2, place, ())]
 
 
 def test_works_with_remarks_are_found_again_when_a_new_list_is_undone(lite):
