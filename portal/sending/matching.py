@@ -17,7 +17,7 @@ from portal.lib.company_names import get_base_key, get_exact_key
 from portal.members import service as members
 from portal.members.invitations.service import get_invitee_name_error
 from portal.members.registry.validation import get_member_row_errors
-from portal.sending.signers import MAX_SIGNERS, Signer, is_japanese
+from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, Signer, is_japanese
 from portal.signoffs.rounds.opening import find_roll_obstacles
 
 
@@ -59,7 +59,7 @@ def match_signers(
     Raises `ValidationError` with every invalid, ambiguous or repeated entry.
     """
     if len(signers) > MAX_SIGNERS:
-        raise ValidationError([FieldError("", msg("Enter no more than %(n)s signers.", n=MAX_SIGNERS))])
+        raise ValidationError([FieldError("", TOO_MANY_SIGNERS)])
     registry = _Registry(members.list_members(session, act, with_left=True))
     by_name = [registry.find_by_name(signer) for signer in signers]
     # One person may sign for several companies, so an address cannot claim a member that is listed by name.

@@ -14,12 +14,13 @@ from portal.lib.contacts.fields import COMPANY_HEADINGS, EMAIL_FIELD, NAME_FIELD
 from portal.lib.contacts.reader import count_failures, read_contacts
 from portal.lib.contacts.rows import ContactRow
 from portal.lib.spreadsheets.notices import Notice
-from portal.lib.spreadsheets.table import ReadError
+from portal.lib.spreadsheets.table import ReadError, TooManyRowsError
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.report import ImportReport
 from portal.lib.tables.schema import TableField, TableSchema
 
 MAX_SIGNERS: Final = 2_000
+TOO_MANY_SIGNERS: Final = msg("A letter can have up to %(most)s signers.", most=MAX_SIGNERS)
 
 SIGNERS_SCHEMA: Final = TableSchema(
     "signers",
@@ -74,7 +75,13 @@ def read_signer_table(source: bytes | str, choices: ImportChoices | None = None)
     """
     if isinstance(source, str) and not source.strip(" \t\r\n,;\u3000"):
         return ParsedSigners()
-    table = read_contacts(source, SIGNERS_SCHEMA, choices)
+    # A letter has one list, so the reader's advice to split it does not apply.
+    if len(source) > SIGNERS_SCHEMA.max_bytes:
+        raise ReadError(msg("The file is larger than %(most)s MB.", most=SIGNERS_SCHEMA.max_bytes >> 20))
+    try:
+        table = read_contacts(source, SIGNERS_SCHEMA, choices)
+    except TooManyRowsError as error:
+        raise ReadError(TOO_MANY_SIGNERS) from error
     if table.problems:
         return ParsedSigners((), table.problems, table.report, table.text)
     signers, errors = [], []

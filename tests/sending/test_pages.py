@@ -65,6 +65,28 @@ def test_a_letter_starts_from_the_template_or_a_copy_but_not_from_nothing(site, 
     assert site.client(office.staff).get(review).location == editor.replace("edit", "signers")
 
 
+@pytest.mark.parametrize(
+    ("paragraphs", "words", "error"),
+    [(1, 1_200, "The paragraph that starts “Fees fees"), (130, 200, "must be 120,000 characters or fewer")],
+)
+def test_overlong_letter_is_rejected_at_the_first_step_and_kept(site, office, paragraphs, words, error):
+    text = "Harbour fees\n\n" + f"Fees{' fees' * words}.\n\n" * paragraphs + "The last words."
+    page = site.post(office.staff, "/letters/new", 422, addressee="Ministry", text=text).text
+    assert error in page
+    assert "The last words." in page
+    assert len(office.column("SELECT id FROM campaign")) == 1
+
+
+@pytest.mark.parametrize("count", [MAX_SIGNERS + 1, MAX_SIGNERS + 200])
+@pytest.mark.parametrize("is_file", [False, True])
+def test_too_many_signers_are_rejected_without_advice_to_split_the_list(site, office, count, is_file):
+    lines = "\n".join(f"Studio {n},Gen Sato,gen@studio{n}.example" for n in range(count))
+    fields = {"file": (io.BytesIO(lines.encode()), "signers.csv")} if is_file else {"lines": lines}
+    page = site.post(office.staff, f"/drafts/{office.letter.id}/signers", 422, **fields).text
+    assert "A letter can have up to 2,000 signers." in page
+    assert "Split it" not in page
+
+
 def test_signers_are_uploaded_or_picked_and_nothing_is_lost(site, office):
     path, acme = f"/drafts/{office.letter.id}/signers", office.members["Acme, Inc."]
     assert "at least one signer" in site.post(office.staff, path, 422).text

@@ -23,6 +23,7 @@ from portal.drafting.text.document import (
     check_font_coverage,
     check_line,
 )
+from portal.drafting.text.inline import to_plain_text
 
 
 def find_document_errors(document: Document) -> tuple[FieldError, ...]:
@@ -43,6 +44,8 @@ def find_document_errors(document: Document) -> tuple[FieldError, ...]:
     errors: list[FieldError] = []
     for language in document.languages:
         errors += _find_text_errors(document, language)
+        if not any(section.blocks for section in document.sections[language]):
+            errors.append(FieldError(language, msg("The letter has no text.")))
         errors += _find_size_errors(document, language)
         errors += _find_id_errors(document.sections[language], language)
         errors += _find_numbering_errors(document.sections[language], language)
@@ -55,6 +58,20 @@ def validate_document(document: Document) -> Document:
     if errors:
         raise ValidationError(errors)
     return document
+
+
+def list_exceeded_limits(document: Document) -> Iterator[LazyMessage]:
+    """Yield a message for each size limit that the text exceeds. Long paragraphs are quoted, not located."""
+    for language in document.languages:
+        yield from (error.sentence for error in _find_size_errors(document, language))
+        for block in document.iter_blocks(language):
+            if len(block.text) > MAX_TEXT:
+                yield msg(
+                    "The paragraph that starts “%(start)s…” is too long. Split it into paragraphs of "
+                    "%(most)s characters or fewer.",
+                    start=to_plain_text(block.text)[:40],
+                    most=MAX_TEXT,
+                )
 
 
 def check_block_text(text: str) -> LazyMessage | None:
@@ -87,8 +104,6 @@ def _find_text_errors(document: Document, language: str) -> Iterator[FieldError]
 def _find_size_errors(document: Document, language: str) -> Iterator[FieldError]:
     sections, blocks = document.sections[language], list(document.iter_blocks(language))
     texts = (document.subject[language], *(s.heading for s in sections), *(block.text for block in blocks))
-    if not blocks:
-        yield FieldError(language, msg("The letter has no text."))
     if sum(map(len, texts)) > MAX_TOTAL:
         yield FieldError(language, msg("The letter must be %(most)s characters or fewer.", most=MAX_TOTAL))
     if len(sections) > MAX_SECTIONS:

@@ -14,7 +14,7 @@ from portal.lib.contacts.repair import drop_margin, fit_to_header, fit_to_order,
 from portal.lib.contacts.rows import ContactRow, read_rows
 from portal.lib.contacts.splitter import format_rows, split_lines
 from portal.lib.spreadsheets.notices import Notice
-from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
+from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table, TooManyRowsError
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.reader import MappedTable, map_table, open_source
 from portal.lib.tables.report import ImportReport
@@ -105,7 +105,7 @@ def _split(text: str, table: Table, schema: TableSchema) -> tuple[Table, frozens
     lines, by_comma = [], set()
     for line, cells, is_by_comma in split_lines(text):
         if len(rows) > schema.max_rows + 100:
-            raise ReadError(
+            raise TooManyRowsError(
                 msg("The list has more than %(n)s lines. Split it into smaller lists.", n=schema.max_rows)
             )
         if any(cells[_MAX_COLUMNS:]):

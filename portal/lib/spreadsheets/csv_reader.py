@@ -14,7 +14,7 @@ from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.encodings import decode_text, find_garbled_text
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.separators import SEPARATORS, detect_separator
-from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
+from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table, TooManyRowsError
 
 __all__ = ["MAX_CELL_LENGTH", "MAX_COLUMNS", "SEPARATORS", "detect_and_decode", "parse_text", "read_csv"]
 
@@ -100,7 +100,7 @@ def _collect_rows(parser: _RowParser, max_rows: int) -> tuple[list[Sequence[str]
             rows.append(row if len(row) <= MAX_COLUMNS else _trim_row(row, line))
             lines.append(line)
         if len(rows) > max_rows + 100 or line > 10 * max_rows + MAX_CELL_LENGTH:
-            raise ReadError(
+            raise TooManyRowsError(
                 msg("The file has more than %(most)s rows. Split it into smaller files.", most=max_rows),
                 line=line,
             )

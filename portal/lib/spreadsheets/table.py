@@ -24,6 +24,10 @@ class ReadError(PortalError):
         self.line, self.column = line, column
 
 
+class TooManyRowsError(ReadError):
+    """The table has more rows than its type allows."""
+
+
 @dataclass(frozen=True)
 class Grid:
     """A table's cells, stored as columns of equal length. Blank rows are omitted.

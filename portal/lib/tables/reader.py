@@ -9,7 +9,7 @@ from typing import Final, TypeVar
 from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.reader import open_table, open_text
-from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table
+from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table, TooManyRowsError
 from portal.lib.tables.blocks import Block, find_later_headers, get_row, split_blocks
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.header import HEADER_SEARCH_ROWS, find_header, join_header_rows, weigh_row
@@ -87,7 +87,7 @@ def map_table(table: Table, schema: TableSchema, choices: ImportChoices | None =
         message = msg(
             "The file has more than %(most)s rows. Split it into smaller files.", most=schema.max_rows
         )
-        raise ReadError(message, line=lines[schema.max_rows])
+        raise TooManyRowsError(message, line=lines[schema.max_rows])
     layout = ImportReport(
         file=table.how,
         sheets=table.sheets,

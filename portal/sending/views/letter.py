@@ -12,6 +12,7 @@ from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
 from portal.drafting import search
 from portal.drafting.forms.letters import read_upload
+from portal.drafting.text.validation import list_exceeded_limits
 from portal.sending import service
 from portal.sending.forms import LetterForm
 from portal.sending.views.base import bp
@@ -46,5 +47,9 @@ def _start_letter(act: Actor, form: LetterForm) -> str:
     if start == "copy":
         letter = db.run(service.copy_letter, act, letter_id=form.copy.data or "", **values)
         return url_for("drafting.edit", letter_id=letter.id)
-    letter = db.run(service.create_letter, act, imported=form.import_letter(read_upload()), **values)
+    upload = read_upload()
+    imported = form.import_letter(upload)
+    if messages := list(list_exceeded_limits(imported.to_document(""))):
+        raise ValidationError([FieldError("file" if upload else "text", message) for message in messages])
+    letter = db.run(service.create_letter, act, imported=imported, **values)
     return url_for("sending.signers", letter_id=letter.id)
