@@ -16,10 +16,14 @@ from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
+from portal.dashboard.signers import list_signers
 from portal.drafting import search as drafting_search
 from portal.evidence import service as evidence
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
 from portal.members import service as members
+from portal.signoffs.requests.privacy import RequestedPerson
 from portal.works import service as works
 from portal.works.search import bigram_index
 
@@ -198,13 +202,25 @@ def _search_members(
 def _search_people(
     session: Session, act: Actor, words: SearchTerms, first: int, number: int
 ) -> SearchResultGroup:
+    """Search the users with seats (`PersonHit`) and the signers without one (`RequestedPerson`)."""
     texts = members.find_seated_people(session, act, words=words)
+    signers = {}
+    for signer in list_signers(session, act):
+        text = normalization.build_search_text_cached((signer.name, signer.email))
+        if normalization.matches_search(text, words):
+            signers[signer.id] = (signer, text)
+    users = identity.get_people(session, texts).values() if signers else ()
+    seated = {address_key(user.email) for user in users}
+    texts |= {key: text for key, (signer, text) in signers.items() if address_key(signer.email) not in seated}
     order = _rank_ids(texts, words)[first : first + number]
-    seats = members.get_seats_by_person(session, act, person_ids=order)
-    hits = tuple(
-        PersonHit(seats[key][0].person_name, seats[key][0].email, seats[key]) for key in order if key in seats
+    hits: dict[str, PersonHit | RequestedPerson] = {key: signers[key][0] for key in order if key in signers}
+    companies = members.member_names(session, {signers[key][0].member_id or "" for key in hits} - {""})
+    for key, seats in members.get_seats_by_person(session, act, person_ids=order).items():
+        hits[key] = PersonHit(seats[0].person_name, seats[0].email, seats)
+    ranked = tuple(hits[key] for key in order if key in hits)
+    return SearchResultGroup(
+        SearchKind.people, ranked, len(texts), more=False, campaigns={}, companies=companies
     )
-    return SearchResultGroup(SearchKind.people, hits, len(texts), more=False, campaigns={}, companies={})
 
 
 def _search_works(

@@ -1,4 +1,4 @@
-"""Erase a user's account across all features: preview first, then apply.
+"""Erase a person, with or without an account, across all features: preview first, then apply.
 
 The name, email address and all data that concerns only the user are deleted. Identifiers remain and refer to
 an anonymized row. Evidence for a letter stays as it was signed (GDPR Art. 17(3)(e)), so the log, letters and
@@ -7,7 +7,7 @@ receipts still verify.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -24,6 +24,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.db import Base
 from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
 from portal.members import privacy
 from portal.members import service as members
 from portal.notifications import outbox
@@ -34,18 +35,27 @@ from portal.privacy.inventory import (
     PERSONAL_TABLES,
     UNLINKED_NAME_COLUMNS,
 )
-from portal.sending.privacy import erase_planned_signer
-from portal.signoffs.requests.privacy import erase_signer
+from portal.sending.privacy import erase_planned_signer, list_planned_people
+from portal.signoffs.requests.privacy import (
+    ERASED_DOMAIN,
+    RequestedPerson,
+    erase_signer,
+    list_requested_people,
+)
 
 
 @dataclass(frozen=True)
 class ErasurePreview:
-    """The effect of erasing ``person``: what blocks it (``refusals``), what goes and what stays."""
+    """The effect of erasing ``person``: what blocks it (``refusals``), what goes and what stays.
+
+    Unless ``has_account``, ``person`` is built from a signature request or a list of signers.
+    """
 
     person: identity.PersonView
     refusals: tuple[LazyMessage, ...]
     goes: tuple[LazyMessage, ...]
     stays: tuple[LazyMessage, ...]
+    has_account: bool = True
 
     @cached_property
     def digest(self) -> str:
@@ -55,22 +65,40 @@ class ErasurePreview:
 
 
 def preview_erasure(session: Session, act: Actor, *, person_id: str) -> ErasurePreview:
-    """Return the preview of an erasure. Raises `NotFound` if the account is missing or already erased."""
+    """Return the preview of an erasure. Raises `NotFound` if the person is unknown or already erased.
+
+    *person_id* is the id of an account or of a `RequestedPerson`, which stands for its email address.
+    """
     require_permission(act, Permission.person_manage, to_look=True)
-    person = identity.get_people(session, [person_id]).get(person_id)
-    if person is None or person.email == _get_placeholder_email(person_id):
-        raise NotFound
+    entries = [*list_requested_people(session), *list_planned_people(session)]
+    person, has_account = _find_person(session, act, person_id, entries)
+    keys = set(map(address_key, _list_email_addresses(session, person)))
+    own_entries = [entry for entry in entries if address_key(entry.email) in keys]
     return ErasurePreview(
         person,
         tuple(_list_blockers(session, act, person)),
-        tuple(_describe_deleted_data(session, person)),
+        (*_describe_deleted_data(session, person, has_account), *_describe_requests(person, own_entries)),
         tuple(_describe_retained_data(session, person)),
+        has_account,
     )
 
 
+def _find_person(
+    session: Session, act: Actor, person_id: str, entries: Sequence[RequestedPerson]
+) -> tuple[identity.PersonView, bool]:
+    """Return the person, and whether they have an account."""
+    if entry := next((entry for entry in entries if entry.id == person_id), None):
+        if account := identity.find_person(session, entry.email):
+            return account, True
+        return identity.PersonView(entry.id, entry.email, entry.name, act.language, False, False), False
+    account = identity.get_people(session, [person_id]).get(person_id)
+    if account is None or account.email == _get_placeholder_email(person_id):
+        raise NotFound
+    return account, True
+
+
 def _get_placeholder_email(person_id: str) -> str:
-    """Return the placeholder email address of an erased account, in a reserved domain (RFC 2606 §2)."""
-    return f"{person_id}@erased.invalid"
+    return f"{person_id}@{ERASED_DOMAIN}"
 
 
 def _count_rows(session: Session, table: str, column: str, person_id: str) -> int:
@@ -97,8 +125,11 @@ def _list_blockers(session: Session, act: Actor, person: identity.PersonView) ->
         yield msg("Remove this user from all organisations before erasing the account.")
 
 
-def _describe_deleted_data(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
-    yield msg("Account details: name, email address, password, two-step verification and preferences")
+def _describe_deleted_data(
+    session: Session, person: identity.PersonView, has_account: bool
+) -> Iterator[LazyMessage]:
+    if has_account:
+        yield msg("Account details: name, email address, password, two-step verification and preferences")
     if count := sum(
         _count_rows(session, table, "person_id", person.id) for table in ("session", "account_event")
     ):
@@ -124,6 +155,21 @@ def _describe_deleted_data(session: Session, person: identity.PersonView) -> Ite
         )
 
 
+def _describe_requests(
+    person: identity.PersonView, entries: Sequence[RequestedPerson]
+) -> Iterator[LazyMessage]:
+    if count := sum(entry.sent_at is not None for entry in entries):
+        yield msg_plural(
+            "Name and email address in %(n)s request (its links will stop working)",
+            "Name and email address in %(n)s requests (their links will stop working)",
+            count,
+        )
+    if any(entry.sent_at is None for entry in entries):
+        yield msg("Name and email address in the signer lists of unsent letters")
+    for name in sorted({entry.name for entry in entries} - {person.name, ""}):
+        yield msg("The name “%(name)s”, which was used with the same email address", name=name)
+
+
 def _describe_retained_data(session: Session, person: identity.PersonView) -> Iterator[LazyMessage]:
     if count := sum(_count_rows(session, table, column, person.id) for table, column in EVIDENCE_COLUMNS):
         yield msg_plural(
@@ -138,10 +184,10 @@ def _describe_retained_data(session: Session, person: identity.PersonView) -> It
 
 
 def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -> None:
-    """Erase the account. This cannot be undone.
+    """Erase the person, and end their links and sessions. This cannot be undone.
 
-    *shown* is the digest of the reviewed preview. Raises `StaleDataError` if the preview has changed,
-    `Conflict` if something blocks the erasure, or `NotFound`.
+    *person_id* is as in `preview_erasure`, and *shown* is the digest of the reviewed preview. Raises
+    `StaleDataError` if the preview has changed, `Conflict` if something blocks the erasure, or `NotFound`.
     """
     require_permission(act, Permission.person_manage, about=step_up_binding(person_id, shown))
     preview = preview_erasure(session, act, person_id=person_id)
@@ -151,7 +197,9 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
         )
     if preview.refusals:
         raise Conflict(preview.refusals[0])
-    identity.disable_account(session, act, person_id=person_id)
+    person_id = preview.person.id
+    if preview.has_account:
+        identity.disable_account(session, act, person_id=person_id)
     addresses = _list_email_addresses(session, preview.person)
     privacy.erase_person(
         session,
@@ -166,21 +214,24 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
     erase_reply_contacts(session, addresses)
     outbox.delete_messages_to(session, addresses)
     _delete_stored_responses(session, addresses)
+    if preview.has_account:
+        _anonymize_account(session, preview.person)
+    log.append(session, act, "desk:person:erased", person_id, {})
+
+
+def _anonymize_account(session: Session, person: identity.PersonView) -> None:
     for table, person_column, name in NAME_COLUMNS:
         rows = Base.metadata.tables[table]
-        session.execute(sa.update(rows).where(rows.c[person_column] == person_id).values({name: ERASED_NAME}))
+        session.execute(sa.update(rows).where(rows.c[person_column] == person.id).values({name: ERASED_NAME}))
     for table, name in UNLINKED_NAME_COLUMNS:
         rows = Base.metadata.tables[table]
-        session.execute(
-            sa.update(rows).where(rows.c[name] == preview.person.name).values({name: ERASED_NAME})
-        )
+        session.execute(sa.update(rows).where(rows.c[name] == person.name).values({name: ERASED_NAME}))
     for table in PERSONAL_TABLES:
         rows = Base.metadata.tables[table]
-        session.execute(sa.delete(rows).where(rows.c.person_id == person_id))
+        session.execute(sa.delete(rows).where(rows.c.person_id == person.id))
     identity.anonymize_account(
-        session, person_id=person_id, name=ERASED_NAME, instead=_get_placeholder_email(person_id)
+        session, person_id=person.id, name=ERASED_NAME, instead=_get_placeholder_email(person.id)
     )
-    log.append(session, act, "desk:person:erased", person_id, {})
 
 
 def _delete_stored_responses(session: Session, addresses: frozenset[str]) -> None:

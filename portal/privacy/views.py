@@ -129,7 +129,7 @@ class EraseAccountForm(StepUpForm):
 
 @route(bp, "/people/<person_id>/erase", Permission.person_manage, methods=["GET", "POST"])
 def erase(person_id: str) -> ResponseReturnValue:
-    """Preview an account's erasure and confirm it."""
+    """Preview a person's erasure and confirm it."""
     preview = db.read(erasure.preview_erasure, current_actor(), person_id=person_id)
     form = EraseAccountForm()
     form.binds(person_id, form.shown.data or preview.digest)
@@ -143,9 +143,10 @@ def erase(person_id: str) -> ResponseReturnValue:
             problems = (FieldError("", error.sentence),)
         else:
             # Restoring a backup loses the database's record of the erasure; this log line survives it.
-            facts = {"event": "erased", "person": person_id}
-            log.warning("erased person %s", person_id, extra={"facts": facts})
-            return flash_and_redirect(msg("Account erased."), "members.index")
+            facts = {"event": "erased", "person": preview.person.id}
+            log.warning("erased person %s", preview.person.id, extra={"facts": facts})
+            message = msg("Account erased.") if preview.has_account else msg("Personal data erased.")
+            return flash_and_redirect(message, "members.index")
     preview = db.read(erasure.preview_erasure, current_actor(), person_id=person_id)
     form.shown.data = preview.digest
     form.binds(person_id, preview.digest)

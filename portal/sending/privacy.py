@@ -1,4 +1,4 @@
-"""Erase a person from the signer lists of unsent letters."""
+"""List and erase the people on the signer lists of unsent letters."""
 
 from __future__ import annotations
 
@@ -7,8 +7,19 @@ from collections.abc import Collection
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.core.digest import digest_of
 from portal.identity.people.email_addresses import address_key
 from portal.sending.models import PlannedSigner
+from portal.signoffs.requests.privacy import RequestedPerson
+
+
+def list_planned_people(session: Session) -> list[RequestedPerson]:
+    """Return an entry for each listed signer with an address. The caller must check permissions."""
+    # Rows are renumbered whenever a list is saved, so the id derives from the letter and the address.
+    return [
+        RequestedPerson(digest_of([row.letter_id, row.email])[-32:], row.name, row.email, None, row.letter_id)
+        for row in session.scalars(sa.select(PlannedSigner).where(PlannedSigner.email != ""))
+    ]
 
 
 def erase_planned_signer(session: Session, emails: Collection[str]) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from flask import make_response, render_template, request
 from flask.typing import ResponseReturnValue
 
@@ -11,8 +13,10 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
 from portal.dashboard import search as dashboard_search
+from portal.dashboard.signers import list_signers
 from portal.dashboard.views.base import bp
 from portal.members import service as members
+from portal.signoffs.requests.privacy import RequestedPerson
 from portal.web.access import route
 from portal.web.components import tables
 from portal.web.context import current_actor
@@ -82,6 +86,12 @@ def suggest() -> ResponseReturnValue:
     return response
 
 
+@bp.app_template_global()
+def list_member_signers(member_ids: Collection[str]) -> tuple[RequestedPerson, ...]:
+    """Return the people who were asked for these members, for a member's page, which is in a lower layer."""
+    return db.read(list_signers, current_actor(), member_ids=member_ids)
+
+
 def _get_template_context() -> dict[str, object]:
     return {
         "kinds": KIND_LABELS,
@@ -91,4 +101,5 @@ def _get_template_context() -> dict[str, object]:
         "work_kinds": works.KIND_LABELS,
         "roles": members.ROLE_LABELS,
         "is_staff": current_actor().is_staff,
+        "may_erase": current_actor().may(Permission.person_manage),
     }

@@ -136,6 +136,7 @@ def _get_allowed_actions() -> dict[str, bool]:
     act = current_actor()
     return {
         "edit": act.may(Permission.member_edit),
+        "erase": act.may(Permission.person_manage),
         "merge": act.may(Permission.member_merge),
         "invite": act.may(Permission.invitation_send),
         "seats": act.may(Permission.seat_manage),

@@ -1,8 +1,11 @@
-"""Erase a person's name and address from signature requests."""
+"""List the people named in signature requests, and erase their names and addresses."""
 
 from __future__ import annotations
 
 from collections.abc import Collection
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -10,6 +13,37 @@ from sqlalchemy.orm import Session
 from portal.core.actor import Actor
 from portal.identity.people.email_addresses import address_key
 from portal.signoffs.requests.models import SignatureRequest
+
+ERASED_DOMAIN: Final = "erased.invalid"
+"""The reserved domain (RFC 2606 §2) of the placeholder that replaces an erased address."""
+
+
+@dataclass(frozen=True)
+class RequestedPerson:
+    """A person as named in a signature request or, if ``sent_at`` is None, in an unsent list of signers.
+
+    ``id`` identifies the entry, so that a URL can refer to someone who has no account.
+    """
+
+    id: str
+    name: str
+    email: str
+    member_id: str | None
+    letter_id: str | None = None
+    sent_at: datetime | None = None
+    for_works: bool = False
+
+
+def list_requested_people(
+    session: Session, member_ids: Collection[str] | None = None
+) -> list[RequestedPerson]:
+    """Return an entry for each request, revoked or not, newest first. The caller must check permissions."""
+    row = SignatureRequest
+    query = sa.select(row.id, row.name, row.email, row.member_id, row.sent_at, row.for_works)
+    query = query.where(~row.email_key.endswith(f"@{ERASED_DOMAIN}")).order_by(row.id.desc())
+    if member_ids is not None:
+        query = query.where(row.member_id.in_(member_ids))
+    return [RequestedPerson(**values) for values in session.execute(query).mappings()]
 
 
 def erase_signer(session: Session, act: Actor, *, emails: Collection[str], name: str, instead: str) -> None:

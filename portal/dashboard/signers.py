@@ -1,0 +1,34 @@
+"""Find the people whom a letter names as signers or as providers of a works list. They need no account."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.permissions import Permission
+from portal.identity.people.email_addresses import address_key
+from portal.sending.privacy import list_planned_people
+from portal.signoffs.requests.privacy import RequestedPerson, list_requested_people
+
+
+def list_signers(
+    session: Session, act: Actor, *, member_ids: Collection[str] | None = None
+) -> tuple[RequestedPerson, ...]:
+    """Return those who were asked for these members, newest first. A member's own users get nothing.
+
+    Without *member_ids*, return everyone, including those who are only on the list of an unsent letter.
+    """
+    if not act.is_staff or not act.may(Permission.seat_read):
+        return ()
+    people = list_requested_people(session, member_ids)
+    if member_ids is None:
+        people += list_planned_people(session)
+    unique: dict[tuple[str, str, str | None], RequestedPerson] = {}
+    asked = {(person.name, address_key(person.email)) for person in people if person.sent_at}
+    for person in people:
+        identity = (person.name, address_key(person.email))
+        if person.sent_at or identity not in asked:
+            unique.setdefault((*identity, person.member_id), person)
+    return tuple(unique.values())

@@ -1,0 +1,98 @@
+"""Finding and erasing people who were only sent a personal link."""
+
+from dataclasses import replace
+
+import lxml.html
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.errors import NotFound, StepUpRequiredError
+from portal.core.permissions import Role
+from portal.dashboard.signers import list_signers
+from portal.db import Base
+from portal.identity import service as identity
+from portal.privacy import erasure
+from portal.sending import service as sending
+from portal.sending.signers import Signer
+from portal.signoffs.requests import links
+from portal.signoffs.requests import service as requests
+from tests.application.small_app import client_of, submit
+from tests.conftest import make_act
+from tests.signoffs.requests.helpers import EMAIL, ask, enter, open_vote, visitor
+
+
+@pytest.fixture
+def vote(app, stage_of):
+    return open_vote(stage_of(2, at=visitor().at))
+
+
+def find_links(client, path, text):
+    page = lxml.html.fromstring(client.get(path).text)
+    return page.xpath("//main//a[contains(., $text)]/@href", text=text)
+
+
+def erase(client, path):
+    (shown,) = lxml.html.fromstring(client.get(path).text).xpath("//input[@name='shown']/@value")
+    assert submit(client, path, shown=shown).status_code == 303
+    assert client.get(path).status_code == 404
+
+
+def list_tables_with(*texts):
+    def search(session, _act):
+        rows = {name: str(session.execute(sa.select(t)).all()) for name, t in Base.metadata.tables.items()}
+        return {name for name, content in rows.items() if any(text in content for text in texts)}
+
+    return db.read(search, visitor())
+
+
+@pytest.mark.parametrize("history", ["asked", "entered a code", "replaced", "uploads the list"])
+def test_person_without_a_seat_is_found_and_erased(app, vote, history):
+    use_case = requests.request_works if history == "uploads the list" else requests.request_signature
+    signer = vote.at(vote.signatories[vote.member_ids[0]], visitor().at)
+    token = ask(vote, use_case=use_case, act=signer if history == "uploads the list" else None)
+    session_token = enter(token).token if history == "entered a code" else ""
+    if history == "replaced":
+        target = {"round_id": vote.round.id, "member_id": vote.member_ids[0]}
+        db.run(requests.request_signature, vote.staff, **target, name="Jo Park", email="jo@company.example")
+    staff = client_of(app, vote.staff)
+
+    (company,) = find_links(staff, "/search?q=kana+mori", "Kana Mori")
+    assert find_links(staff, f"/search?q={EMAIL}", "Kana Mori") == [company]
+    (path,) = find_links(staff, company, "Kana Mori")
+    assert "its links will stop working" in staff.get(path).text
+    assert ("person" in list_tables_with(EMAIL)) == (history == "entered a code")
+    erase(staff, path)
+
+    assert list_tables_with(EMAIL, "Kana Mori") == set()
+    assert "erased.invalid" not in staff.get(company).text
+    assert db.read(lambda session, act: identity.load_session(session, session_token, act.at), signer) is None
+    with pytest.raises(NotFound):
+        db.read(links.open_link, visitor(), token=token)
+
+
+def test_signer_of_an_unsent_letter_is_found_and_erased(app, stage_of):
+    draft = stage_of(2, at=visitor().at)
+    signers = [Signer("Tsubaki Films", "Kana Mori", EMAIL)]
+    db.run(sending.save_signers, draft.staff, letter_id=draft.letter_id, signers=signers)
+    staff = client_of(app, draft.staff)
+    erase(staff, *find_links(staff, "/search?q=kana+mori", "Kana Mori"))
+    assert list_tables_with(EMAIL, "Kana Mori") == set()
+
+
+def test_preview_names_everyone_at_a_shared_address_and_erasure_needs_step_up(vote):
+    ask(vote)
+    target = {"round_id": vote.round.id, "member_id": vote.member_ids[0]}
+    request = db.run(requests.request_signature, vote.staff, **target, name="Jo Park", email=EMAIL)
+    preview = db.read(erasure.preview_erasure, vote.staff, person_id=request.id)
+    assert "The name “Kana Mori”" in str(preview.goes[-1])
+    with pytest.raises(StepUpRequiredError):
+        db.run(
+            erasure.erase_account, replace(vote.staff, proof=None), person_id=request.id, shown=preview.digest
+        )
+
+
+def test_members_do_not_see_requested_people(vote):
+    ask(vote)
+    assert [person.name for person in db.read(list_signers, vote.staff)] == ["Kana Mori"]
+    assert db.read(list_signers, make_act(Role.manager, member_id=vote.member_ids[1])) == ()
