@@ -1,16 +1,18 @@
-"""The background job that deletes Word uploads that were never confirmed."""
+"""Background jobs: the digest of new comments, and deleting Word uploads that were never confirmed."""
 
 from __future__ import annotations
 
 from datetime import timedelta
 
 from portal.core.actor import Actor
+from portal.drafting.discussion import digest
 from portal.drafting.docx.staging import WordUploadStore
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
 from portal.lib.storage.store import FileStore
 
 
 def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
+    jobs.add_handler(Lane.slow, digest.DIGEST_JOB, digest.send_digest)
     uploads, hour = WordUploadStore(temp_files), timedelta(hours=1)
 
     def delete_expired(act: Actor) -> None:

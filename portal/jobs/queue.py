@@ -89,6 +89,29 @@ def requeue_job(session: Session, kind: str, key: str, payload: Mapping[str, Any
         session.flush()
 
 
+def add_to_batch(
+    session: Session, kind: str, group: str, item: str, *, earliest: datetime, interval: timedelta
+) -> None:
+    """Add *item* to the waiting job of this *kind* and *group*, or to a new one. No item is in two jobs.
+
+    The payload has the ``group`` and its ``items``. A new job runs at *earliest*, or *interval* after the
+    group's previous job if that is later.
+    """
+    prefix = f"{kind}:{group}:"
+    is_recent = sa.and_(Job.state.in_((JobState.running, JobState.done)), Job.run_at > earliest - interval)
+    query = sa.select(Job).where(
+        sa.or_(Job.state == JobState.ready, is_recent), Job.key.startswith(prefix, autoescape=True)
+    )
+    query = query.order_by(Job.run_at.desc()).limit(1).with_for_update()
+    last = session.scalars(query.execution_options(populate_existing=True)).first()
+    if last is not None and last.state is JobState.ready and not last.attempts:
+        last.payload = {"group": group, "items": [*last.payload["items"], item]}
+        session.flush()
+    else:
+        run_at = earliest if last is None else max(earliest, last.run_at + interval)
+        enqueue_job(session, kind, prefix + item, {"group": group, "items": [item]}, run_at)
+
+
 def postpone_jobs(session: Session, key_prefix: str, until: datetime) -> None:
     """Ensure that no waiting job whose key starts with *key_prefix* runs before *until*."""
     is_early = sa.and_(Job.state == JobState.ready, Job.run_at < until)

@@ -20,6 +20,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.drafting import service
+from portal.drafting.discussion.digest import add_to_digest
 from portal.drafting.discussion.passages import PassageTracker, get_passage
 from portal.drafting.discussion.policy import (
     ContributionAuthor,
@@ -179,6 +180,7 @@ def add_comment(
     payload = {"letter": letter.id, "text": digest_bytes(row.text.encode()), "audience": audience.value}
     log.append(session, act, "drafting:comment:written", row.id, payload)
     screen_contribution(session, act, row, letter=letter, text=row.text, language=act.language)
+    add_to_digest(session, act, row)
     held = load_uncleared_holds(session, [row.id])
     if parent is not None:
         _reopen_on_reply(session, act, parent)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Final
 
 from sqlalchemy.orm import Session
 
@@ -13,7 +14,10 @@ from portal.drafting.service import LetterView, RevisionView
 from portal.drafting.text.alignment import PassageLocation, track_passage
 from portal.drafting.text.document import Document
 from portal.drafting.text.edits import get_passage_source
+from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.plain_text import ParsedText
+
+_OPENING_LENGTH: Final = 40
 
 
 @dataclass(frozen=True)
@@ -38,6 +42,29 @@ def get_passage(document: Document, language: str, place: PassageLocation) -> Pa
     if source is None:
         raise NotFound
     return PassageText(document.get_section_titles(language).get(place[0], ""), source)
+
+
+def get_passage_titles(document: Document, language: str) -> dict[PassageLocation, str]:
+    """Return a title for each heading and paragraph, in *language* where the letter has it.
+
+    A paragraph's title is its opening words, after the heading of its section if there is one.
+    """
+    titles: dict[PassageLocation, str] = {}
+    for code in reversed(service.order_languages(document.languages, language)):
+        for section in document.sections[code]:
+            titles[section.id, ""] = section.heading
+            for block in section.blocks:
+                parts = (section.heading, _get_opening_words(to_plain_text(block.text)))
+                titles[section.id, block.id] = " › ".join(filter(None, parts))
+    return titles
+
+
+def _get_opening_words(text: str) -> str:
+    if len(text) <= _OPENING_LENGTH:
+        return text
+    start = text[:_OPENING_LENGTH]
+    end = start.rfind(" ", _OPENING_LENGTH // 2)  # Japanese has no spaces to break at.
+    return f"{start[:end] if end > 0 else start}…"
 
 
 class PassageTracker:

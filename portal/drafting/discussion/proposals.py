@@ -17,6 +17,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.drafting import service
+from portal.drafting.discussion.digest import add_to_digest
 from portal.drafting.discussion.passages import get_language_text
 from portal.drafting.discussion.policy import (
     build_common_columns,
@@ -63,6 +64,7 @@ __all__ = [
     "adapt_proposal",
     "create_proposals",
     "decline_proposal",
+    "get_proposal_letter",
     "get_proposal_with_passage",
     "list_proposals",
     "moderate_proposal",
@@ -137,6 +139,7 @@ def create_proposals(
         log.append(session, act, "drafting:proposal:made", row.id, payload)
         screened_text = f"{get_source_after_change(text, change)}\n{reason}".strip()
         screen_contribution(session, act, row, letter=letter, text=screened_text, language=language)
+        add_to_digest(session, act, row)
         rows.append(row)
     return build_proposal_views(session, act, letter, revision, rows)
 
@@ -180,6 +183,15 @@ def moderate_proposal(session: Session, act: Actor, *, proposal_id: str, let: bo
     moderate_contribution(session, act, row, letter=letter, let=let, reason=reason)
 
 
+def get_proposal_letter(session: Session, act: Actor, *, proposal_id: str) -> LetterView:
+    """Return the letter that a proposal would change. Raises `NotFound`."""
+    require_permission(act, Permission.proposal_decide)
+    row = session.get(Proposal, proposal_id)
+    if row is None:
+        raise NotFound
+    return service.get_letter(session, act, letter_id=row.letter_id)
+
+
 def get_proposal_with_passage(
     session: Session, act: Actor, *, proposal_id: str
 ) -> tuple[ProposalView, str | None]:
@@ -187,11 +199,8 @@ def get_proposal_with_passage(
 
     Raises `ValidationError` if the working copy cannot be parsed.
     """
-    require_permission(act, Permission.proposal_decide)
-    row = session.get(Proposal, proposal_id)
-    if row is None:
-        raise NotFound
-    letter = service.get_letter(session, act, letter_id=row.letter_id)
+    letter = get_proposal_letter(session, act, proposal_id=proposal_id)
+    row = session.get_one(Proposal, proposal_id)
     change, published, working = _load_texts(session, act, letter, row)
     (view,) = build_proposal_views(
         session, act, letter, service.load_revision(session, row.revision_id), [row]

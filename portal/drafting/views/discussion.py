@@ -17,7 +17,7 @@ from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting import service
-from portal.drafting.discussion import comments, policy, proposals
+from portal.drafting.discussion import comments, passages, policy, proposals
 from portal.drafting.discussion.comments import ThreadView
 from portal.drafting.discussion.policy import MAX_COMMENT_LENGTH
 from portal.drafting.discussion.proposals import PassageChanged, ProposalView
@@ -71,7 +71,7 @@ def discussion(letter_id: str) -> ResponseReturnValue:
         table=table.of(page),
         some=bool(items),
         address=request.full_path.rstrip("?"),
-        headings=_get_headings(revision),
+        titles=passages.get_passage_titles(revision.document, current_language()),
         how=db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id),
     )
 
@@ -210,12 +210,14 @@ def accept(proposal_id: str) -> ResponseReturnValue:
         db.run(proposals.accept_proposal, current_actor(), proposal_id=proposal_id)
     except PassageChanged as error:
         return _render_adapt_page(proposal_id, clash=error)
-    return _redirect_back(_ACCEPTED_MESSAGE)
+    return _redirect_back(_describe_acceptance(proposal_id))
 
 
-_ACCEPTED_MESSAGE: Final = msg(
-    "Draft updated. Check whether the same change is needed in the other languages."
-)
+def _describe_acceptance(proposal_id: str) -> LazyMessage:
+    letter = db.read(proposals.get_proposal_letter, current_actor(), proposal_id=proposal_id)
+    if len(letter.languages) == 1:
+        return msg("Draft updated.")
+    return msg("Draft updated. Check whether the same change is needed in the other languages.")
 
 
 class AdaptForm(Form):
@@ -252,7 +254,7 @@ def adapt(proposal_id: str) -> ResponseReturnValue:
         return _render_adapt_page(proposal_id, form=form, clash=error)
     except ValidationError as error:
         return _render_adapt_page(proposal_id, form=form, problems=error.problems)
-    return _redirect_back(_ACCEPTED_MESSAGE)
+    return _redirect_back(_describe_acceptance(proposal_id))
 
 
 def _render_adapt_page(
@@ -268,8 +270,7 @@ def _render_adapt_page(
     adapt_form.text.show_as(view.language, is_plain=view.block is None and view.change.kind == "reword")
     adapt_form.back.data = validate_local_path(request.values.get("back")) or ""
     adapt_form.instead_of.data = now or ""  # The next submission is checked against the wording shown here.
-    revision = db.read(service.get_revision, current_actor(), revision_id=view.revision_id)
-    letter = db.read(service.get_letter, current_actor(), letter_id=revision.letter_id)
+    letter = db.read(proposals.get_proposal_letter, current_actor(), proposal_id=proposal_id)
     page = render_template(
         "drafting/adapt.html",
         proposal=view,

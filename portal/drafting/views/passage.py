@@ -229,6 +229,7 @@ def _render_page(
         how=settings,
         codes=codes,
         texts=texts,
+        title=passages.get_passage_titles(revision.document, codes[0]).get(place),
         where=where,
         address=url_for(".passage", revision_id=revision_id, **where),
         threads=[

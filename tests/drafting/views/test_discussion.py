@@ -2,15 +2,18 @@
 
 from datetime import UTC, datetime, timedelta
 
+import lxml.html
 import pytest
 
 from portal import db
+from portal.drafting import service, translations
 from portal.drafting.discussion import comments, policy, proposals
+from portal.drafting.text import edits
 from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import SharingMode
 from portal.notifications import delivery, mailer
 from tests.application.small_app import client_of, submit
-from tests.drafting.discussion.test_comments import block, latest, member
+from tests.drafting.discussion.test_comments import block, latest, member, say_something
 from tests.drafting.discussion.test_proposals import edit, found, propose, working
 from tests.signoffs.stage import build_scenario
 
@@ -135,3 +138,26 @@ def test_every_mail_says_what_happened_and_where_to_read_it(app, outcome, langua
     assert "/revisions/1/passages/facts/p1\n" in text
     assert ("It is long." in text) == (outcome != "answered")
     assert "\n\n\n" not in text
+
+
+@pytest.mark.parametrize("languages", [("en",), ("en", "ja")])
+def test_accepted_proposal_mentions_other_languages_only_if_there_are_any(app, stage, languages):
+    place, words = block(stage)
+    (proposal,) = propose(stage, edits.make_rewording(place, words, "We ask for an answer."))
+    copy = db.read(service.get_working_copy, stage.staff, letter_id=stage.letter_id)
+    chosen = {"sources": {code: code for code in languages}, "versions": {c: copy[c].version for c in copy}}
+    db.run(translations.set_languages, stage.staff, letter_id=stage.letter_id, prevails="en", **chosen)
+    staff = client_of(app, stage.staff)
+    submit(staff, f"/proposals/{proposal.id}/accept", on=passage(stage), back=passage(stage))
+    page = staff.get(passage(stage)).text
+    assert "Draft updated." in page
+    assert ("other languages" in page) == (len(languages) > 1)
+
+
+def test_paragraph_is_titled_by_its_opening_words(app, stage):
+    say_something(stage, member(stage))
+    staff, opening = client_of(app, stage.staff), block(stage)[1][:20]
+    page = lxml.html.fromstring(staff.get(passage(stage)).text)
+    assert opening in page.findtext(".//h1")
+    page = lxml.html.fromstring(staff.get(everything(stage)).text)
+    assert opening in page.findtext(f".//a[@href='{passage(stage)}']")
