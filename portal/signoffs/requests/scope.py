@@ -29,11 +29,12 @@ _ENDPOINTS: Final[Mapping[str, str]] = {
     "works": (
         "show template files export own_work submitted_work own_changes upload paste preview read_again "
         "remarks confirm submit new_row edit_row delete_row undo to_mend mend take_out readings show_doubles "
-        "decide_double look_for_doubles"
+        "decide_double look_for_doubles staff submission_files export_submission submitted_changes claims "
+        "claim mark answer_claim"
     ),
     "drafting": (
         "letters letter revision read changes changes_paper word_file discussion passage comment propose "
-        "answer resolve reopen withdraw_comment withdraw_proposal"
+        "answer resolve reopen withdraw_comment withdraw_proposal word take_word"
     ),
     "members": "logo logo_image",
     "evidence": "index file",
