@@ -111,7 +111,7 @@ def _build_requested_user(token: str, view: identity.SessionView, granted: Grant
         token=token,
         session_id=view.id,
         person_id=view.person_id,
-        person_name=view.person_name,
+        person_name=granted.name,
         email=view.email,
         language=view.language,
         seat_id=granted.grant.request_id,

@@ -386,6 +386,11 @@ def get_campaign(session: Session, act: Actor, campaign_id: str) -> CampaignView
     return _to_campaign_view(row)
 
 
+def load_campaign(session: Session, campaign_id: str) -> CampaignView:
+    """Return a campaign that is known to exist. The caller must check access."""
+    return _to_campaign_view(session.get_one(Campaign, campaign_id))
+
+
 def is_strict(session: Session, campaign_id: str) -> bool:
     """Return True if the campaign requires strict assurance, whatever the association's setting."""
     row = db.get_row(session, Campaign, campaign_id)

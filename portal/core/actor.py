@@ -56,11 +56,16 @@ def get_code_request_id(factors: Iterable[Factor]) -> str | None:
 
 @dataclass(frozen=True)
 class RequestGrant:
-    """The signature request through which an actor has its role, in place of a seat."""
+    """The signature request through which an actor has its role, in place of a seat.
+
+    ``round_id`` is the letter's current round, or None while its draft is out for comments.
+    """
 
     request_id: str
-    round_id: str
+    round_id: str | None
     campaign_id: str
+    letter_id: str = ""
+    for_works: bool = False
 
 
 def step_up_binding(*parts: str | None) -> str:

@@ -81,6 +81,8 @@ LIMITS: Final[Mapping[str, tuple[RateLimitBucket, ...]]] = {
         RateLimitBucket("code-guess", ("request",), 5),
         RateLimitBucket("code-guess-from", ("site",), 50),
     ),
+    # POST /sign/…/renew, which emails a new link to the address on record.
+    "link-email": (RateLimitBucket("link-email", ("request",), 3),),
     # A signer names another signer or a colleague, which sends an email to an address of their choice.
     "delegation": (RateLimitBucket("delegation", ("round", "member"), 5),),
     # POST /oidc and GET /oidc/…/start, which look up domains and create OIDC state.

@@ -45,6 +45,8 @@ SECRET_LINK_TEMPLATES: Final = frozenset(
     }
 )
 """Templates with a secret link. The link is erased once sent, so they must be reissued, not resent."""
+PERSONAL_LINK_KEY: Final = "personal_path"
+"""The one secret that any template may be given. A message that is resent goes out without it."""
 SECRET_LIFETIMES: Final = {
     "signoffs/code": timedelta(minutes=10),
     "identity/reset": timedelta(minutes=30),
@@ -87,7 +89,7 @@ def enqueue_message(
     *attachments* are read when the message is sent. A file that is too large or missing is left out, and the
     message then refers to its button, which must therefore lead to a page that offers the file.
     """
-    if secret and template not in SECRET_LINK_TEMPLATES:
+    if set(secret or ()) - {PERSONAL_LINK_KEY} and template not in SECRET_LINK_TEMPLATES:
         raise ValueError(f"{template} is given a secret and is not among PERSONAL")
     if attachments:
         context = {**context, ATTACHMENTS_KEY: [asdict(attachment) for attachment in attachments]}

@@ -19,7 +19,6 @@ from portal.members import service as members
 from portal.sending.matching import match_signers
 from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
-from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 
 
@@ -112,19 +111,16 @@ def delete_signers(session: Session, letter_id: str) -> None:
 
 
 def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signer, ...]:
-    """Return the stored list or, if there is none, the people who were asked in the letter's last vote."""
+    """Return the stored list or, if there is none, the letter's current signers."""
     require_permission(act, Permission.round_open)
     query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)
     if rows := session.scalars(query.order_by(PlannedSigner.number)).all():
         return tuple(Signer(row.company, row.name, row.email, row.picked_id) for row in rows)
-    last = max(signoffs.list_letter_rounds(session, letter_id), key=lambda view: view.number, default=None)
-    if last is None:
-        return ()
-    asked = requests.list_requests(session, act, round_id=last.id)
+    asked = requests.list_letter_requests(session, act, letter_id=letter_id)
     return tuple(
-        Signer(line.names.get(line.language, ""), request.name, request.email, line.member_id)
-        for line in signoffs.get_roll(session, last.id)
-        if (request := asked.get(line.member_id))
+        Signer(member.names.get(member.language, ""), request.name, request.email, member.member_id)
+        for member in sorted(members.roll_members(session, asked), key=lambda member: member.member_id)
+        if (request := asked[member.member_id])
     )
 
 

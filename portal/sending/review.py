@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.readiness.service import check_letter_readiness
@@ -25,6 +26,7 @@ from portal.sending.matching import Match, build_member_row, match_signers
 from portal.sending.signers import Signer
 from portal.signoffs import consents, tally
 from portal.signoffs.dto import RollLine, RoundView
+from portal.signoffs.requests.accounts import list_account_rules
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.preview import RoundTerms
 from portal.signoffs.rounds.roll import (
@@ -165,8 +167,16 @@ def check_review(
     results = (
         *readiness.check_round_readiness(facts),
         *preflight.check_planned_letter(session, act, review.plan(bound)),
+        *_check_accounts(session, review),
     )
     return tuple(result for result in results if result.standing is not readiness.Severity.good)
+
+
+def _check_accounts(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
+    """Warn about each setting under which a personal link and an emailed code are not enough."""
+    for rule in list_account_rules(session, frame.get_assurance(review.frame)) if review.matches else ():
+        message = msg("%(rule)s Signers who have no account will be invited to create one.", rule=rule)
+        yield readiness.CheckResult("accounts", readiness.Severity.mind, message)
 
 
 def render_preview(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Final
 
@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, system_actor
-from portal.core.errors import Conflict, StaleDataError
+from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
@@ -36,6 +36,7 @@ from portal.signoffs import emails
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.evaluation import bind_members, parse_rule
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.roll import Rule
 
@@ -51,6 +52,7 @@ __all__ = [
     "create_letter",
     "list_newcomers",
     "list_signers",
+    "needs_invitations",
     "render_preview",
     "save_signers",
     "send_for_signature",
@@ -108,6 +110,7 @@ def send_for_signature(
     )
     _update_campaign(session, act, review, strict=strict)
     _set_options(session, act, review, letter_options, order_rule)
+    was_asked = _list_asked(session, review)
     _publish(session, act, review, note, notify=False)
     other_ids = [line.member_id for line in review.others]
     view = signoffs.open_round(
@@ -123,11 +126,14 @@ def send_for_signature(
         also=member_ids.values(),
         notify=False,
     )
-    invitees = [_to_invitee(view, member_ids[match.key], match.signer) for match in review.matches]
+    invitees = [_to_invitee(view.subject, member_ids[match.key], match.signer) for match in review.matches]
     requests.request_signatures(
         session, act, round_id=view.id, invitees=invitees, message=message, about=about
     )
-    emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=other_ids)
+    for context, ids in (({"note": note}, was_asked & set(other_ids)), ({}, set(other_ids) - was_asked)):
+        emails.notify_members(
+            session, act, template="signoffs/opened", round_=view, member_ids=ids, context=context
+        )
     delete_signers(session, letter_id)
     return view
 
@@ -144,43 +150,66 @@ def circulate_letter(
     about: str = "",
     letter_options: campaigns.LetterOptions | None = None,
     order_rule: str | None = None,
+    message: str = "",
+    deadline: datetime | None = None,
 ) -> None:
-    """Publish the working copy for comments and invite the signers' companies. No vote is opened.
+    """Publish the working copy and ask the signers' companies for comments by *deadline*. No vote is opened.
 
-    A signer without an account at its company is invited to create one, which needs a step-up proof bound to
-    *about*. See `send_for_signature` for the other arguments and the errors.
+    At Standard assurance each signer gets a personal link, with *message*. At Strict, a signer without an
+    account at its company is invited to create one, which needs a step-up proof bound to *about*. See
+    `send_for_signature` for the other arguments and the errors.
     """
     review = _lock_and_review(session, act, letter_id, signers)
     if review.sent_round is not None:
         raise Conflict(ALREADY_SENT_MESSAGE)
     _require_current(review, seen)
+    if deadline is not None and deadline <= act.at:
+        raise ValidationError([FieldError("deadline", msg("Enter a date and time in the future."))])
+    _update_campaign(session, act, review, strict=strict)
     if newcomers := list_newcomers(session, act, review=review):
         require_permission(act, Permission.invitation_send, about=about)
     member_ids = {match.key: _get_or_create_member(session, act, match) for match in review.matches}
-    _update_campaign(session, act, review, strict=strict)
     _set_options(session, act, review, letter_options, order_rule)
+    campaign_id, languages = review.letter.campaign_id, review.document.languages
+    is_strict = requests.needs_step_up(session, campaign_id)
     _publish(session, act, review, note, notify=True)
     campaigns.invite_members(
-        session, act, campaign_id=review.letter.campaign_id, member_ids=member_ids.values()
+        session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=is_strict
     )
-    # At Strict assurance a signer needs the signatory role, which cannot simply be added to a seat later.
-    is_strict = requests.needs_step_up(session, review.letter.campaign_id)
+    if not is_strict:
+        invitees = [_to_invitee(languages, member_ids[match.key], match.signer) for match in review.matches]
+        requests.request_comments(
+            session, act, letter_id=letter_id, invitees=invitees, message=message, due=deadline
+        )
+        delete_signers(session, letter_id)
     for match in newcomers:
+        # The signatory role is given now, because it cannot simply be added to a seat later.
         create_invitation(
             session,
             act,
             email=match.signer.email,
             name=match.signer.name,
-            roles=_COMMENTER_ROLES | {Role.signatory} if is_strict else _COMMENTER_ROLES,
-            authority=msg("Named as the company’s signer").render(act.language) if is_strict else "",
+            roles=_COMMENTER_ROLES | {Role.signatory},
+            authority=msg("Named as the company’s signer").render(act.language),
             member_id=member_ids[match.key],
-            language=_guess_language(match.signer, review.document.languages),
+            language=_guess_language(match.signer, languages),
             by_staff=True,
         )
 
 
+def needs_invitations(session: Session, _act: Actor, *, review: Review, strict: bool = False) -> bool:
+    """Return True if sending for signature may invite someone in a role that needs a step-up proof."""
+    is_strict = strict or requests.needs_step_up(session, review.letter.campaign_id)
+    return bool(review.matches) and (is_strict or has_two_person_rule(session))
+
+
 def list_newcomers(session: Session, act: Actor, *, review: Review) -> tuple[Match, ...]:
-    """Return the signers who have neither an account nor a pending invitation at their company."""
+    """Return the signers who have neither an account nor a pending invitation at their company.
+
+    At Standard assurance there are none, because comments need no account.
+    """
+    if not requests.needs_step_up(session, review.letter.campaign_id):
+        return ()
     newcomers = []
     for match in review.matches:
         try:
@@ -206,7 +235,7 @@ def add_signer(
     (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer])
     member_id = _get_or_create_member(session, act, match)
     line = signoffs.add_to_roll(session, act, round_id=round_id, member_id=member_id, notify=False)
-    invitees = [_to_invitee(view, member_id, signer)]
+    invitees = [_to_invitee(view.subject, member_id, signer)]
     requests.request_signatures(session, act, round_id=view.id, invitees=invitees, about=about)
     return line
 
@@ -225,11 +254,11 @@ def _lock_and_review(session: Session, act: Actor, letter_id: str, signers: Sequ
     return build_review(session, act, letter_id=letter_id, signers=signers)
 
 
-def _close_due_rounds(session: Session, act: Actor, letter_id: str) -> None:
+def _close_due_rounds(session: Session, act: Actor, letter_id: str, *, notify: bool = True) -> None:
     """Close the letter's overdue or superseded round without waiting for the worker."""
     for view in signoffs.list_letter_rounds(session, letter_id):
         if view.state == "open":
-            signoffs.close_round_if_due(session, system_actor(act.at, act.language), view.id)
+            signoffs.close_round_if_due(session, system_actor(act.at, act.language), view.id, notify=notify)
 
 
 def _require_current(review: Review, seen: str | None) -> None:
@@ -289,18 +318,27 @@ def _update_campaign(session: Session, act: Actor, review: Review, *, strict: bo
 
 
 def _publish(session: Session, act: Actor, review: Review, note: str, *, notify: bool) -> None:
-    """Publish the working copy if it has changed, and cancel the vote on the revision that it replaces."""
+    """Publish the working copy if it has changed, and cancel the vote on the revision that it replaces.
+
+    Without *notify*, the caller tells the members about both.
+    """
     if not review.is_changed:
         return
     letter_id = review.letter.id
     copy = drafting.get_working_copy(session, act, letter_id=letter_id)
     versions = {language: text.version for language, text in copy.items()}
     drafting.publish_revision(session, act, letter_id=letter_id, versions=versions, note=note, notify=notify)
-    _close_due_rounds(session, act, letter_id)
+    _close_due_rounds(session, act, letter_id, notify=notify)
 
 
-def _to_invitee(view: signoffs.RoundView, member_id: str, signer: Signer) -> Invitee:
-    return Invitee(member_id, signer.name, signer.email, _guess_language(signer, tuple(view.subject)), "")
+def _list_asked(session: Session, review: Review) -> set[str]:
+    """Return the ids of the members in the vote that sending would replace."""
+    roll = signoffs.get_roll(session, review.open_round.id) if review.open_round else ()
+    return {line.member_id for line in roll}
+
+
+def _to_invitee(languages: Iterable[str], member_id: str, signer: Signer) -> Invitee:
+    return Invitee(member_id, signer.name, signer.email, _guess_language(signer, tuple(languages)), "")
 
 
 def _guess_language(signer: Signer, letter_languages: Sequence[str]) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
@@ -15,8 +15,13 @@ from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import format_evidence_time
+from portal.signoffs.requests import tokens
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
 from portal.signoffs.rounds.frame import get_assurance
+
+_Reader = members.SeatView | members.Recipient
+_CONTACT_ID: Final = "contact"
+"""Takes the place of a request's id for a member's contact address, which has no link."""
 
 
 def notify_members(
@@ -29,22 +34,18 @@ def notify_members(
     context: Mapping[str, Any] | None = None,
     roles: tuple[Role, ...] = (),
     about: str = "",
+    with_requested: bool = True,
 ) -> None:
     """Queue an email to each user and requested signer of these members, limited to *roles* if given.
 
-    Emails are deduplicated per round, template and seat. Use *about* to distinguish repeated events.
+    Emails are deduplicated per round, template and seat. Use *about* to distinguish repeated events. Without
+    *with_requested*, only users with a seat are emailed.
     """
     for seats in list_round_recipients(session, round_.id, member_ids, *roles).values():
         for seat in seats:
-            outbox.enqueue_message(
-                session,
-                act,
-                key=f"{template}:{round_.id}:{about}{seat.id}",
-                to=seat.email,
-                language=seat.language,
-                template=template,
-                context={**_build_recipient_context(seat, round_), **(context or {})},
-            )
+            if with_requested or not isinstance(seat, RequestedSigner):
+                key = f"{template}:{round_.id}:{about}{seat.id}"
+                _queue(session, act, key, seat, round_, context or {})
 
 
 def notify_company(
@@ -64,17 +65,9 @@ def notify_company(
         address_key(recipient.email) != address_key(member.contact_email) for recipient in recipients
     ):
         language = members.get_association(session).language
-        recipients.append(RequestedSigner("contact", member.contact_email, language, "", member.names))
+        recipients.append(RequestedSigner(_CONTACT_ID, member.contact_email, language, "", member.names))
     for recipient in recipients:
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"{template}:{about}:{recipient.id}",
-            to=recipient.email,
-            language=recipient.language,
-            template=template,
-            context={**_build_recipient_context(recipient, round_), **context},
-        )
+        _queue(session, act, f"{template}:{about}:{recipient.id}", recipient, round_, context)
 
 
 def notify_staff(
@@ -89,31 +82,16 @@ def notify_staff(
 ) -> None:
     """Queue an email to each staff user with one of *roles*. *about* distinguishes repeated events."""
     for seat in members.list_active_seats(session, None, *roles):
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"{template}:{round_.id}:{about}:{seat.id}",
-            to=seat.email,
-            language=seat.language,
-            template=template,
-            context={**_build_recipient_context(seat, round_), **(context or {})},
-        )
+        _queue(session, act, f"{template}:{round_.id}:{about}:{seat.id}", seat, round_, context or {})
 
 
 def notify_answer_prepared(
-    session: Session, act: Actor, *, round_: RoundView, prepared_id: str, seats: Iterable[members.SeatView]
+    session: Session, act: Actor, *, round_: RoundView, prepared_id: str, seats: Iterable[_Reader]
 ) -> None:
     """Notify signatories that an answer has been prepared for them."""
     for seat in seats:
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"signoffs/prepared:{prepared_id}:{seat.id}",
-            to=seat.email,
-            language=seat.language,
-            template="signoffs/prepared",
-            context={**_build_recipient_context(seat, round_), "person": act.person_name},
-        )
+        key = f"signoffs/prepared:{prepared_id}:{seat.id}"
+        _queue(session, act, key, seat, round_, {"person": act.person_name})
 
 
 def queue_reminder_emails(
@@ -121,15 +99,8 @@ def queue_reminder_emails(
 ) -> None:
     """Queue a member's *number*-th reminder to these users."""
     for seat in seats:
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"signoffs/reminder:{round_.id}:{number}:{seat.id}",
-            to=seat.email,
-            language=seat.language,
-            template="signoffs/reminder",
-            context={**_build_recipient_context(seat, round_), "signs": Role.signatory in seat.roles},
-        )
+        key = f"signoffs/reminder:{round_.id}:{number}:{seat.id}"
+        _queue(session, act, key, seat, round_, {"signs": Role.signatory in seat.roles})
 
 
 def queue_receipt_emails(
@@ -143,31 +114,47 @@ def queue_receipt_emails(
     else:
         recipients = list_round_recipients(session, round_.id, [act.member_id]).get(act.member_id, ())
     for seat in recipients:
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"signoffs/receipt:{signoff_id}:{seat.id}",
-            to=seat.email,
-            language=seat.language,
-            template="signoffs/receipt",
-            context={**_build_recipient_context(seat, round_), **context},
-        )
+        _queue(session, act, f"signoffs/receipt:{signoff_id}:{seat.id}", seat, round_, context)
 
 
-def _build_recipient_context(seat: members.SeatView | members.Recipient, round_: RoundView) -> dict[str, Any]:
-    """Return the template context for one recipient."""
-    return {
-        **build_round_context(round_),
-        "reader": seat.person_name,
-        "member": dict(seat.member_names or {}),
-        "by_link": isinstance(seat, RequestedSigner),
-    }
+def build_link_secret(session: Session, act: Actor, recipient: _Reader) -> dict[str, str] | None:
+    """Return the ``secret`` that gives a requested signer a new personal link, or None for other readers."""
+    if not isinstance(recipient, RequestedSigner) or recipient.id == _CONTACT_ID:
+        return None
+    (link,) = tokens.create_links(session, act, [recipient.id])
+    return {outbox.PERSONAL_LINK_KEY: link.path}
+
+
+def _queue(
+    session: Session, act: Actor, key: str, reader: _Reader, round_: RoundView, context: Mapping[str, Any]
+) -> None:
+    """Queue one email about a round. *key* starts with the name of the template and a colon."""
+    outbox.enqueue_message(
+        session,
+        act,
+        key=key,
+        to=reader.email,
+        language=reader.language,
+        template=key.partition(":")[0],
+        context={
+            **build_round_context(round_),
+            "reader": reader.person_name,
+            "member": dict(reader.member_names or {}),
+            "by_link": isinstance(reader, RequestedSigner),
+            **context,
+        },
+        secret=build_link_secret(session, act, reader),
+    )
 
 
 def list_addressees(round_: RoundView) -> list[dict[str, str] | str]:
+    """Return `list_recipients` for the addressee that was frozen with the round."""
+    return list_recipients(round_.frame["addressee"])
+
+
+def list_recipients(addressee: Mapping[str, Any]) -> list[dict[str, str] | str]:
     """Return the addressee's names by language, followed by each further recipient."""
-    addressee = round_.frame["addressee"]
-    return [dict(addressee["names"]), *addressee.get("recipients", ())]
+    return [dict(addressee["names"]), *(addressee.get("recipients") or ())]
 
 
 def build_round_context(round_: RoundView) -> dict[str, Any]:

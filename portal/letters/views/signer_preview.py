@@ -8,6 +8,7 @@ from flask import send_file
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.letters.issuance.signer_preview import render_signer_preview
@@ -40,6 +41,8 @@ def signer_preview(round_id: str) -> ResponseReturnValue:
 @with_link
 def link_preview(opened: LinkView, _token: str) -> ResponseReturnValue:
     """Download the same PDF with a personal link."""
+    if opened.round is None:
+        raise NotFound
     return _send_preview(opened.round)
 
 

@@ -86,6 +86,13 @@ def invite_viewer(session: Session, act: Actor, invitee: Invitee) -> str:
     return _invite(session, act, invitee, Role.viewer)
 
 
+def invite_manager(session: Session, act: Actor, invitee: Invitee, *, about: str | None) -> str:
+    """Invite a signer as a manager, who can then invite a colleague. *about* replaces the step-up binding."""
+    binding = about or get_invitation_binding(invitee.member_id, invitee.email, [Role.manager])
+    require_permission(act, Permission.invitation_send, member_id=invitee.member_id, about=binding)
+    return _invite(session, act, invitee, Role.manager)
+
+
 def _invite(session: Session, act: Actor, invitee: Invitee, role: Role) -> str:
     """Create an invitation. It replaces a pending one to the same address, whose roles it keeps."""
     require_current_member(db.lock_row(session, Member, invitee.member_id))
@@ -120,6 +127,11 @@ def _invite(session: Session, act: Actor, invitee: Invitee, role: Role) -> str:
 def _find_pending(session: Session, invitation_id: str | None, *, lock: bool) -> Invitation | None:
     row = session.get(Invitation, invitation_id, with_for_update=lock or None) if invitation_id else None
     return row if row is not None and row.state is InvitationState.pending else None
+
+
+def is_pending(session: Session, invitation_id: str | None) -> bool:
+    """Return True if the invitation has been neither answered nor revoked."""
+    return _find_pending(session, invitation_id, lock=False) is not None
 
 
 def attach_token(session: Session, act: Actor, invitation_id: str | None, token: str) -> None:

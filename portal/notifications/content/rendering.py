@@ -6,6 +6,7 @@ context it receives:
 - ``association``: the association's name in the reader's language.
 - ``greeting(company, person)``: the salutation. The closing and the signature are added automatically.
 - ``button(label, path)``, ``facts((label, value), …)``, ``quote(text)`` and ``show_code(value)``: blocks.
+- ``letter_button(label, path)``: a button that opens the reader's personal link if there is one, else *path*.
 - ``base_url``: a line that starts with it becomes a link, or the button if the email has no other.
 - ``attached``: whether the message's stored files are attached. ``attach_text(name, text)`` adds a text file.
 
@@ -19,18 +20,19 @@ import secrets
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import groupby
 from typing import Any, Final
 
 import jinja2
 
-from portal.core.i18n.dates import DateStyle, format_instant
+from portal.core.i18n.dates import DateStyle, format_day, format_instant, to_local_time
 from portal.core.i18n.messages import get_localized_text, msg, msg_plural
 from portal.core.i18n.salutations import build_salutation, join_names
 from portal.core.paths import TEMPLATES_DIR
 from portal.notifications.content.blocks import Block, Button, Code, Facts, Link, Paragraph, Quotation
 from portal.notifications.mailer import Branding, Mailer, PermanentMailError, RecipientPreferences
+from portal.notifications.outbox import PERSONAL_LINK_KEY
 
 TEMPLATES: Final = TEMPLATES_DIR / "mail"
 LOGO_CONTENT_ID: Final = "logo@rensho.invalid"
@@ -89,6 +91,13 @@ class _TemplateHelpers:
 
     def button(self, label: str, path: str) -> str:
         return self._add(Button(label, self.base_url + path, self.colon))
+
+    def letter_button(self, values: Mapping[str, Any], label: str, path: str) -> str:
+        """Add a button to the letter. A reader without an account (``by_link``) cannot open *path*."""
+        if PERSONAL_LINK_KEY in values or not values.get("by_link"):
+            return self.button(label, values.get(PERSONAL_LINK_KEY, path))
+        hint = msg("To open the letter, use the personal link in your signature request email.")
+        return f"\n{hint.render(self.language)}\n"
 
     def facts(self, *rows: tuple[str, object]) -> str:
         """Add labelled values, leaving out the empty ones."""
@@ -149,6 +158,7 @@ def render_message(
         "base_url": _URL_MARKER,
         "greeting": helpers.greeting,
         "button": helpers.button,
+        "letter_button": partial(helpers.letter_button, values),
         "facts": helpers.facts,
         "quote": helpers.quote,
         "show_code": helpers.show_code,
@@ -250,6 +260,7 @@ def _get_environment(style: DateStyle) -> jinja2.Environment:
         in_language=lambda texts: _localize(texts, language),
         name_list=lambda names: _format_names(names, language),
         when=lambda iso: _format_time(iso, style),
+        day=lambda iso: format_day(to_local_time(datetime.fromisoformat(iso), style).date(), style),
     )
     return environment
 

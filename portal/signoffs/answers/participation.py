@@ -1,4 +1,4 @@
-"""What a member on the roll can do before it answers: take part, and submit or replace its works list."""
+"""What a member can do before it answers: take part, and submit or replace its works list."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
-from portal.core.errors import Conflict
+from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Permission
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round, RoundState
 from portal.signoffs.preconditions import lock_roll_entry, require_open
-from portal.signoffs.rounds.frame import has_schedule
+from portal.signoffs.requests.stage import Stage, build_round_stage, get_stage
 from portal.signoffs.schedule import confirmation
 from portal.works import service as works
 from portal.works import tasks as works_tasks
@@ -30,6 +30,33 @@ class AdoptedUpload:
     campaign_id: str
     task_id: str | None = None
     submitted: bool = False
+
+
+def get_own_stage(
+    session: Session, act: Actor, *, round_id: str | None = None, letter_id: str | None = None
+) -> Stage:
+    """Return the acting member's current stage of a letter, named by its id or by any of its rounds.
+
+    Raises `NotFound` if the member has no part in the letter, or acts under a request for another one.
+    """
+    require_permission(act, Permission.round_read)
+    letter_id = letter_id or tally.get_round_row(session, round_id or "").letter_id
+    if act.member_id is None or (act.grant is not None and act.grant.letter_id not in {letter_id, ""}):
+        raise NotFound
+    if round_id is not None and db.get_row(session, RollEntry, round_id, act.member_id) is None:
+        raise NotFound
+    return get_stage(session, letter_id, act.member_id)
+
+
+def join_letter(session: Session, act: Actor, *, letter_id: str) -> Stage:
+    """Make the acting member a participant at a letter's current stage. Raises `Conflict` if that is over."""
+    stage = get_own_stage(session, act, letter_id=letter_id)
+    if stage.round is not None:
+        return build_round_stage(take_part(session, act, round_id=stage.round.id))
+    if not stage.takes_comments:
+        raise Conflict(stage.closed_message)
+    campaigns.ensure_joined(session, act, stage.campaign_id, act.member_id or "")
+    return stage
 
 
 def take_part(session: Session, act: Actor, *, round_id: str) -> RoundView:
@@ -46,17 +73,20 @@ def take_part(session: Session, act: Actor, *, round_id: str) -> RoundView:
     return view
 
 
-def adopt_upload(session: Session, act: Actor, *, round_id: str, shown: str) -> AdoptedUpload:
+def adopt_upload(
+    session: Session, act: Actor, *, round_id: str | None = None, shown: str, letter_id: str | None = None
+) -> AdoptedUpload:
     """Replace the member's works list with the previewed upload *shown*, and submit it.
 
     A long list, or one with invalid rows, is left as a draft for the member to submit. Raises `Conflict` if
-    the round accepts no answers or has no schedule of works.
+    the letter's current stage is over or has no schedule of works.
     """
     require_permission(act, Permission.works_submit, member_id=act.member_id)
-    view = take_part(session, act, round_id=round_id)
-    if not has_schedule(view.frame):
+    letter_id = get_own_stage(session, act, round_id=round_id, letter_id=letter_id).letter_id
+    stage = join_letter(session, act, letter_id=letter_id)
+    if not stage.collects_works:
         raise Conflict(campaigns.NO_WORKS_MESSAGE)
-    campaign_id, member_id = view.campaign_id, act.member_id or ""
+    campaign_id, member_id = stage.campaign_id, act.member_id or ""
     reopen_list(session, act, campaign_id=campaign_id, member_id=member_id)
     task_id = works_tasks.enqueue_confirm_upload(
         session, act, campaign_id=campaign_id, member_id=member_id, shown=shown, add=False
@@ -65,7 +95,8 @@ def adopt_upload(session: Session, act: Actor, *, round_id: str, shown: str) -> 
         works.confirm_upload(session, act, campaign_id=campaign_id, member_id=member_id, shown=shown)
     draft = works.get_works_list(session, act, campaign_id=campaign_id, member_id=member_id)
     if task_id is not None or draft.to_mend:
-        _notify_if_signed(session, act, view, member_id, shown)
+        if stage.round is not None:
+            _notify_if_signed(session, act, stage.round, member_id, shown)
         return AdoptedUpload(campaign_id, task_id)
     # A first list has no limit of its own, so that the signer's listing choice decides.
     consent = draft.consent if draft.submission else works.WorkListing.public

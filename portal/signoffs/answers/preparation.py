@@ -36,6 +36,7 @@ from portal.signoffs.preconditions import (
     validate_answer_content,
 )
 from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
+from portal.signoffs.requests.recipients import list_round_recipients
 from portal.signoffs.seat_check import is_same_person
 
 
@@ -106,7 +107,8 @@ def prepare_answer(
     session.add(new)
     session.flush()
     log.append(session, act, "signoffs:answer:prepared", new.id, {"round": round_id})
-    signatories = members.list_active_seats(session, line.member_id, Role.signatory)
+    recipients = list_round_recipients(session, round_id, [line.member_id], Role.signatory)
+    signatories = recipients.get(line.member_id, ())
     emails.notify_answer_prepared(session, act, round_=view, prepared_id=new.id, seats=signatories)
     return _to_prepared_view(session, new)
 

@@ -28,18 +28,13 @@ class LinkTask(StrEnum):
 _NOT_CARRIED: Final = frozenset({"csrf_token", "email_code", "password", "code", "passkey"})
 
 
-class LinkForm(SignoffForm):
-    """An answer given through a personal link. Nothing is stored until the code page posts it again."""
+class CodeForm(Form):
+    """Input given through a personal link. Nothing is stored until the code page posts it again."""
 
     task = HiddenField(filters=[lambda task: task if task in set(LinkTask) else LinkTask.sign])
     email_code = StringField(
         _l("Six-digit code"), render_kw={"autocomplete": "one-time-code", "inputmode": "numeric"}
     )
-
-    @property
-    def approves(self) -> bool:
-        """Whether the selected decision is an approval."""
-        return self.decision.data in {Decision.approve, Decision.approve_with_reservation}
 
     def carried(self) -> list[tuple[str, str]]:
         """Return the names and values that the code page repeats as hidden fields."""
@@ -48,6 +43,15 @@ class LinkForm(SignoffForm):
             for field in self
             if field.data and field.name not in _NOT_CARRIED
         ]
+
+
+class LinkForm(CodeForm, SignoffForm):
+    """An answer given through a personal link."""
+
+    @property
+    def approves(self) -> bool:
+        """Whether the selected decision is an approval."""
+        return self.decision.data in {Decision.approve, Decision.approve_with_reservation}
 
 
 class ColleagueForm(Form):

@@ -26,6 +26,7 @@ from portal.identity import service as identity
 from portal.notifications import mailer, outbox
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.stage import get_request_stage
 
 CODE_LIFETIME: Final = timedelta(minutes=10)
 MAX_WRONG_CODES: Final = 20
@@ -40,7 +41,7 @@ def send_code(session: Session, act: Actor, *, token: str) -> None:
     Raises `NotFound` for an invalid link, `Forbidden` if the signer must sign in instead, and
     `RateLimitExceeded`.
     """
-    send_request_code(session, act, request_id=links.find_request_id(session, token))
+    send_request_code(session, act, request_id=links.find_unexpired_request_id(session, act, token))
 
 
 def send_request_code(session: Session, act: Actor, *, request_id: str | None) -> None:
@@ -61,6 +62,7 @@ def send_request_code(session: Session, act: Actor, *, request_id: str | None) -
         context={
             "reader": row.name,
             "member": links.get_member_names(session, row),
+            "subject": dict(get_request_stage(session, row).subject),
             "minutes": CODE_LIFETIME // timedelta(minutes=1),
         },
         secret={"code": code},
@@ -80,7 +82,7 @@ def open_code_session(act: Actor, *, token: str, code: str) -> identity.SessionG
         )
         return identity.open_session(session, act, person_id=person.id, factors=[_build_factor(act, row)])
 
-    request_id = db.read(lambda session, _act: links.find_request_id(session, token), act)
+    request_id = db.read(links.find_unexpired_request_id, act, token)
     return _use_code(act, request_id, code, open_session)
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 
 from portal.core.assurance import Assurance
@@ -15,7 +15,7 @@ class SignatureRequestView:
     """A request as shown to staff and to the member. It never holds a token or a code."""
 
     id: str
-    round_id: str
+    round_id: str | None
     member_id: str
     name: str
     email: str
@@ -25,18 +25,23 @@ class SignatureRequestView:
     sent_at: datetime
     sent_by_name: str
     for_works: bool
+    comments_due: datetime | None = None
+    is_locked: bool = False
+    """Whether too many wrong codes were entered. Only a resend unlocks it."""
 
 
 @dataclass(frozen=True)
 class LinkView:
     """What the holder of a link may see without a code.
 
-    ``needs_sign_in`` means that a code is not accepted. ``awaits_enrolment`` means that the same token also
-    opens an invitation, which must be accepted first.
+    ``round`` is the letter's current round, or None while the draft is out for comments. ``needs_sign_in``
+    means that a code is not accepted. ``awaits_enrolment`` means that the same token also opens an
+    invitation, which must be accepted first. ``needs_invitation`` means that the signer must sign in, has no
+    account, and cannot create one with this link.
     """
 
     id: str
-    round: RoundView
+    round: RoundView | None
     member_id: str
     member_names: Mapping[str, str]
     name: str
@@ -49,8 +54,12 @@ class LinkView:
     assurance: Assurance
     needs_sign_in: bool
     awaits_enrolment: bool
+    letter_id: str = ""
+    subject: Mapping[str, str] = field(default_factory=dict)
+    comments_due: datetime | None = None
+    needs_invitation: bool = False
 
     @property
-    def round_id(self) -> str:
-        """The id of the round."""
-        return self.round.id
+    def round_id(self) -> str | None:
+        """The id of the round, if there is one."""
+        return self.round.id if self.round else None

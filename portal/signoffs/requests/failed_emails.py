@@ -14,9 +14,10 @@ from portal.core.permissions import Permission
 from portal.notifications import outbox
 from portal.notifications.failures.resend import FailedEmail
 from portal.signoffs import tally
-from portal.signoffs.models import RollEntry, Round
+from portal.signoffs.models import Round
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
+from portal.signoffs.requests.stage import awaits_answer, get_letter_id, lock_stage
 
 _OPEN_ROUND_TEMPLATES: Final = frozenset(
     {"signoffs/opened", "signoffs/extended", "signoffs/reminder", "signoffs/prepared"}
@@ -47,16 +48,17 @@ def reissue_request_email(session: Session, act: Actor, email: FailedEmail) -> b
     if link is None:
         return False
     row = session.get_one(SignatureRequest, link.request_id)
-    # Lock in the same order as an answer.
-    view = tally.build_round_view(session, db.lock_row_shared(session, Round, row.round_id))
-    db.lock_row_readonly(session, RollEntry, row.round_id, row.member_id)
+    stage = lock_stage(session, get_letter_id(session, row), row.member_id)
     row = db.lock_row(session, SignatureRequest, row.id)
     link_ids = session.scalars(sa.select(SignatureLink.id).where(SignatureLink.request_id == row.id)).all()
-    if link.id != max(link_ids) or not view.takes_acts(act.at) or not links.is_valid(session, act, row):
-        return False
-    if tally.get_member_signoff(session, row.round_id, row.member_id, act.at):
-        return False
     statuses = outbox.get_message_statuses(session, keys=map(links.get_message_key, link_ids))
-    links.send_link(session, act, row, view, reminder=any(s.state == "sent" for s in statuses.values()))
-    log.append(session, act, "signoffs:request:resent", row.id, {"round": row.round_id})
+    if links.get_message_key(link.id) != max(statuses) or not links.is_valid(session, act, row):
+        return False
+    if not awaits_answer(session, act, row, stage):
+        return False
+    is_delivered = any(status.state == "sent" for status in statuses.values())
+    purpose = links.Purpose.remind if is_delivered and stage.round else links.Purpose.ask
+    signing_in = links.list_needing_sign_in(session, [row], stage)
+    links.queue_request_emails(session, act, [row], stage, signing_in=signing_in, purpose=purpose)
+    log.append(session, act, "signoffs:request:resent", row.id, {"round": stage.round_id})
     return True

@@ -18,16 +18,14 @@ from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission, Role
-from portal.drafting import service as drafting
 from portal.drafting.text.document import check_text
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
-from portal.signoffs.models import Round
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.rounds.frame import get_assurance
+from portal.signoffs.requests.stage import get_request_stage
 
 MAX_TITLE = 200
 """Maximum length of a job title, in characters."""
@@ -35,13 +33,17 @@ MAX_TITLE = 200
 
 @dataclass(frozen=True)
 class GrantedRole:
-    """The member and role that a session may use through a request."""
+    """The member and role that a session may use through a request.
+
+    ``name`` is the person who was asked. A code proves only access to the mailbox, which may be shared.
+    """
 
     grant: RequestGrant
     member_id: str
     member_names: Mapping[str, str]
     role: Role
     title: str
+    name: str = ""
 
 
 def find_granted_role(
@@ -51,12 +53,15 @@ def find_granted_role(
     row = session.get(SignatureRequest, request_id)
     if row is None or not links.is_valid(session, act, row) or row.email_key != address_key(user.email):
         return None
-    round_row = session.get_one(Round, row.round_id)
-    if get_assurance(round_row.frame) is Assurance.strict or not _is_strong_enough(session, row, user):
+    stage = get_request_stage(session, row)
+    if stage.assurance is Assurance.strict or not _is_strong_enough(session, row, user):
         return None
-    grant = RequestGrant(row.id, row.round_id, drafting.load_letter(session, round_row.letter_id).campaign_id)
+    grant = RequestGrant(row.id, stage.round_id, stage.campaign_id, stage.letter_id, row.for_works)
     title = row.title if row.declared_at else ""
-    return GrantedRole(grant, row.member_id, links.get_member_names(session, row), _get_role(row), title)
+    name = row.name if get_code_request_id(user.factors) else user.person_name
+    return GrantedRole(
+        grant, row.member_id, links.get_member_names(session, row), _get_role(row), title, name
+    )
 
 
 def _is_strong_enough(session: Session, row: SignatureRequest, user: identity.SessionView) -> bool:
@@ -82,10 +87,13 @@ def lock_granted_request(session: Session, act: Actor, permission: Permission) -
     return row
 
 
-def declare_authority(session: Session, act: Actor, *, round_id: str, title: str) -> None:
+def declare_authority(
+    session: Session, act: Actor, *, round_id: str, title: str, required: bool = True
+) -> None:
     """Record that the signer states this job title and confirms their authority to sign.
 
-    Does nothing for an actor with a seat, whose authority is recorded there. Raises `ValidationError`.
+    Does nothing for an actor with a seat, whose authority is recorded there. Unless the title is *required*,
+    an empty one declares nothing. Raises `ValidationError`.
     """
     if act.grant is None:
         return
@@ -93,6 +101,8 @@ def declare_authority(session: Session, act: Actor, *, round_id: str, title: str
         raise NotFound
     row = lock_granted_request(session, act, Permission.signoff_place)
     title = " ".join(title.split())
+    if not title and not required:
+        return
     if error := (check_text(title, MAX_TITLE) if title else msg("Enter your job title.")):
         raise ValidationError([FieldError("title", error)])
     row.title, row.declared_at = title, act.at
@@ -100,10 +110,16 @@ def declare_authority(session: Session, act: Actor, *, round_id: str, title: str
     log.append(session, act, "signoffs:authority:declared", row.id, {})
 
 
-def require_declared_authority(session: Session, act: Actor, permission: Permission) -> dict[str, Any]:
-    """Recheck the actor's request and return the evidence of who sent it and what the signer declared."""
+def require_declared_authority(
+    session: Session, act: Actor, permission: Permission, *, binding: bool = True
+) -> dict[str, Any]:
+    """Recheck the actor's request and return the evidence of who sent it and what the signer declared.
+
+    A *binding* answer needs a declaration made since the request was last sent.
+    """
     row = lock_granted_request(session, act, permission)
-    if permission is Permission.signoff_place and row.declared_at is None:
+    is_declared = row.declared_at is not None and row.declared_at >= row.sent_at
+    if permission is Permission.signoff_place and binding and not is_declared:
         raise ValidationError([FieldError("title", msg("Enter your job title."))])
     return {
         "basis": row.title if row.declared_at else "",

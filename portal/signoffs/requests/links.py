@@ -1,54 +1,80 @@
-"""Email and resolve personal links.
-
-A token has 256 random bits. Only its hash is stored; in the outbox it is encrypted, and erased once sent.
-"""
+"""Email and resolve personal links."""
 
 from __future__ import annotations
 
-import secrets
-from collections.abc import Collection, Mapping, Sequence
-from datetime import timedelta
+from collections.abc import Collection, Sequence
+from datetime import datetime, timedelta
+from enum import Enum, auto
 from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
-from portal.core.digest import hash_token
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
-from portal.core.ids import new_id
+from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.invitations import signers
 from portal.notifications import outbox
-from portal.signoffs import emails, tally
+from portal.signoffs import emails
 from portal.signoffs.dto import RoundView
-from portal.signoffs.models import RollEntry, Round
+from portal.signoffs.models import RollEntry
 from portal.signoffs.receipts.document import format_evidence_time
+from portal.signoffs.requests import tokens
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
-from portal.signoffs.rounds.frame import get_assurance, has_schedule
+from portal.signoffs.requests.stage import Stage, build_round_stage, get_request_stage
 
 VALID_AFTER_DEADLINE: Final = timedelta(days=30)
-"""How long a link outlives the round's deadline, for the receipt, a withdrawal and the issued letter."""
+"""How long a link outlives the current deadline or, if that is later, the day on which it was sent."""
 _KEY_PREFIX: Final = "signoffs/request:"
 
 
+class Purpose(Enum):
+    """Why a request is emailed."""
+
+    ask = auto()
+    remind = auto()
+    revised = auto()
+    """The same person is asked again, because the text has changed."""
+    link = auto()
+    """Nothing is asked: the company has answered, or the vote is over."""
+
+
 def is_valid(session: Session, act: Actor, row: SignatureRequest) -> bool:
-    """Return True unless the request was revoked or has expired, or its member has left."""
-    return (
-        row.revoked_at is None
-        and act.at < session.get_one(Round, row.round_id).deadline + VALID_AFTER_DEADLINE
-        and signers.is_current_member(session, row.member_id)
-    )
+    """Return True unless the request was revoked, all its links have expired, or its member has left."""
+    if row.revoked_at is not None or not signers.is_current_member(session, row.member_id):
+        return False
+    last_sent = sa.select(sa.func.max(SignatureLink.sent_at)).where(SignatureLink.request_id == row.id)
+    return _is_recent(act, _get_deadline(session, row)) or _is_recent(act, session.scalar(last_sent))
+
+
+def _is_recent(act: Actor, at: datetime | None) -> bool:
+    return at is not None and act.at < at + VALID_AFTER_DEADLINE
+
+
+def _get_deadline(session: Session, row: SignatureRequest) -> datetime | None:
+    stage = get_request_stage(session, row)
+    return stage.round.deadline if stage.round else row.comments_due
 
 
 def find_request_id(session: Session, token: str) -> str | None:
     """Return the id of the request that a token was issued for, valid or not."""
-    hashed = hash_token(token) if token.isascii() else ""
-    return session.scalar(sa.select(SignatureLink.request_id).where(SignatureLink.token_hash == hashed))
+    link = tokens.find_link(session, token)
+    return link.request_id if link else None
+
+
+def find_unexpired_request_id(session: Session, act: Actor, token: str) -> str | None:
+    """Like `find_request_id`, but return None for an expired link, even if the request has a newer one."""
+    link = tokens.find_link(session, token)
+    if link is None or _is_recent(act, link.sent_at):
+        return link.request_id if link else None
+    row = session.get_one(SignatureRequest, link.request_id)
+    return row.id if _is_recent(act, _get_deadline(session, row)) else None
 
 
 def get_request(session: Session, act: Actor, request_id: str | None, *, lock: bool) -> SignatureRequest:
@@ -68,18 +94,18 @@ def get_request(session: Session, act: Actor, request_id: str | None, *, lock: b
 
 def needs_sign_in(session: Session, row: SignatureRequest) -> bool:
     """Return True if an emailed code would bypass a stronger way of signing in that applies to the signer."""
-    frame = session.get_one(Round, row.round_id).frame
-    return _must_all_sign_in(session, frame) or _has_stronger_sign_in(session, row)
+    return bool(list_needing_sign_in(session, [row], get_request_stage(session, row)))
 
 
 def find_needing_sign_in(session: Session, rows: Sequence[SignatureRequest], view: RoundView) -> set[str]:
     """Return the ids of those of a round's requests for which `needs_sign_in` is True."""
-    must_all = _must_all_sign_in(session, view.frame)
+    return list_needing_sign_in(session, rows, build_round_stage(view))
+
+
+def list_needing_sign_in(session: Session, rows: Sequence[SignatureRequest], stage: Stage) -> set[str]:
+    """Return the ids of those requests at one stage for which `needs_sign_in` is True."""
+    must_all = stage.assurance is Assurance.strict or members.get_association(session).second_factor_for_all
     return {row.id for row in rows if must_all or _has_stronger_sign_in(session, row)}
-
-
-def _must_all_sign_in(session: Session, frame: Mapping[str, Any]) -> bool:
-    return get_assurance(frame) is Assurance.strict or members.get_association(session).second_factor_for_all
 
 
 def _has_stronger_sign_in(session: Session, row: SignatureRequest) -> bool:
@@ -95,30 +121,53 @@ def _has_stronger_sign_in(session: Session, row: SignatureRequest) -> bool:
 
 def open_link(session: Session, act: Actor, *, token: str) -> LinkView:
     """Return what a link shows. Needs no permission and changes nothing. Raises `NotFound`."""
-    row = get_request(session, act, find_request_id(session, token), lock=False)
-    view = tally.build_round_view(session, session.get_one(Round, row.round_id), reader=row.member_id)
-    local_part, _, domain = row.email.rpartition("@")
+    row = get_request(session, act, find_unexpired_request_id(session, act, token), lock=False)
+    stage = get_request_stage(session, row)
+    must_sign_in = bool(list_needing_sign_in(session, [row], stage))
+    can_enrol = signers.is_opened_by(session, act, row.invitation_id, token)
     return LinkView(
         id=row.id,
-        round=view,
+        round=stage.round,
         member_id=row.member_id,
         member_names=get_member_names(session, row),
         name=row.name,
-        masked_email=f"{local_part[:1]}•••@{domain}",
+        masked_email=mask_email(row.email),
         language=row.language,
         message=row.message,
         title="" if row.declared_at else row.title,  # A declared title would reveal that there is an answer.
         sent_by_name=get_sender_name(session, row),
         for_works=row.for_works,
-        assurance=get_assurance(view.frame),
-        needs_sign_in=needs_sign_in(session, row),
-        awaits_enrolment=signers.is_opened_by(session, act, row.invitation_id, token),
+        assurance=stage.assurance,
+        needs_sign_in=must_sign_in,
+        awaits_enrolment=can_enrol,
+        letter_id=stage.letter_id,
+        subject=stage.subject,
+        comments_due=row.comments_due,
+        needs_invitation=must_sign_in and not can_enrol and not signers.has_account(session, row.email),
     )
 
 
+def mask_email(email: str) -> str:
+    """Return enough of an address for its owner to recognise it."""
+    local_part, _, domain = email.rpartition("@")
+    return f"{local_part[:1]}•••@{domain}"
+
+
 def get_member_names(session: Session, row: SignatureRequest) -> dict[str, str]:
-    """Return the member's names as they are on the roll."""
-    return dict(session.get_one(RollEntry, (row.round_id, row.member_id)).names)
+    """Return the member's names as they are on the current roll or, before a vote, in the registry."""
+    round_id = get_request_stage(session, row).round_id
+    return _get_names(session, round_id, [row.member_id])[row.member_id]
+
+
+def _get_names(
+    session: Session, round_id: str | None, member_ids: Sequence[str]
+) -> dict[str, dict[str, str]]:
+    if round_id is None:
+        return {member.member_id: dict(member.names) for member in members.roll_members(session, member_ids)}
+    roll = sa.select(RollEntry.member_id, RollEntry.names).where(
+        RollEntry.round_id == round_id, RollEntry.member_id.in_(member_ids)
+    )
+    return {entry.member_id: dict(entry.names) for entry in session.execute(roll)}
 
 
 def get_sender_name(session: Session, row: SignatureRequest) -> str:
@@ -132,15 +181,11 @@ def create_link(session: Session, act: Actor, row: SignatureRequest) -> tuple[st
 
 
 def _create_links(session: Session, act: Actor, rows: Sequence[SignatureRequest]) -> list[tuple[str, str]]:
-    created = [(row, new_id(), secrets.token_urlsafe(32)) for row in rows]
-    session.add_all(
-        SignatureLink(id=link_id, request_id=row.id, token_hash=hash_token(token))
-        for row, link_id, token in created
-    )
-    session.flush()
-    for row, _, token in created:
-        signers.attach_token(session, act, row.invitation_id, token)
-    return [(link_id, f"/sign/{token}") for _, link_id, token in created]
+    """Create links that also open the requests' pending invitations."""
+    created = tokens.create_links(session, act, [row.id for row in rows])
+    for row, link in zip(rows, created, strict=True):
+        signers.attach_token(session, act, row.invitation_id, link.token)
+    return [(link.id, link.path) for link in created]
 
 
 def send_link(
@@ -161,20 +206,29 @@ def send_links(
     reminder: bool = False,
 ) -> None:
     """Do `send_link` for several requests of one round. *signing_in* comes from `find_needing_sign_in`."""
-    roll = sa.select(RollEntry.member_id, RollEntry.names).where(
-        RollEntry.round_id == view.id, RollEntry.member_id.in_([row.member_id for row in rows])
-    )
-    member_names = {entry.member_id: dict(entry.names) for entry in session.execute(roll)}
+    purpose = Purpose.remind if reminder else Purpose.ask
+    queue_request_emails(session, act, rows, build_round_stage(view), signing_in=signing_in, purpose=purpose)
+
+
+def queue_request_emails(
+    session: Session,
+    act: Actor,
+    rows: Sequence[SignatureRequest],
+    stage: Stage,
+    *,
+    signing_in: Collection[str],
+    purpose: Purpose,
+) -> None:
+    """Email each request with a new link. *signing_in* comes from `list_needing_sign_in`."""
+    if not rows:
+        return
+    member_names = _get_names(session, stage.round_id, [row.member_id for row in rows])
     senders = identity.get_people(session, {row.sent_by for row in rows if row.sent_by})
-    shared_context = {
-        "association": dict(view.frame["association"]["names"]),
-        "addressees": emails.list_addressees(view),
-        "subject": dict(view.subject),
-        "deadline": format_evidence_time(view.deadline),
-        "collects_works": has_schedule(view.frame),
-        "reminder": reminder,
-    }
+    shared_context = _describe_stage(session, stage, purpose)
     for row, (link_id, path) in zip(rows, _create_links(session, act, rows), strict=True):
+        deadline = stage.round.deadline if stage.round else row.comments_due
+        if purpose is not Purpose.remind:
+            row.link_id = link_id
         outbox.enqueue_message(
             session,
             act,
@@ -184,6 +238,7 @@ def send_links(
             template="signoffs/request",
             context={
                 **shared_context,
+                "deadline": format_evidence_time(deadline) if deadline else "",
                 "reader": row.name,
                 "member": member_names[row.member_id],
                 "message": row.message,
@@ -193,6 +248,28 @@ def send_links(
             },
             secret={"path": path},
         )
+    session.flush()
+
+
+def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[str, Any]:
+    """Return the part of a request email's context that is the same for every company."""
+    if stage.round:
+        association, addressee = stage.round.frame["association"]["names"], stage.round.frame["addressee"]
+    else:
+        association = members.get_association(session).names
+        addressee = campaigns.load_campaign(session, stage.campaign_id).addressee
+    is_revised = purpose is Purpose.revised
+    return {
+        "association": dict(association),
+        "addressees": emails.list_recipients(addressee),
+        "subject": dict(stage.subject),
+        "collects_works": stage.collects_works,
+        "for_comments": stage.round is None,
+        "reminder": purpose is Purpose.remind,
+        "revised": is_revised,
+        "link_only": purpose is Purpose.link,
+        "note": drafting.load_revision(session, stage.revision_id).note if is_revised else "",
+    }
 
 
 def cancel_unsent_links(session: Session, act: Actor, request_id: str) -> None:
@@ -204,9 +281,10 @@ def cancel_unsent_links(session: Session, act: Actor, request_id: str) -> None:
 
 
 def get_sending_progress(session: Session, round_id: str) -> outbox.SendingProgress:
-    """Count the first emails of the round's current requests. The caller must check permissions."""
+    """Count the emails that made the round's current requests. The caller must check permissions."""
     first_link = sa.select(SignatureLink.id).where(SignatureLink.request_id == SignatureRequest.id)
-    link_id = first_link.order_by(SignatureLink.id).limit(1).scalar_subquery()
+    first_link = first_link.order_by(SignatureLink.id).limit(1)
+    link_id = sa.func.coalesce(SignatureRequest.link_id, first_link.scalar_subquery())
     keys = sa.select(sa.literal(_KEY_PREFIX, sa.Text).concat(link_id)).where(
         SignatureRequest.round_id == round_id, SignatureRequest.revoked_at.is_(None)
     )

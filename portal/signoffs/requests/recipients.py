@@ -14,11 +14,11 @@ from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.signoffs.models import RollEntry
-from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.models import SignatureRequest, is_for_letter, is_for_round
 
 
 class RequestedSigner(members.Recipient):
-    """A recipient who has no seat at the member, and reaches the round only through a personal link."""
+    """A recipient who has no seat at the member, and reaches the letter only through a personal link."""
 
 
 def list_round_recipients(
@@ -52,15 +52,37 @@ def list_round_recipients(
     return recipients
 
 
-def _build_signer_query(round_id: str) -> sa.Select[Any]:
+def list_letter_signers(
+    session: Session, letter_id: str, member_ids: Iterable[str], *, for_works: bool = False
+) -> Mapping[str, RequestedSigner]:
+    """Return each member's requested signer, or its colleague *for_works*. The caller checks permissions."""
+    query = _select_current(for_works).where(
+        is_for_letter(letter_id), SignatureRequest.member_id.in_(set(member_ids))
+    )
+    rows = {row.member_id: row for row in reversed(session.execute(query).all())}
+    return {
+        member.member_id: RequestedSigner(row.id, row.email, row.language, row.name, member.names)
+        for member in members.roll_members(session, rows)
+        if (row := rows[member.member_id])
+    }
+
+
+def _select_current(for_works: bool) -> sa.Select[Any]:
+    """Select the requests that have not been revoked, newest first, except those to disabled accounts."""
     person = identity.people_subquery("signer")
     disabled = sa.select(sa.func.lower(person.c.email)).where(person.c.disabled)
     return (
-        sa.select(SignatureRequest.__table__, RollEntry.names)
-        .join_from(SignatureRequest, RollEntry)
-        .where(SignatureRequest.round_id == round_id, SignatureRequest.revoked_at.is_(None))
-        .where(~SignatureRequest.for_works, SignatureRequest.email_key.not_in(disabled))
+        sa.select(SignatureRequest.__table__)
+        .where(SignatureRequest.for_works if for_works else ~SignatureRequest.for_works)
+        .where(SignatureRequest.revoked_at.is_(None), SignatureRequest.email_key.not_in(disabled))
+        .order_by(SignatureRequest.id.desc())
     )
+
+
+def _build_signer_query(round_id: str) -> sa.Select[Any]:
+    is_on_roll = sa.and_(RollEntry.round_id == round_id, RollEntry.member_id == SignatureRequest.member_id)
+    query = _select_current(for_works=False).add_columns(RollEntry.names).join(RollEntry, is_on_roll)
+    return query.where(is_for_round(round_id))
 
 
 @db.prepared_query

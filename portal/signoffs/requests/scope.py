@@ -13,19 +13,28 @@ from portal.core.actor import RequestGrant
 from portal.core.assurance import Assurance
 from portal.db import Base
 from portal.members import service as members
-from portal.signoffs.models import Round
+from portal.signoffs.models import Round, RoundState
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.stage import get_request_stage
 from portal.signoffs.rounds.frame import get_assurance, get_campaign_assurance
 
 LINK_ENDPOINT_PREFIX: Final = "signoffs.link"
 """The endpoints under ``/sign/<token>``."""
 
-_ENDPOINTS: Final[Mapping[str, str]] = {
+_RECORD_ENDPOINTS: Final[Mapping[str, str]] = {
     "signoffs": (
-        "show sign withdraw lift object_to receipt receipt_json receipt_proof receipt_paper proof_json "
-        "upload_works confirm_works request_works delegate comment"
+        "letter show sign withdraw lift object_to receipt receipt_json receipt_proof receipt_paper proof_json"
     ),
+    "letters": "show download signer_preview",
+    "correspondence": "withdraw_name",
+    "shell": "switch",
+    "identity": "sign_out",
+}
+"""The company's own answer and the letter that came of it, which stay at the level of their round."""
+
+_ENDPOINTS: Final[Mapping[str, str]] = {
+    "signoffs": "upload_works confirm_works request_works delegate comment",
     "works": (
         "show template files export own_work submitted_work own_changes upload paste preview read_again "
         "remarks confirm submit new_row edit_row delete_row undo to_mend mend take_out readings show_doubles "
@@ -38,16 +47,21 @@ _ENDPOINTS: Final[Mapping[str, str]] = {
     ),
     "members": "logo logo_image",
     "evidence": "index file",
-    "letters": "show download signer_preview",
     "campaigns": "show",
     "desk": "campaign letter",
     "errands": "show file seen stop",
-    "shell": "switch",
-    "identity": "sign_out",
 }
-ALLOWED_ENDPOINTS: Final = frozenset(
-    f"{blueprint}.{name}" for blueprint, names in _ENDPOINTS.items() for name in names.split()
-)
+"""Work that the campaign's letters share, and that therefore follows the campaign's current level."""
+
+
+def _expand(endpoints: Mapping[str, str]) -> frozenset[str]:
+    return frozenset(
+        f"{blueprint}.{name}" for blueprint, names in endpoints.items() for name in names.split()
+    )
+
+
+_SHARED_ENDPOINTS: Final = _expand(_ENDPOINTS)
+ALLOWED_ENDPOINTS: Final = _expand(_RECORD_ENDPOINTS) | _SHARED_ENDPOINTS
 
 _PARENTS: Final[Mapping[str, tuple[str, str]]] = {
     "letter_id": ("letter", "campaign_id"),
@@ -81,21 +95,43 @@ def _find_owner(session: Session, wanted: str, name: str, value: str) -> str | N
 
 
 def is_in_scope(session: Session, grant: RequestGrant, endpoint: str, arguments: Mapping[str, Any]) -> bool:
-    """Return True if the endpoint is allowed and every id in the URL belongs to the request's campaign."""
+    """Return True if the endpoint is allowed and every id in the URL belongs to the request's campaign.
+
+    Nothing at Strict assurance is in scope: neither such a round, nor a campaign that has been raised to it.
+    """
     if endpoint.startswith(LINK_ENDPOINT_PREFIX):
         return links.find_request_id(session, arguments.get("token", "")) == grant.request_id
-    return endpoint in ALLOWED_ENDPOINTS and all(
+    if endpoint not in ALLOWED_ENDPOINTS or not all(
         _find_owner(session, "campaign_id", name, value) == grant.campaign_id
         for name, value in arguments.items()
         if (name in _PARENTS or name.endswith("_id")) and name not in _CHECKED_BY_THE_VIEW
+    ):
+        return False
+    round_id = arguments.get("round_id", grant.round_id)
+    if round_id != grant.round_id and get_url_assurance(session, arguments) is Assurance.strict:
+        return False
+    return endpoint not in _SHARED_ENDPOINTS or _is_campaign_standard(session, grant)
+
+
+def _is_campaign_standard(session: Session, grant: RequestGrant) -> bool:
+    """Return True if the campaign is at Standard, or has been raised during a vote that still runs at it."""
+    if get_campaign_assurance(session, grant.campaign_id) is Assurance.standard:
+        return True
+    letter = Base.metadata.tables["letter"]
+    letter_ids = sa.select(letter.c.id).where(letter.c.campaign_id == grant.campaign_id)
+    running = session.scalars(
+        sa.select(Round).where(Round.letter_id.in_(letter_ids), Round.state == RoundState.open)
+    ).all()
+    return any(row.id == grant.round_id for row in running) and all(
+        get_assurance(row.frame) is Assurance.standard for row in running
     )
 
 
 def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assurance:
-    """Return the assurance level of the URL's round, else of its campaign, else of the association."""
-    round_id = _find_in_url(session, "round_id", arguments)
+    """Return the level of the URL's link or round, else of its campaign, else of the association."""
     if request_id := "token" in arguments and links.find_request_id(session, arguments["token"]):
-        round_id = session.get_one(SignatureRequest, request_id).round_id
+        return get_request_stage(session, session.get_one(SignatureRequest, request_id)).assurance
+    round_id = _find_in_url(session, "round_id", arguments)
     if row := round_id and db.get_row(session, Round, round_id):
         return get_assurance(row.frame)
     association = members.find_association(session, None)

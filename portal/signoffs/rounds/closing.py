@@ -109,16 +109,17 @@ def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) ->
     return _mark_cancelled(session, act, row, reason)
 
 
-def close_round_if_due(session: Session, act: Actor, round_id: str) -> RoundView:
+def close_round_if_due(session: Session, act: Actor, round_id: str, *, notify: bool = True) -> RoundView:
     """Close a round whose deadline has passed: as carried if the quorum is met, otherwise as lapsed.
 
     Regardless of the deadline, a superseded round is cancelled and a finished one (`progress.is_finished`)
-    is carried. Any other round is left unchanged.
+    is carried. Any other round is left unchanged. Without *notify*, the caller tells the members about a
+    cancellation.
     """
     require_permission(act, Permission.round_close)
     row = db.lock_row(session, Round, round_id)
     drafting.lock_letter(session, row.letter_id)
-    return _close_if_due(session, act, row)
+    return _close_if_due(session, act, row, notify=notify)
 
 
 def close_if_past_deadline(session: Session, act: Actor, row: Round) -> None:
@@ -140,13 +141,14 @@ def close_if_finished(session: Session, act: Actor, *, round_id: str) -> None:
         _mark_carried(session, system_actor(act.at, act.language), row)
 
 
-def _close_if_due(session: Session, act: Actor, row: Round) -> RoundView:
+def _close_if_due(session: Session, act: Actor, row: Round, *, notify: bool = True) -> RoundView:
     view = tally.build_round_view(session, row)
     if row.state is not RoundState.open:
         return view
     if view.superseded:
         abandoned = drafting.load_letter(session, row.letter_id).abandoned_at is not None
-        return _mark_cancelled(session, act, row, CloseCode.abandoned if abandoned else CloseCode.superseded)
+        code = CloseCode.abandoned if abandoned else CloseCode.superseded
+        return _mark_cancelled(session, act, row, code, notify=notify)
     if act.at < row.deadline and not progress.is_finished(session, view, act.at):
         return view
     if tally.get_verdict(session, row.id, act.at).reached:
@@ -180,7 +182,12 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
     counted = verdict.tally.as_json()
     log.append(session, act, "signoffs:round:carried", row.id, {"tally": counted})
     emails.notify_members(
-        session, act, template="signoffs/carried", round_=view, member_ids=_list_member_ids(session, row)
+        session,
+        act,
+        template="signoffs/carried",
+        round_=view,
+        member_ids=_list_member_ids(session, row),
+        with_requested=False,  # The issued letter follows, often within minutes.
     )
     emails.notify_staff(
         session,
@@ -193,7 +200,9 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
     return view
 
 
-def _mark_cancelled(session: Session, act: Actor, row: Round, why: str | CloseCode) -> RoundView:
+def _mark_cancelled(
+    session: Session, act: Actor, row: Round, why: str | CloseCode, *, notify: bool = True
+) -> RoundView:
     """Cancel the round. *why* is staff's free text, or a code that is translated for each reader."""
     _set_closed_state(row, act, RoundState.cancelled)
     code, reason = (why, None) if isinstance(why, CloseCode) else (None, why)
@@ -206,7 +215,7 @@ def _mark_cancelled(session: Session, act: Actor, row: Round, why: str | CloseCo
         act,
         template="signoffs/cancelled",
         round_=view,
-        member_ids=_list_member_ids(session, row),
+        member_ids=_list_member_ids(session, row) if notify else (),
         context={"reason": reason, "code": code and code.value},
     )
     return view

@@ -35,7 +35,6 @@ from portal.signoffs.answers.service import RESERVATION_CHANGED_MESSAGE
 from portal.signoffs.disclosure.notices import get_mention_notice
 from portal.signoffs.dto import ReceiptView, RollLine, RoundView
 from portal.signoffs.forms.answers import LiftReservationForm, SignoffForm, WithdrawSignoffForm
-from portal.signoffs.forms.links import ColleagueForm
 from portal.signoffs.preconditions import (
     STALE_CONTENT_MESSAGES,
     WITHDRAWAL_CHANGED_MESSAGE,
@@ -67,6 +66,8 @@ _UNSEEN_LIST_MESSAGE = msg(
 def sign(round_id: str) -> ResponseReturnValue:
     """Show the sign-off page, and prepare or submit the member's answer."""
     act, form = current_actor(), SignoffForm().binds(round_id)
+    if act.grant is not None and act.grant.for_works:
+        return redirect(url_for("signoffs.letter", letter_id=act.grant.letter_id), 303)
     if form.validate_on_submit():
         return process_answer(act, round_id, form)
     return _render_sign_page(act, round_id, form, ())
@@ -219,59 +220,6 @@ def _count_works_by_listing(act: Actor, submission_id: str) -> list[tuple[LazyMe
 def can_delegate(act: Actor, view: RoundView) -> bool:
     """Return True if the actor can send a colleague a link. At Strict assurance, colleagues are invited."""
     return act.may(Permission.signoff_place) and get_assurance(view.frame) is Assurance.standard
-
-
-@route(bp, "/rounds/<round_id>/delegate", Permission.signoff_place, methods=("GET", "POST"))
-def delegate(round_id: str) -> ResponseReturnValue:
-    """Ask a colleague to sign instead."""
-    return _ask_colleague(round_id, for_works=False)
-
-
-@route(bp, "/rounds/<round_id>/works/request", Permission.signoff_place, methods=("GET", "POST"))
-def request_works(round_id: str) -> ResponseReturnValue:
-    """Ask a colleague to upload the works list."""
-    return _ask_colleague(round_id, for_works=True)
-
-
-def _ask_colleague(round_id: str, *, for_works: bool) -> ResponseReturnValue:
-    act, form = current_actor(), ColleagueForm()
-    view = db.read(service.get_round, act, round_id=round_id)
-    if not can_delegate(act, view):
-        return redirect(url_for("signoffs.sign", round_id=round_id, _anchor="delegate"), 303)
-    problems: tuple[FieldError, ...] = ()
-    sent = None
-    if form.validate_on_submit():
-        member_id = act.member_id or ""
-        current = db.read(requests.list_requests, act, round_id=round_id).get(member_id)
-        try:
-            sent = db.run(
-                requests.request_works if for_works else requests.request_signature,
-                act,
-                round_id=round_id,
-                member_id=member_id,
-                name=form.name.data or "",
-                email=form.email.data or "",
-                language=current.language if current else act.language,
-            )
-        except PortalError as error:
-            problems = to_form_errors(error)
-    if sent is not None and for_works:
-        message = msg(
-            "We have asked %(name)s to upload the works list. Sign the letter once the list has been "
-            "submitted.",
-            name=sent.name,
-        )
-        return flash_and_redirect(message, "signoffs.sign", round_id=round_id)
-    # No redirect after passing on the signature: that ends a code session, which could open no further page.
-    page = render_template(
-        "signoffs/sign_delegate.html",
-        round=view,
-        form=form,
-        problems=problems,
-        for_works=for_works,
-        sent=sent,
-    )
-    return page, 422 if problems or form.errors else 200
 
 
 @route(bp, "/rounds/<round_id>/comment", Permission.comment_write, methods=("POST",))

@@ -36,6 +36,11 @@ def is_holder(link: LinkView) -> bool:
     return grant is not None and grant.request_id == link.id
 
 
+def has_own_seat(link: LinkView) -> bool:
+    """Return True if the user is signed in for the link's member, and the link cannot be used with a code."""
+    return link.needs_sign_in and not link.awaits_enrolment and current_actor().member_id == link.member_id
+
+
 def get_sign_in_url(link: LinkView, token: str) -> str:
     """Return where to send a signer who cannot use a code: to enrolment or to the sign-in page."""
     if link.awaits_enrolment:

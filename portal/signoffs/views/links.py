@@ -17,7 +17,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.errors import FieldError, Forbidden, NotFound, PortalError, ValidationError
+from portal.core.errors import FieldError, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import LANGUAGES, msg
 from portal.core.ids import new_id
 from portal.drafting import service as drafting
@@ -32,9 +32,8 @@ from portal.signoffs.disclosure.notices import get_mention_notice
 from portal.signoffs.dto import RollLine
 from portal.signoffs.forms.links import LinkForm, LinkTask
 from portal.signoffs.models import RollEntry
-from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.service import LinkView
-from portal.signoffs.views import link_auth
+from portal.signoffs.views import code_step, drafts, link_auth
 from portal.signoffs.views.answers import (
     choose_text_language,
     describe_entry,
@@ -42,6 +41,7 @@ from portal.signoffs.views.answers import (
     refresh_entry_field,
 )
 from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, to_form_errors
+from portal.signoffs.views.renewal import render_expired_link
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
 
@@ -56,7 +56,7 @@ def with_link(view: Callable[[LinkView, str], ResponseReturnValue]) -> Callable[
         try:
             opened = link_auth.load_link(token)
         except NotFound:
-            return hide_url_from_referrer((render_template("signoffs/sign_expired.html"), 404))
+            return render_expired_link(token)
         has_chosen = current_user.is_authenticated or session.get("language") in LANGUAGES
         with override_language(current_language() if has_chosen else opened.language):
             return hide_url_from_referrer(view(opened, token))
@@ -68,17 +68,19 @@ def with_link(view: Callable[[LinkView, str], ResponseReturnValue]) -> Callable[
 @with_link
 def link(opened: LinkView, token: str) -> ResponseReturnValue:
     """Show the letter. Posting checks the answer and emails a code."""
+    if opened.round is None or drafts.is_draft_link(opened):
+        return drafts.respond_to_link(opened, token, with_code=False)
     form = LinkForm().binds(opened.round_id)
     if request.method == "GET":
-        if link_auth.is_holder(opened) or _has_own_seat(opened):
-            return _redirect_to_task(opened, LinkTask.works if opened.for_works else LinkTask.view)
+        if link_auth.is_holder(opened) or link_auth.has_own_seat(opened):
+            return _redirect_to_task(opened, LinkTask.view)
         form.preselect()
         form.title.data = opened.title
         return _render_letter(opened, token, form)
     problems = _check_answer(opened, form)
     if problems or form.errors or opened.needs_sign_in:
         return _render_letter(opened, token, form, problems)
-    return _send_code(opened, token, form)
+    return code_step.send_code(opened, token, form)
 
 
 @public(bp, "/sign/<token>/code", ("GET", "POST"), most_bytes=_MAX_BODY_BYTES)
@@ -87,25 +89,23 @@ def link_code(opened: LinkView, token: str) -> ResponseReturnValue:
     """Check the emailed code, then record the answer or continue to what the signer asked for."""
     if request.method == "GET":
         return redirect(url_for("signoffs.link", token=token), 303)
+    if opened.round is None or drafts.is_draft_link(opened):
+        return drafts.respond_to_link(opened, token, with_code=True)
     form, action = LinkForm().binds(opened.round_id), request.form.get("do")
     if not link_auth.is_holder(opened):  # A form that is sent twice finds the session of the first.
         problems = _check_answer(opened, form)
         if problems or form.errors or action == "change" or opened.needs_sign_in:
             return _render_letter(opened, token, form, problems)
         if action == "resend":
-            return _send_code(opened, token, form, resent=True)
-        try:
-            link_auth.sign_in_with_code(token, form.email_code.data or "")
-        except PortalError as error:
-            form.email_code.data = ""
-            problems = tuple(FieldError("email_code", problem.sentence) for problem in to_form_errors(error))
-            return _render_code(opened, token, form, problems)
+            return code_step.send_code(opened, token, form, resent=True)
+        if page := code_step.enter_code(opened, token, form):
+            return page
     elif action in {"change", "resend"} or not form.validate():
         return _redirect_to_task(opened, LinkTask.view)
     if form.task.data == LinkTask.sign:
-        return process_answer(current_actor(), opened.round_id, form)
-    if form.task.data == LinkTask.comment and not opened.for_works:
-        view = db.run(participation.take_part, current_actor(), round_id=opened.round_id)
+        return process_answer(current_actor(), opened.round.id, form)
+    if form.task.data == LinkTask.comment:
+        view = db.run(participation.take_part, current_actor(), round_id=opened.round.id)
         return redirect(url_for("drafting.revision", revision_id=view.revision_id), 303)
     return _redirect_to_task(opened, LinkTask(form.task.data))
 
@@ -114,22 +114,15 @@ def link_code(opened: LinkView, token: str) -> ResponseReturnValue:
 @with_link
 def link_logo(opened: LinkView, _token: str) -> ResponseReturnValue:
     """Return the company's logo, if this letter would print it."""
-    if get_signatory_style(opened.round.frame) != "logos":
+    if opened.round is None or get_signatory_style(opened.round.frame) != "logos":
         raise NotFound
     return send_logo(opened.member_id)
 
 
-def _has_own_seat(opened: LinkView) -> bool:
-    """Return True if the user is signed in for the link's member, and the link cannot be used with a code."""
-    return (
-        opened.needs_sign_in and not opened.awaits_enrolment and current_actor().member_id == opened.member_id
-    )
-
-
 def _redirect_to_task(opened: LinkView, task: LinkTask) -> ResponseReturnValue:
     endpoints = {LinkTask.works: "signoffs.upload_works", LinkTask.delegate: "signoffs.delegate"}
-    is_open = opened.round.takes_acts(current_actor().at)
-    if task is LinkTask.logo and is_open and not opened.for_works:
+    is_open = opened.round is not None and opened.round.takes_acts(current_actor().at)
+    if task is LinkTask.logo and is_open:
         return redirect(url_for("members.logo", member_id=opened.member_id, round=opened.round_id), 303)
     endpoint = endpoints.get(task) if is_open else None
     return redirect(url_for(endpoint or "signoffs.sign", round_id=opened.round_id), 303)
@@ -140,13 +133,10 @@ def _check_answer(opened: LinkView, form: LinkForm) -> tuple[FieldError, ...]:
     if not form.validate() or form.task.data != LinkTask.sign:
         return ()
     view, act, key = opened.round, current_actor(), form.key.data or ""
+    assert view is not None
     if db.read(lambda db_session, _act: is_answer_recorded(db_session, view.id, opened.member_id, key), act):
         return ()  # The response was lost. Lead to the receipt, even if this answer closed the vote.
     try:
-        if opened.for_works:
-            raise Forbidden(
-                msg("You cannot sign because you have been asked only to provide the works list.")
-            )
         preconditions.require_open(view, act)
         preconditions.require_current(view, preconditions.SubmissionRef(None, None, 0), form.shown)
         if not (form.title.data or "").strip():
@@ -158,6 +148,7 @@ def _check_answer(opened: LinkView, form: LinkForm) -> tuple[FieldError, ...]:
 
 
 def _validate_content(db_session: Session, _act: Actor, opened: LinkView, form: LinkForm) -> None:
+    assert opened.round is not None
     answer = form.answer()
     decision = preconditions.parse_decision(answer["decision"])
     preconditions.validate_answer_content(
@@ -165,25 +156,8 @@ def _validate_content(db_session: Session, _act: Actor, opened: LinkView, form: 
     )
 
 
-def _send_code(opened: LinkView, token: str, form: LinkForm, *, resent: bool = False) -> ResponseReturnValue:
-    problems: tuple[FieldError, ...] = ()
-    try:
-        db.run(requests.send_code, current_actor(), token=token)
-    except PortalError as error:
-        problems = to_form_errors(error)
-    return _render_code(opened, token, form, problems, resent=resent)
-
-
-def _render_code(
-    opened: LinkView, token: str, form: LinkForm, problems: tuple[FieldError, ...], *, resent: bool = False
-) -> ResponseReturnValue:
-    page = render_template(
-        "signoffs/sign_code.html", link=opened, token=token, form=form, problems=problems, resent=resent
-    )
-    return page, 422 if problems else 200
-
-
 def _load_entry(db_session: Session, _act: Actor, opened: LinkView) -> tuple[PrintedEntry, RollLine]:
+    assert opened.round is not None
     line = tally.to_roll_line(db_session.get_one(RollEntry, (opened.round_id, opened.member_id)))
     return build_entry(db_session, opened.round.frame, opened.member_id, opened.name, {}), line
 
@@ -192,6 +166,7 @@ def _render_letter(
     opened: LinkView, token: str, form: LinkForm, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
     act, view = current_actor(), opened.round
+    assert view is not None
     document = db.read(
         lambda db_session, _act: drafting.load_revision(db_session, view.revision_id), act
     ).document

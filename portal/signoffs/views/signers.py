@@ -1,6 +1,8 @@
-"""Staff actions on the status page: resend a signature request, or send it to someone else."""
+"""Staff actions at any stage of a letter: resend a signature request, or send it to someone else."""
 
 from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
 
 from flask import render_template
 from flask.typing import ResponseReturnValue
@@ -9,11 +11,12 @@ from wtforms import StringField
 from wtforms.validators import InputRequired, Length
 
 from portal import db
-from portal.core.errors import FieldError, NotFound, PortalError
-from portal.core.i18n.messages import msg
+from portal.core.errors import Conflict, FieldError, PortalError
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.signoffs import service
+from portal.signoffs.requests import overview
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.stage import Stage
 from portal.signoffs.views.base import bp, to_form_errors
 from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
@@ -32,59 +35,63 @@ class SignerForm(StepUpForm):
     email = StringField(_l("Email address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"})
 
 
+@bp.app_template_global()
+def list_commenters(letter_id: str) -> Sequence[tuple[Mapping[str, str], requests.SignatureRequestView]]:
+    """Return, for staff, the companies' names and requests while the letter is out for comments."""
+    act = current_actor()
+    return db.read(overview.list_commenters, act, letter_id=letter_id) if act.is_staff else ()
+
+
+@route(bp, "/drafts/<letter_id>/signers/<member_id>", Permission.round_remind, methods=("GET", "POST"))
 @route(bp, "/rounds/<round_id>/signers/<member_id>", Permission.round_remind, methods=("GET", "POST"))
-def request_signer(round_id: str, member_id: str) -> ResponseReturnValue:
-    """Ask another person to sign for a member, revoking the earlier request."""
-    act, form = current_actor(), SignerForm().binds(round_id, member_id)
-    view = db.read(service.get_round, act, round_id=round_id)
-    roll = db.read(lambda session, _act: service.get_roll(session, round_id), act)
-    line = next((line for line in roll if line.member_id == member_id), None)
-    if line is None:
-        raise NotFound
-    current = db.read(requests.list_requests, act, round_id=round_id).get(member_id)
-    needs_step_up = db.read(lambda session, _act: requests.needs_step_up(session, view.campaign_id), act)
+def request_signer(
+    round_id: str | None = None, member_id: str = "", letter_id: str | None = None
+) -> ResponseReturnValue:
+    """Make another person the member's signer, revoking the earlier request."""
+    act, form = current_actor(), SignerForm().binds(round_id or letter_id, member_id)
+    signer = db.read(overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
             sent = db.run(
                 requests.request_signature,
-                form.prove() if needs_step_up else act,
-                round_id=round_id,
+                form.prove() if signer.needs_step_up else act,
+                letter_id=signer.stage.letter_id,
                 member_id=member_id,
                 name=form.name.data,
                 email=form.email.data,
-                message=current.message if current else "",
+                language=signer.request.language if signer.request else None,
+                message=signer.request.message if signer.request else "",
                 about=form.about,
             )
         except PortalError as error:
             problems = to_form_errors(error)
         else:
-            notice = msg("Request sent to %(email)s.", email=sent.email)
-            return flash_and_redirect(notice, "signoffs.show", round_id=round_id)
-    page = render_template(
-        "signoffs/request_signer.html",
-        round=view,
-        line=line,
-        current=current,
-        form=form,
-        problems=problems,
-        needs_step_up=needs_step_up,
-    )
+            return _return_to_status(signer.stage, msg("Request sent to %(email)s.", email=sent.email))
+    page = render_template("signoffs/request_signer.html", signer=signer, form=form, problems=problems)
     return page, 422 if problems or form.errors else 200
 
 
+@route(bp, "/drafts/<letter_id>/signers/<member_id>/resend", Permission.round_remind, methods=("POST",))
 @route(bp, "/rounds/<round_id>/signers/<member_id>/resend", Permission.round_remind, methods=("POST",))
-def resend(round_id: str, member_id: str) -> ResponseReturnValue:
+def resend(
+    round_id: str | None = None, member_id: str = "", letter_id: str | None = None
+) -> ResponseReturnValue:
     """Send the member's request again with a new link."""
     act = current_actor()
+    stage = db.read(
+        overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id
+    ).stage
     try:
-        db.run(requests.resend_request, act, round_id=round_id, member_id=member_id)
-    except NotFound:
-        raise
-    except PortalError as error:
-        return render_round_page(act, round_id, to_form_errors(error))
-    return flash_and_redirect(
-        msg("Request resent. The previous link no longer works."),
-        "signoffs.show",
-        round_id=round_id,
-    )
+        db.run(requests.resend_request, act, letter_id=stage.letter_id, member_id=member_id)
+    except Conflict as error:
+        if stage.round is None:
+            raise
+        return render_round_page(act, stage.round.id, to_form_errors(error))
+    return _return_to_status(stage, msg("Request resent. The previous link no longer works."))
+
+
+def _return_to_status(stage: Stage, message: LazyMessage) -> ResponseReturnValue:
+    if stage.round is None:
+        return flash_and_redirect(message, "drafting.letter", letter_id=stage.letter_id)
+    return flash_and_redirect(message, "signoffs.show", round_id=stage.round.id)

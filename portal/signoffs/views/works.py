@@ -1,25 +1,23 @@
-"""Pages on which a member replaces its works list during a vote, and notices of such changes."""
+"""Pages on which a member uploads its works list for a letter, and notices of such changes."""
 
 from __future__ import annotations
 
-from flask import render_template, request
+from flask import flash, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, FieldError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.signoffs import service
 from portal.signoffs.answers import participation
 from portal.signoffs.dto import SignoffView
-from portal.signoffs.preconditions import require_open
-from portal.signoffs.rounds.frame import has_schedule
+from portal.signoffs.requests.stage import Stage
 from portal.signoffs.schedule.changes import LetterChanges, get_letter_changes
-from portal.signoffs.views.answers import can_delegate
 from portal.signoffs.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_actor
+from portal.web.context import current_actor, current_language
 from portal.web.imports import has_changed_settings
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
@@ -36,6 +34,16 @@ def open_round_id(campaign_id: str) -> str | None:
     """Return the id of the campaign's round that the user's member can still answer, if any."""
     act = current_actor()
     return db.read(participation.find_open_round_id, act, campaign_id=campaign_id) if act.member_id else None
+
+
+@bp.app_template_global()
+def open_stage(campaign_id: str) -> dict[str, str] | None:
+    """Return the URL arguments of the letter or round for which the user can still submit a list, if any."""
+    act = current_actor()
+    if act.grant is None:
+        return {"round_id": round_id} if (round_id := open_round_id(campaign_id)) else None
+    stage = db.read(participation.get_own_stage, act, letter_id=act.grant.letter_id)
+    return {"letter_id": stage.letter_id} if stage.is_open(act.at) else None
 
 
 @bp.app_template_global()
@@ -57,22 +65,24 @@ def signed_list(campaign_id: str, signoff: SignoffView) -> works.SubmissionView 
     return next((submission for submission in history if submission.id == signoff.submission_id), None)
 
 
+@route(bp, "/drafts/<letter_id>/works", Permission.works_upload, methods=("GET", "POST"))
 @route(bp, "/rounds/<round_id>/works", Permission.works_upload, methods=("GET", "POST"))
-def upload_works(round_id: str) -> ResponseReturnValue:
+def upload_works(round_id: str | None = None, letter_id: str | None = None) -> ResponseReturnValue:
     """Upload a works list and preview it. The current list is unchanged until the upload is confirmed."""
     act, form = current_actor(), WorksFileForm()
-    view = db.read(service.get_round, act, round_id=round_id)
-    require_open(view, act)
-    if not has_schedule(view.frame):
+    stage = db.read(participation.get_own_stage, act, round_id=round_id, letter_id=letter_id)
+    if not stage.is_open(act.at):
+        return _explain_closed(stage)
+    if not stage.collects_works:
         raise Conflict(campaigns.NO_WORKS_MESSAGE)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        db.run(participation.take_part, act, round_id=round_id)
+        db.run(participation.join_letter, act, letter_id=stage.letter_id)
         upload = form.file.data
         try:
             return start_import(
                 act,
-                view.campaign_id,
+                stage.campaign_id,
                 get_upload_name(upload),
                 upload.read(MAX_BYTES + 1),
                 allow_submitted=True,
@@ -81,25 +91,37 @@ def upload_works(round_id: str) -> ResponseReturnValue:
             problems = (FieldError("file", error.sentence),)
     page = render_template(
         "signoffs/sign_works.html",
-        round=view,
+        stage=stage,
         form=form,
         problems=problems,
-        delegates=can_delegate(act, view),
+        delegates=act.may(Permission.signoff_place) and stage.assurance is Assurance.standard,
     )
     return page, 422 if problems or form.errors else 200
 
 
+def _explain_closed(stage: Stage) -> ResponseReturnValue:
+    message = msg("%(reason)s The works list was not changed.", reason=stage.closed_message)
+    flash(message.render(current_language()), "warning")
+    return redirect(url_for("signoffs.letter", letter_id=stage.letter_id), 303)
+
+
+@route(bp, "/drafts/<letter_id>/works/confirm", Permission.works_submit, methods=("POST",))
 @route(bp, "/rounds/<round_id>/works/confirm", Permission.works_submit, methods=("POST",))
-def confirm_works(round_id: str) -> ResponseReturnValue:
+def confirm_works(round_id: str | None = None, letter_id: str | None = None) -> ResponseReturnValue:
     """Replace the works list with the previewed upload, submit it and return to the letter."""
+    act = current_actor()
+    stage = db.read(participation.get_own_stage, act, round_id=round_id, letter_id=letter_id)
+    if not stage.is_open(act.at):
+        return _explain_closed(stage)
     if has_changed_settings(request.form, WORKS_SCHEMA):
-        view = db.read(service.get_round, current_actor(), round_id=round_id)
-        return apply_changed_settings(view.campaign_id)
+        return apply_changed_settings(stage.campaign_id)
     shown = ConfirmUploadForm().shown.data or ""
-    result = db.run(participation.adopt_upload, current_actor(), round_id=round_id, shown=shown)
+    result = db.run(participation.adopt_upload, act, letter_id=stage.letter_id, shown=shown)
     if result.task_id is not None:
         return redirect_to_task(result.task_id)
     if not result.submitted:
         message = msg("Fix or remove the rows with errors, then submit the list.")
         return flash_and_redirect(message, "works.to_mend", campaign_id=result.campaign_id)
-    return flash_and_redirect(msg("Works list submitted."), "signoffs.sign", round_id=round_id)
+    if stage.round is None:
+        return flash_and_redirect(msg("Works list submitted."), "signoffs.letter", letter_id=stage.letter_id)
+    return flash_and_redirect(msg("Works list submitted."), "signoffs.sign", round_id=stage.round.id)

@@ -1,0 +1,91 @@
+"""Invite the signers who cannot do without an account, so that no setting strands them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.assurance import Assurance
+from portal.core.errors import Forbidden
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import POLICY, Permission, Role
+from portal.members import service as members
+from portal.members.invitations import signers
+from portal.signoffs.requests import links
+from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.stage import Stage
+
+
+def has_two_person_rule(session: Session) -> bool:
+    """Return True if one person must prepare a company's answer and another sign it."""
+    return bool(members.get_association(session).settings.get("two_people"))
+
+
+def list_account_rules(session: Session, assurance: Assurance) -> list[LazyMessage]:
+    """Explain each setting in force that needs signers to have accounts."""
+    rules = []
+    if assurance is Assurance.strict:
+        rules.append(msg("Signers need accounts, because the “Strict” assurance level applies."))
+    elif members.get_association(session).second_factor_for_all:
+        rules.append(msg("Signers need accounts, because two-step verification is required for everyone."))
+    if has_two_person_rule(session):
+        rules.append(
+            msg(
+                "Each company needs two people with accounts, because a colleague must prepare the answer "
+                "before it is signed."
+            )
+        )
+    return rules
+
+
+def invite_as_needed(
+    session: Session, act: Actor, rows: Sequence[SignatureRequest], stage: Stage, about: str | None
+) -> None:
+    """Give each request an invitation if its recipient could not otherwise answer.
+
+    Under the two-person rule, the signer of a company in which nobody can prepare an answer is invited as a
+    manager, in order to invite a colleague. That, and any invitation at Strict, needs a step-up proof
+    bound to *about*.
+    """
+    is_strict = stage.assurance is Assurance.strict
+    signing_in = links.list_needing_sign_in(session, rows, stage)
+    alone = _list_without_preparer(session, rows) if act.is_staff and stage.round else ()
+    for row in rows:
+        invitee = _to_invitee(row)
+        if is_strict:
+            role = Role.contributor if row.for_works else Role.signatory
+            row.invitation_id = signers.invite_unless_seated(session, act, invitee, role, about=about)
+        if row.member_id in alone and not row.for_works:
+            row.invitation_id = signers.invite_manager(session, act, invitee, about=about)
+        elif not is_strict and row.id in signing_in and not signers.has_account(session, row.email):
+            if not act.is_staff:
+                raise Forbidden(
+                    msg("This person needs an account first. Ask the association to send the request.")
+                )
+            row.invitation_id = signers.invite_viewer(session, act, invitee)
+
+
+def invite_if_stranded(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> None:
+    """Invite a signer who could use a code when the request was sent, but now needs an account."""
+    if (
+        stage.assurance is Assurance.standard
+        and links.list_needing_sign_in(session, [row], stage)
+        and not signers.is_pending(session, row.invitation_id)
+        and not signers.has_account(session, row.email)
+    ):
+        row.invitation_id = signers.invite_viewer(session, act, _to_invitee(row))
+
+
+def _list_without_preparer(session: Session, rows: Sequence[SignatureRequest]) -> Collection[str]:
+    """Return the ids of the members that need someone to prepare an answer, and have no such user."""
+    if not has_two_person_rule(session):
+        return ()
+    member_ids = {row.member_id for row in rows}
+    seats = members.get_active_seats_by_member(session, member_ids, *POLICY[Permission.answer_prepare].roles)
+    return {member_id for member_id in member_ids if not seats.get(member_id)}
+
+
+def _to_invitee(row: SignatureRequest) -> signers.Invitee:
+    return signers.Invitee(row.member_id, row.name, row.email, row.language, row.title)

@@ -1,0 +1,225 @@
+"""Store, email and revoke requests. The caller checks permissions and holds the stage's locks."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.audit import log
+from portal.core.actor import Actor
+from portal.core.errors import FieldError, ValidationError
+from portal.core.i18n.messages import LANGUAGES, msg
+from portal.core.ids import new_id
+from portal.drafting import service as drafting
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.members import service as members
+from portal.members.invitations import signers
+from portal.members.invitations.service import get_invitee_name_error
+from portal.signoffs import tally
+from portal.signoffs.requests import accounts, links
+from portal.signoffs.requests.codes import MAX_WRONG_CODES
+from portal.signoffs.requests.grants import MAX_TITLE
+from portal.signoffs.requests.links import Purpose
+from portal.signoffs.requests.models import SignatureRequest, is_for_letter
+from portal.signoffs.requests.stage import Stage, awaits_answer
+
+MAX_MESSAGE: Final = 2_000
+"""Maximum length of a personal message, in characters."""
+_SENDING_COLUMNS: Final = "letter_id round_id language message comments_due sent_at sent_by sent_by_staff"
+"""What changes when the same person is asked again."""
+
+
+@dataclass(frozen=True)
+class Mailing:
+    """What the requests that are sent together have in common. *about* binds a step-up for invitations."""
+
+    stage: Stage
+    message: str = ""
+    about: str | None = None
+    comments_due: datetime | None = None
+    for_works: bool = False
+
+
+def select_current(letter_id: str, member_ids: Collection[str]) -> sa.Select[SignatureRequest]:
+    """Select the members' requests for the letter that have not been revoked, oldest first."""
+    query = sa.select(SignatureRequest).where(is_for_letter(letter_id), SignatureRequest.revoked_at.is_(None))
+    return query.where(SignatureRequest.member_id.in_(member_ids)).order_by(SignatureRequest.id)
+
+
+def lock_current(session: Session, letter_id: str, member_ids: Collection[str]) -> list[SignatureRequest]:
+    """Lock and return the requests of `select_current`."""
+    query = select_current(letter_id, member_ids).with_for_update(of=SignatureRequest)
+    return list(session.scalars(query.execution_options(populate_existing=True)))
+
+
+def send_requests(
+    session: Session, act: Actor, invitees: Sequence[signers.Invitee], mailing: Mailing
+) -> None:
+    """Ask one signer per member. A member's current signer keeps the request; anyone else replaces them."""
+    stage = mailing.stage
+    earlier = defaultdict(list)
+    for current in lock_current(session, stage.letter_id, [invitee.member_id for invitee in invitees]):
+        earlier[current.member_id].append(current)
+    published_at = drafting.load_revision(session, stage.revision_id).published_at
+    revised = {
+        row.id
+        for row in tally.list_round_rows(session, stage.letter_id)
+        if row.revision_id != stage.revision_id
+    }
+    by_purpose = defaultdict(list)
+    for row in _build_requests(session, act, invitees, mailing):
+        old = next((old for old in reversed(earlier[row.member_id]) if not old.for_works), None)
+        if old is None or not _can_continue(old, row):
+            _revoke_replaced(session, act, earlier[row.member_id], row)
+            by_purpose[Purpose.ask].append(row)
+        elif stage.round or old.sent_at < published_at or not _is_same_comment_request(old, row):
+            is_revised = old.round_id in revised if stage.round else old.sent_at < published_at
+            by_purpose[Purpose.revised if is_revised else Purpose.ask].append(old)
+            for column in _SENDING_COLUMNS.split():
+                setattr(old, column, getattr(row, column))
+    for purpose, rows in by_purpose.items():
+        accounts.invite_as_needed(session, act, rows, stage, mailing.about)
+        _store(session, act, rows)
+        email_requests(session, act, rows, stage, purpose)
+
+
+def _can_continue(old: SignatureRequest, row: SignatureRequest) -> bool:
+    """Return True if *row* asks the same person at a later stage, and their link is not locked."""
+    is_later = row.round_id is None or old.round_id != row.round_id
+    return is_later and is_same_person(old, row) and old.wrong_codes < MAX_WRONG_CODES
+
+
+def is_same_person(first: SignatureRequest, second: SignatureRequest) -> bool:
+    """Return True if both requests have the same name and address. A mailbox may be shared."""
+    return first.email_key == second.email_key and first.name.split() == second.name.split()
+
+
+def _is_same_comment_request(old: SignatureRequest, row: SignatureRequest) -> bool:
+    return (old.round_id, old.message, old.comments_due) == (None, row.message, row.comments_due)
+
+
+def replace_request(
+    session: Session, act: Actor, invitee: signers.Invitee, mailing: Mailing
+) -> SignatureRequest:
+    """Send a new request in place of the member's current one, even to the same person."""
+    (row,) = _build_requests(session, act, [invitee], mailing)
+    earlier = lock_current(session, mailing.stage.letter_id, [row.member_id])
+    if mailing.stage.round is None:
+        row.comments_due = next((old.comments_due for old in earlier if not old.for_works), None)
+    _revoke_replaced(session, act, earlier, row)
+    accounts.invite_as_needed(session, act, [row], mailing.stage, mailing.about)
+    _store(session, act, [row])
+    email_requests(session, act, [row], mailing.stage, choose_purpose(session, act, row, mailing.stage))
+    return row
+
+
+def reissue_request(session: Session, act: Actor, old: SignatureRequest, stage: Stage) -> SignatureRequest:
+    """Replace a signer's request with a copy, which ends its links, codes and sessions."""
+    copied = "member_id name email email_key language message title declared_at comments_due invitation_id"
+    row = _new_request(act, stage, for_works=False, **{name: getattr(old, name) for name in copied.split()})
+    old.invitation_id = None  # The invitation moves to the new request instead of being revoked.
+    _revoke_replaced(session, act, lock_current(session, stage.letter_id, [row.member_id]), row)
+    accounts.invite_if_stranded(session, act, row, stage)
+    _store(session, act, [row])
+    email_requests(session, act, [row], stage, choose_purpose(session, act, row, stage))
+    return row
+
+
+def choose_purpose(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> Purpose:
+    """Return whether a single email should ask for something, or only bring a link."""
+    is_wanted = stage.is_open(act.at) if row.for_works else awaits_answer(session, act, row, stage)
+    return Purpose.ask if is_wanted else Purpose.link
+
+
+def email_requests(
+    session: Session, act: Actor, rows: Sequence[SignatureRequest], stage: Stage, purpose: Purpose
+) -> None:
+    """Email each request with a new link."""
+    signing_in = links.list_needing_sign_in(session, rows, stage)
+    links.queue_request_emails(session, act, rows, stage, signing_in=signing_in, purpose=purpose)
+
+
+def revoke(session: Session, act: Actor, row: SignatureRequest) -> None:
+    """End a request, with its links, code, sessions, unsent emails and pending invitation."""
+    row.revoked_at, row.code_hash = act.at, None
+    session.flush()
+    links.cancel_unsent_links(session, act, row.id)
+    signers.revoke_if_pending(session, act, row.invitation_id)
+    log.append(session, act, "signoffs:request:revoked", row.id, {"round": row.round_id})
+
+
+def _revoke_replaced(
+    session: Session, act: Actor, earlier: Sequence[SignatureRequest], row: SignatureRequest
+) -> None:
+    """Revoke the requests that *row* replaces. A change of signer also ends what the old one delegated."""
+    replaced = [old for old in earlier if old.for_works == row.for_works]
+    is_new_signer = not row.for_works and not all(is_same_person(old, row) for old in replaced)
+    for old in earlier if is_new_signer else replaced:
+        revoke(session, act, old)
+
+
+def _build_requests(
+    session: Session, act: Actor, invitees: Sequence[signers.Invitee], mailing: Mailing
+) -> list[SignatureRequest]:
+    """Validate the input and return unsaved requests. An account's own language takes precedence."""
+    default_language, rows = members.get_association(session).language, []
+    for invitee in invitees:
+        person = _validate(session, invitee, mailing.message)
+        candidates = (person and person.language, invitee.language, default_language)
+        row = _new_request(
+            act,
+            mailing.stage,
+            member_id=invitee.member_id,
+            for_works=mailing.for_works,
+            name=invitee.name.strip(),
+            email=invitee.email.strip(),
+            email_key=address_key(invitee.email),
+            language=next((code for code in candidates if code in LANGUAGES), LANGUAGES[0]),
+            message=mailing.message.strip(),
+            title=" ".join(invitee.title.split()),
+            comments_due=mailing.comments_due,
+        )
+        rows.append(row)
+    return rows
+
+
+def _validate(session: Session, invitee: signers.Invitee, message: str) -> identity.PersonView | None:
+    """Raise `ValidationError` for invalid input, and otherwise return the address's account, if any."""
+    errors = {"name": get_invitee_name_error(invitee.name), "email": get_email_error(invitee.email)}
+    for field, text, limit in (("message", message, MAX_MESSAGE), ("title", invitee.title, MAX_TITLE)):
+        if len(text) > limit:
+            errors[field] = msg("Enter no more than %(n)s characters.", n=limit)
+    person = None if errors["email"] else identity.find_person(session, invitee.email)
+    if person is not None and person.disabled:
+        errors["email"] = msg("%(email)s cannot be asked to sign. Choose someone else.", email=invitee.email)
+    if problems := [FieldError(field, error) for field, error in errors.items() if error is not None]:
+        raise ValidationError(problems)
+    return person
+
+
+def _new_request(act: Actor, stage: Stage, **columns: object) -> SignatureRequest:
+    return SignatureRequest(
+        id=new_id(),
+        letter_id=stage.letter_id,
+        round_id=stage.round_id,
+        sent_at=act.at,
+        sent_by=act.person_id,
+        sent_by_staff=act.is_staff,
+        wrong_codes=0,
+        **columns,
+    )
+
+
+def _store(session: Session, act: Actor, rows: Sequence[SignatureRequest]) -> None:
+    session.add_all(rows)
+    session.flush()
+    for row in rows:
+        payload = {"round": row.round_id, "member": row.member_id, "for_works": row.for_works}
+        log.append(session, act, "signoffs:request:sent", row.id, {**payload, "letter": row.letter_id})

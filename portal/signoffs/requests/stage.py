@@ -1,0 +1,144 @@
+"""The stage that a company's link opens: a round of the letter, or the draft that is out for comments."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor
+from portal.core.assurance import Assurance
+from portal.core.errors import NotFound
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting import service as drafting
+from portal.signoffs import tally
+from portal.signoffs.dto import RoundView
+from portal.signoffs.models import RollEntry, Round
+from portal.signoffs.requests.models import SignatureRequest, is_for_letter
+from portal.signoffs.rounds.frame import get_assurance, get_campaign_assurance, has_schedule
+
+
+@dataclass(frozen=True)
+class Stage:
+    """Where a letter stands for one company. ``round`` is None while the draft is out for comments."""
+
+    letter_id: str
+    campaign_id: str
+    revision_id: str
+    subject: Mapping[str, str]
+    assurance: Assurance
+    collects_works: bool
+    round: RoundView | None = None
+    takes_comments: bool = False
+    """For a draft: False once it has been discarded, or put to a vote without this company."""
+
+    @property
+    def round_id(self) -> str | None:
+        return self.round.id if self.round else None
+
+    @property
+    def closed_message(self) -> LazyMessage:
+        """The error for an action that needs the stage to be open."""
+        if self.round:
+            return msg("This vote is no longer accepting answers.")
+        return msg("This draft is no longer open for comments.")
+
+    def is_open(self, at: datetime) -> bool:
+        """Return True if the company can still answer, comment or upload its works list."""
+        return self.round.takes_acts(at) if self.round else self.takes_comments
+
+
+def get_letter_id(session: Session, row: SignatureRequest) -> str:
+    """Return the id of the request's letter."""
+    return row.letter_id or tally.get_round_row(session, row.round_id or "").letter_id
+
+
+def get_request_stage(session: Session, row: SignatureRequest) -> Stage:
+    """Return the stage that the request's links open."""
+    return get_stage(session, get_letter_id(session, row), row.member_id)
+
+
+@db.cached_query
+def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
+    """Return the latest round with the member on its roll, unless a draft has been circulated since.
+
+    Raises `NotFound` if the member has been shown neither. The caller must check access.
+    """
+    row = db.first_or_none(_query_latest_round(session, letter_id, member_id))
+    view = None if row is None else tally.build_round_view(session, row, reader=member_id)
+    if view is not None and view.leads_to_letter:
+        return build_round_stage(view)
+    letter = drafting.load_letter(session, letter_id)
+    participant = campaigns.get_participant(session, letter.campaign_id, member_id)
+    if view is not None and (
+        participant.state == "left" or letter.abandoned_at or not _is_circulated(session, view, member_id)
+    ):
+        return build_round_stage(view)
+    return build_draft_stage(session, letter)
+
+
+def lock_stage(session: Session, letter_id: str, member_id: str) -> Stage:
+    """Return the member's stage, serialized with its answers and with sending the letter again.
+
+    The locks are taken in the same order as for an answer: round, roll entry, and then the letter.
+    """
+    if round_id := get_stage(session, letter_id, member_id).round_id:
+        db.lock_row_shared(session, Round, round_id)
+        db.lock_row_readonly(session, RollEntry, round_id, member_id)
+    drafting.lock_letter(session, letter_id)
+    return get_stage(session, letter_id, member_id)
+
+
+def awaits_answer(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> bool:
+    """Return True if the stage is open and the request's company has not answered."""
+    return stage.is_open(act.at) and not (
+        stage.round and tally.get_member_signoff(session, stage.round.id, row.member_id, act.at)
+    )
+
+
+def build_round_stage(view: RoundView) -> Stage:
+    """Return the stage of the companies on a round's roll."""
+    assurance, collects_works = get_assurance(view.frame), has_schedule(view.frame)
+    return Stage(
+        view.letter_id, view.campaign_id, view.revision_id, view.subject, assurance, collects_works, view
+    )
+
+
+def build_draft_stage(session: Session, letter: drafting.LetterView) -> Stage:
+    """Return the stage of the companies that are asked for comments. Raises `NotFound` if none can be."""
+    if letter.latest is None:
+        raise NotFound
+    is_voted_on = any(view.leads_to_letter for view in tally.list_letter_rounds(session, letter.id))
+    return Stage(
+        letter.id,
+        letter.campaign_id,
+        letter.latest.id,
+        letter.title,
+        get_campaign_assurance(session, letter.campaign_id),
+        campaigns.load_campaign(session, letter.campaign_id).collects_works,
+        takes_comments=letter.abandoned_at is None and not is_voted_on,
+    )
+
+
+@db.prepared_query
+def _query_latest_round(letter_id: str, member_id: str) -> sa.Select[Round]:
+    query = sa.select(Round).join(RollEntry, RollEntry.round_id == Round.id)
+    query = query.where(Round.letter_id == letter_id, RollEntry.member_id == member_id)
+    return query.order_by(Round.number.desc()).limit(1)
+
+
+def _is_circulated(session: Session, view: RoundView, member_id: str) -> bool:
+    """Return True if a newer revision has been published, or comments requested, since the round opened."""
+    asked = sa.exists().where(
+        is_for_letter(view.letter_id),
+        SignatureRequest.member_id == member_id,
+        SignatureRequest.round_id.is_(None),
+        SignatureRequest.revoked_at.is_(None),
+        SignatureRequest.sent_at >= view.opened_at,
+    )
+    return view.superseded or bool(session.scalar(sa.select(asked)))

@@ -1,0 +1,47 @@
+"""Create and look up the tokens of personal links.
+
+A token has 256 random bits. Only its hash is stored; in the outbox it is encrypted, and erased once sent.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.digest import hash_token
+from portal.core.ids import new_id
+from portal.signoffs.requests.models import SignatureLink
+
+
+class NewLink(NamedTuple):
+    """A link that has just been created. This is the only time that its token is known."""
+
+    id: str
+    token: str
+
+    @property
+    def path(self) -> str:
+        return f"/sign/{self.token}"
+
+
+def create_links(session: Session, act: Actor, request_ids: Sequence[str]) -> list[NewLink]:
+    """Create one link for each request."""
+    links = [NewLink(new_id(), secrets.token_urlsafe(32)) for _ in request_ids]
+    rows = [
+        {"id": link.id, "request_id": request_id, "token_hash": hash_token(link.token), "sent_at": act.at}
+        for link, request_id in zip(links, request_ids, strict=True)
+    ]
+    db.bulk_insert(session, SignatureLink.__table__, rows)
+    return links
+
+
+def find_link(session: Session, token: str) -> SignatureLink | None:
+    """Return the link with this token, valid or not."""
+    hashed = hash_token(token) if token.isascii() else ""
+    return session.scalar(sa.select(SignatureLink).where(SignatureLink.token_hash == hashed))

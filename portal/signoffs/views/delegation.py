@@ -1,0 +1,78 @@
+"""Pages on which a signer asks a colleague to sign instead, or to upload the works list."""
+
+from __future__ import annotations
+
+from flask import redirect, render_template, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.assurance import Assurance
+from portal.core.errors import FieldError, PortalError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.signoffs.answers import participation
+from portal.signoffs.forms.links import ColleagueForm
+from portal.signoffs.requests import service as requests
+from portal.signoffs.views.base import bp, to_form_errors
+from portal.web.access import route
+from portal.web.context import current_actor
+from portal.web.responses import flash_and_redirect
+
+
+@route(bp, "/drafts/<letter_id>/delegate", Permission.signoff_place, methods=("GET", "POST"))
+@route(bp, "/rounds/<round_id>/delegate", Permission.signoff_place, methods=("GET", "POST"))
+def delegate(round_id: str | None = None, letter_id: str | None = None) -> ResponseReturnValue:
+    """Ask a colleague to sign instead."""
+    return _ask_colleague(round_id, letter_id, for_works=False)
+
+
+@route(bp, "/drafts/<letter_id>/works/request", Permission.signoff_place, methods=("GET", "POST"))
+@route(bp, "/rounds/<round_id>/works/request", Permission.signoff_place, methods=("GET", "POST"))
+def request_works(round_id: str | None = None, letter_id: str | None = None) -> ResponseReturnValue:
+    """Ask a colleague to upload the works list."""
+    return _ask_colleague(round_id, letter_id, for_works=True)
+
+
+def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bool) -> ResponseReturnValue:
+    act, form = current_actor(), ColleagueForm()
+    stage = db.read(participation.get_own_stage, act, round_id=round_id, letter_id=letter_id)
+    if stage.assurance is Assurance.strict:  # Colleagues are invited instead.
+        if stage.round is None:
+            return redirect(url_for("signoffs.letter", letter_id=stage.letter_id), 303)
+        return redirect(url_for("signoffs.sign", round_id=stage.round.id, _anchor="delegate"), 303)
+    problems: tuple[FieldError, ...] = ()
+    sent = None
+    if form.validate_on_submit():
+        member_id = act.member_id or ""
+        current = db.read(requests.list_letter_requests, act, letter_id=stage.letter_id).get(member_id)
+        try:
+            sent = db.run(
+                requests.request_works if for_works else requests.request_signature,
+                act,
+                letter_id=stage.letter_id,
+                member_id=member_id,
+                name=form.name.data or "",
+                email=form.email.data or "",
+                language=current.language if current else act.language,
+            )
+        except PortalError as error:
+            problems = to_form_errors(error)
+    if sent is not None and for_works:
+        message = msg("We have asked %(name)s to upload the works list.", name=sent.name)
+        if stage.round:
+            message = msg(
+                "We have asked %(name)s to upload the works list. Sign the letter once the list has been "
+                "submitted.",
+                name=sent.name,
+            )
+        return flash_and_redirect(message, "signoffs.letter", letter_id=stage.letter_id)
+    # No redirect after passing on the signature: that ends a code session, which could open no further page.
+    page = render_template(
+        "signoffs/sign_delegate.html",
+        stage=stage,
+        form=form,
+        problems=problems,
+        for_works=for_works,
+        sent=sent,
+    )
+    return page, 422 if problems or form.errors else 200

@@ -1,0 +1,128 @@
+"""The page for comments on a draft, and for a colleague who only uploads the works list.
+
+A personal link shows it without a code, and carries a first comment through the code page.
+"""
+
+from __future__ import annotations
+
+from flask import flash, redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.errors import FieldError, PortalError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.drafting.discussion.policy import build_passage_path
+from portal.signoffs.answers import draft_page, participation
+from portal.signoffs.answers.draft_page import DraftPage
+from portal.signoffs.forms.drafts import DraftForm
+from portal.signoffs.forms.links import LinkTask
+from portal.signoffs.requests.service import LinkView
+from portal.signoffs.views import code_step, link_auth
+from portal.signoffs.views.answers import choose_text_language
+from portal.signoffs.views.base import bp, to_form_errors
+from portal.web.access import route
+from portal.web.context import current_actor, current_language
+
+_TASK_ENDPOINTS = {LinkTask.works: "signoffs.upload_works", LinkTask.delegate: "signoffs.delegate"}
+_WORKS_ONLY_MESSAGE = msg("You cannot sign because you have been asked only to provide the works list.")
+_VOTE_ENDED_MESSAGE = msg(
+    "Your answer was not sent, because the letter has been revised. You will receive a new request to sign."
+)
+
+
+@route(bp, "/drafts/<letter_id>/current", Permission.round_read, methods=("GET", "POST"))
+def letter(letter_id: str) -> ResponseReturnValue:
+    """Show the acting company the letter's current stage. Posting adds a comment, or opens the discussion."""
+    act = current_actor()
+    if act.is_staff:
+        return redirect(url_for("drafting.letter", letter_id=letter_id), 303)
+    stage, form = db.read(participation.get_own_stage, act, letter_id=letter_id), DraftForm()
+    if act.grant is not None and form.validate_on_submit():
+        return _continue(letter_id, form)
+    if act.grant is not None and (stage.round is None or act.grant.for_works or form.errors):
+        return _render_own_page(letter_id, form)
+    if stage.round is None:
+        return redirect(url_for("drafting.letter", letter_id=letter_id), 303)
+    return redirect(url_for("signoffs.sign", round_id=stage.round.id), 303)
+
+
+def is_draft_link(opened: LinkView) -> bool:
+    """Return True if these pages serve the link. They also take a comment if a vote has just opened."""
+    return opened.round is None or opened.for_works or "comment" in request.form
+
+
+def respond_to_link(opened: LinkView, token: str, *, with_code: bool) -> ResponseReturnValue:
+    """Show the page without a code, email a code, or (*with_code*) check it and do what was asked."""
+    form, action = DraftForm(), request.form.get("do")
+    is_holder = link_auth.is_holder(opened)
+    if request.method == "GET" and (is_holder or link_auth.has_own_seat(opened)):
+        return redirect(url_for("signoffs.letter", letter_id=opened.letter_id), 303)
+    if "decision" in request.form:
+        reason = _WORKS_ONLY_MESSAGE if opened.for_works else _VOTE_ENDED_MESSAGE
+        return _render_link_page(opened, token, form, (FieldError("", reason),))
+    if not form.validate_on_submit() or action == "change" or (opened.needs_sign_in and not is_holder):
+        return _render_link_page(opened, token, form)
+    if not is_holder:
+        if not with_code or action == "resend":
+            return code_step.send_code(opened, token, form, resent=with_code)
+        if page := code_step.enter_code(opened, token, form):
+            return page
+    return _continue(opened.letter_id, form)
+
+
+def _continue(letter_id: str, form: DraftForm) -> ResponseReturnValue:
+    """Do what the holder of the request asked for."""
+    act, task = current_actor(), LinkTask(form.task.data)
+    stage = db.read(participation.get_own_stage, act, letter_id=letter_id)
+    is_signer = act.may(Permission.signoff_place)
+    try:
+        if is_signer and form.has_comment:
+            return _add_comment(form)
+        if is_signer and task is LinkTask.comment:
+            db.run(participation.join_letter, act, letter_id=letter_id)
+            return redirect(url_for("drafting.revision", revision_id=stage.revision_id), 303)
+    except PortalError as error:
+        return _render_own_page(letter_id, form, to_form_errors(error))
+    is_offered = stage.is_open(act.at) and (stage.collects_works if task is LinkTask.works else is_signer)
+    endpoint = _TASK_ENDPOINTS.get(task) if is_offered else None
+    return redirect(url_for(endpoint or "signoffs.letter", letter_id=letter_id), 303)
+
+
+def _add_comment(form: DraftForm) -> ResponseReturnValue:
+    revision_id = form.draft.data or ""
+    db.run(
+        draft_page.comment_on_letter,
+        current_actor(),
+        revision_id=revision_id,
+        language=form.language.data or "",
+        place=form.place,
+        text=form.comment.data,
+    )
+    flash(msg("Submitted. You can follow any updates on this page.").render(current_language()), "done")
+    return redirect(build_passage_path(revision_id, form.place), 303)
+
+
+def _render_own_page(
+    letter_id: str, form: DraftForm, problems: tuple[FieldError, ...] = ()
+) -> ResponseReturnValue:
+    page = db.read(draft_page.get_own_page, current_actor(), letter_id=letter_id)
+    return _render(page, form, problems, here=url_for("signoffs.letter", letter_id=letter_id))
+
+
+def _render_link_page(
+    opened: LinkView, token: str, form: DraftForm, problems: tuple[FieldError, ...] = ()
+) -> ResponseReturnValue:
+    page = db.read(draft_page.get_link_page, current_actor(), link=opened)
+    return _render(page, form, problems, here=url_for("signoffs.link", token=token), token=token)
+
+
+def _render(
+    page: DraftPage, form: DraftForm, problems: tuple[FieldError, ...], *, here: str, token: str | None = None
+) -> ResponseReturnValue:
+    form.show(page.revision.id, page.revision.document, choose_text_language(page.revision.document))
+    form.part.data = form.part.data or request.args.get("part", "")
+    html = render_template(
+        "signoffs/draft.html", page=page, form=form, problems=problems, here=here, token=token
+    )
+    return html, 422 if problems or form.errors else 200
