@@ -13,12 +13,14 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log, recovery
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
+from portal.drafting import follow_ups
 from portal.letters.models import (
     IN_FORCE_STATES,
     TRANSITIONS,
@@ -29,11 +31,12 @@ from portal.letters.models import (
     IssueState,
 )
 from portal.letters.preflight.publication import require_publication_confirmed
-from portal.letters.register import queries
+from portal.letters.register import emails, queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.public_text import check_public_text
 from portal.letters.register.withdrawals import WithdrawalSummary, get_edition_withdrawals
 from portal.members import service as members
+from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers import merged_entries
 
@@ -169,16 +172,19 @@ class PublicLetterPage:
 
 
 def publish_issue(session: Session, act: Actor, *, issue_id: str, confirmed: bool = False) -> IssueView:
-    """Publish the public edition. Raise `Conflict` if it is under embargo or cannot be published.
+    """Publish the public edition, and email staff and everyone who was asked to sign.
 
-    *confirmed* is required if publishing contradicts the letter's publication choice.
+    *confirmed* is required if publishing contradicts the letter's publication choice. Raise `Conflict` if the
+    letter is under embargo or cannot be published.
     """
     require_permission(act, Permission.letter_publish)
     require_predecessors_published(session, db.lock_row(session, Issue, issue_id))
     if (until := get_embargo_end(session, issue_id)) is not None and act.at < until:
         raise Conflict(msg("To publish this letter now, cancel the embargo first."))
     require_publication_confirmed(session, issue_id, confirmed=confirmed)
-    return _transition_issue(session, act, issue_id, IssueState.published)
+    row = _transition_issue(session, act, issue_id, IssueState.published)
+    emails.notify_status_change(session, act, row)
+    return build_issue_view(session, row)
 
 
 def get_embargo_end(session: Session, issue_id: str) -> datetime | None:
@@ -229,8 +235,9 @@ def withdraw_issue(
 ) -> IssueView:
     """Mark the letter as withdrawn in the register, with a reason. Nothing is deleted.
 
-    With a *successor* from `list_successors`, mark it as superseded instead. Raise `Conflict` if the reason,
-    the successor or the state change is invalid.
+    With a *successor* from `list_successors`, mark it as superseded instead. A supplement that has no number
+    yet is abandoned with its vote. Staff and everyone who was asked to sign the letter or a supplement are
+    emailed. Raise `Conflict` if the reason, the successor or the state change is invalid.
     """
     require_permission(act, Permission.letter_withdraw, about=step_up_binding(issue_id))
     if not reason.strip():
@@ -239,13 +246,26 @@ def withdraw_issue(
         )
     if (row := session.get(Issue, issue_id)) and (error := check_public_text(session, row, reason)):
         raise Conflict(error)
-    if not successor:
-        return _transition_issue(session, act, issue_id, IssueState.withdrawn, reason.strip())
-    if successor not in list_successors(session, act, issue_id=issue_id):
+    if successor and successor not in list_successors(session, act, issue_id=issue_id):
         raise Conflict(
             msg("The replacement must be a later letter from this campaign and must still be in effect.")
         )
-    return _transition_issue(session, act, issue_id, IssueState.superseded, reason.strip(), successor)
+    state = IssueState.superseded if successor else IssueState.withdrawn
+    row = _transition_issue(session, act, issue_id, state, reason.strip(), successor or None)
+    emails.notify_status_change(session, act, row, _end_supplements(session, act, row))
+    return build_issue_view(session, row)
+
+
+def _end_supplements(session: Session, act: Actor, row: Issue) -> list[str]:
+    """Abandon the letter's supplements that have no number. Return every supplement's rounds in order."""
+    campaigns.lock_campaign(session, row.campaign_id)  # Wait if a supplement is being sent or numbered.
+    round_ids = []
+    for letter_id in follow_ups.list_supplement_ids(session, row.campaign_id, row.reference):
+        if queries.find_live_issue(session, letter_id) is None:
+            signoffs.abandon_letter(session, act, letter_id=letter_id, notify=False)
+        rounds = sorted(tally.list_letter_rounds(session, letter_id), key=lambda view: view.number)
+        round_ids += [view.id for view in rounds]
+    return round_ids
 
 
 def list_successors(session: Session, act: Actor, *, issue_id: str) -> tuple[str, ...]:
@@ -271,7 +291,7 @@ def _transition_issue(
     new: IssueState,
     reason: str = "",
     successor: str | None = None,
-) -> IssueView:
+) -> Issue:
     issue = db.lock_row(session, Issue, issue_id)
     description = msg("Letter %(reference)s", reference=issue.reference)
     issue.state = transition(TRANSITIONS, issue.state, new, description)
@@ -287,7 +307,7 @@ def _transition_issue(
         {"reference": issue.reference, **({"successor": successor} if successor else {})},
     )
     session.flush()
-    return build_issue_view(session, issue)
+    return issue
 
 
 # --- Queries ---

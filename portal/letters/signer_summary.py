@@ -9,17 +9,26 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.permissions import Permission
+from portal.drafting import service as drafting
 from portal.letters import service, supplements
-from portal.letters.models import IN_FORCE_STATES
 from portal.letters.register import queries
 from portal.signoffs.dto import RoundView
 
 
 @dataclass(frozen=True)
-class SignerSummary:
-    """The stage of an issued letter. Times are UTC.
+class LetterWithdrawal:
+    """When (UTC) the association withdrew a letter and, if the reader may know, why."""
 
-    A supplement ends with its letter, so ``ended_at``, ``end_reason`` and ``successor`` may be the letter's.
+    reference: str
+    at: datetime
+    reason: str | None
+    successor: str | None
+
+
+@dataclass(frozen=True)
+class SignerSummary:
+    """An issued letter as a company sees it. Times are UTC.
+
     ``edition`` is the fullest one that the company may read, or None if the reader has not been identified.
     """
 
@@ -27,11 +36,23 @@ class SignerSummary:
     reference: str
     issued_at: datetime
     published_at: datetime | None
-    ended_at: datetime | None
-    end_reason: str | None
-    successor: str | None
     edition: str | None = None
     can_remove_name: bool = False
+
+
+def find_letter_withdrawal(session: Session, letter_id: str, *, with_reason: bool) -> LetterWithdrawal | None:
+    """Return the withdrawal of a letter, or of the letter that it supplements. The caller checks access.
+
+    Without *with_reason*, the reason is included only if the public page shows it.
+    """
+    row = queries.find_live_issue(session, letter_id)
+    original = drafting.load_letter(session, letter_id).supplements
+    if original and (row is None or row.ended_at is None):
+        row = queries.get_issue_by_reference(session, original.reference)
+    if row is None or row.ended_at is None:
+        return None
+    reason = row.end_reason if with_reason or row.published_at else None
+    return LetterWithdrawal(row.reference, row.ended_at, reason, row.successor)
 
 
 def find_signer_summary(
@@ -45,12 +66,7 @@ def find_signer_summary(
     row = queries.find_live_issue(session, round_.letter_id)
     if row is None or row.round_id != round_.id or row.sealed_at is None:
         return None
-    original = service.build_issue_view(session, row).supplements if row.state in IN_FORCE_STATES else None
-    ending = queries.get_issue_by_reference(session, original) if original else row
-    reason = ending.end_reason if for_member or ending.published_at else None
-    summary = SignerSummary(
-        row.id, row.reference, row.reserved_at, row.published_at, ending.ended_at, reason, ending.successor
-    )
+    summary = SignerSummary(row.id, row.reference, row.reserved_at, row.published_at)
     if not for_member:
         return summary
     return replace(

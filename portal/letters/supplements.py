@@ -39,8 +39,8 @@ MAX_TEXT: Final = 2_000
 class SupplementOptions:
     """The additions that are possible for an issued letter.
 
-    ``unsigned`` holds the names of participants that have not signed. ``pending`` is the ID of the supplement
-    in progress. ``unentered`` is the number of withdrawals that have no notice yet.
+    ``unsigned`` holds the names of the members that were asked and have not signed. ``pending`` is the ID of
+    the supplement in progress. ``unentered`` is the number of withdrawals that have no notice yet.
     """
 
     issue: service.IssueView
@@ -75,7 +75,8 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
     force, is itself a supplement, or has nobody left to join it.
     """
     require_permission(act, Permission.letter_create)
-    view = service.get_issue(session, act, issue_id)
+    row = db.lock_row(session, Issue, issue_id)  # A withdrawal must find the supplement in order to end it.
+    view = service.build_issue_view(session, row)
     service.require_in_force(view)
     if view.supplements:
         raise Conflict(
@@ -84,7 +85,6 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
             )
         )
     campaigns.lock_campaign(session, view.campaign_id)
-    row = session.get_one(Issue, issue_id)
     if pending := _find_pending_supplement(session, row):
         return pending
     if not _list_unsigned_ids(session, row):
@@ -124,7 +124,7 @@ def _list_unsigned_ids(session: Session, row: Issue) -> list[str]:
     return [
         participant.member_id
         for participant in participants
-        if participant.state == "joined" and participant.member_id not in signed
+        if participant.state in {"joined", "invited"} and participant.member_id not in signed
     ]
 
 

@@ -83,6 +83,8 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "signoffs/number_cancelled": msg("Letter cancelled after it was numbered"),
     "signoffs/quorum_lost": msg("Quorum no longer met"),
     "letters/issued": msg("Letter issued"),
+    "letters/published": msg("Letter published"),
+    "letters/withdrawn": msg("Letter withdrawn"),
     "identity/reset": msg("Password reset"),
     "identity/no_password": msg("Password reset (no password set)"),
     "identity/password_changed": msg("Password change notice"),

@@ -20,6 +20,7 @@ from portal.sending.matching import match_signers
 from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.roll import build_roll
 
 
 def create_campaign(
@@ -111,12 +112,20 @@ def delete_signers(session: Session, letter_id: str) -> None:
 
 
 def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signer, ...]:
-    """Return the stored list or, if there is none, the letter's current signers."""
+    """Return the stored list or, if there is none, the letter's current signers.
+
+    A new supplement starts with the original letter's signers for the companies that have not signed.
+    """
     require_permission(act, Permission.round_open)
     query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)
     if rows := session.scalars(query.order_by(PlannedSigner.number)).all():
         return tuple(Signer(row.company, row.name, row.email, row.picked_id) for row in rows)
     asked = requests.list_letter_requests(session, act, letter_id=letter_id)
+    letter = drafting.load_letter(session, letter_id)
+    if letter.supplements and not asked:
+        known = requests.list_requests(session, act, round_id=letter.supplements.round_id)
+        unsigned = {line.member_id for line in build_roll(session, letter, include_invited=True)}
+        asked = {member_id: known[member_id] for member_id in unsigned & known.keys()}
     return tuple(
         Signer(member.names.get(member.language, ""), request.name, request.email, member.member_id)
         for member in sorted(members.roll_members(session, asked), key=lambda member: member.member_id)

@@ -8,8 +8,9 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.correspondence import forms, service
+from portal.correspondence import forms
 from portal.correspondence.views.base import FormRedisplay, bp, submit_form
+from portal.letters import service as letters
 from portal.letters import supplements as letter_supplements
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -43,14 +44,14 @@ def joining(issue_id: str) -> ResponseReturnValue:
     """Start a supplement through which more members can join the letter."""
     letter_id = db.run(letter_supplements.start_supplement, current_actor(), issue_id=issue_id)
     return flash_and_redirect(
-        msg("The supplement is ready for a vote."), "signoffs.open", letter_id=letter_id
+        msg("The supplement is ready for a vote."), "sending.review", letter_id=letter_id
     )
 
 
 @route(bp, "/issues/<issue_id>/name", Permission.name_withdraw, methods=("GET", "POST"))
 def withdraw_name(issue_id: str) -> ResponseReturnValue:
     """Let a member remove its name from the letter's public page."""
-    issue = db.read(service.get_correspondence_issue, current_actor(), issue_id=issue_id)
+    issue = db.read(letters.get_issue, current_actor(), issue_id)
     form = forms.NameRemovalForm().binds(issue_id)
     result = submit_form(
         form, lambda: db.run(letter_supplements.withdraw_name, form.prove(), issue_id=issue_id)
@@ -61,5 +62,7 @@ def withdraw_name(issue_id: str) -> ResponseReturnValue:
         )
         return page, result.status
     return flash_and_redirect(
-        msg("Your company’s name has been removed from the public page."), "letters.show", issue_id=issue_id
+        msg("Your company’s name has been removed from the public page."),
+        "signoffs.sign",
+        round_id=issue.round_id,
     )

@@ -49,11 +49,17 @@ from portal.letters.preflight.publication import find_publication_choice
 from portal.letters.record import images
 from portal.letters.record import schema as records
 from portal.letters.record.editions import project_record
-from portal.letters.register.queries import find_live_issue
+from portal.letters.register.queries import find_live_issue, get_issue_by_reference
 from portal.letters.seal.long_term import collect_letter_statuses
 from portal.letters.seal.revocation import has_revocation_source
 from portal.letters.seal.signer import SealKeyError, seal_pdf
-from portal.letters.service import EditionView, IssueView, build_issue_view, find_letter_issue
+from portal.letters.service import (
+    EditionView,
+    IssueView,
+    build_issue_view,
+    find_letter_issue,
+    require_in_force,
+)
 from portal.letters.verification.steps import ISSUED_ENTRY_KIND
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -156,6 +162,8 @@ def _reserve(
     *,
     accept_overdue: bool,
 ) -> IssueView:
+    if original := drafting.load_letter(session, letter_id).supplements:
+        require_in_force(build_issue_view(session, get_issue_by_reference(session, original.reference)))
     frozen = closing.freeze_for_issue(session, act, letter_id=letter_id, changes_digest=changes_digest)
     existing = find_live_issue(session, letter_id)
     if existing is not None:

@@ -12,7 +12,12 @@ from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.letters.issuance.signer_preview import render_signer_preview
-from portal.letters.signer_summary import SignerSummary, find_signer_summary
+from portal.letters.signer_summary import (
+    LetterWithdrawal,
+    SignerSummary,
+    find_letter_withdrawal,
+    find_signer_summary,
+)
 from portal.letters.views.base import bp, current_installation
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -29,6 +34,17 @@ def issued_letter_of(round_: RoundView, for_member: bool) -> SignerSummary | Non
     if round_.frozen_at is None:
         return None
     return db.read(find_signer_summary, current_actor(), round_=round_, for_member=for_member)
+
+
+@bp.app_template_global()
+def letter_withdrawal_of(round_: RoundView, with_reason: bool) -> LetterWithdrawal | None:
+    """Return the withdrawal of the round's letter, or of the letter that it supplements, if any."""
+    if round_.frozen_at is None and not round_.superseded:
+        return None
+    return db.read(
+        lambda session, _act: find_letter_withdrawal(session, round_.letter_id, with_reason=with_reason),
+        current_actor(),
+    )
 
 
 @route(bp, "/rounds/<round_id>/preview.pdf", Permission.round_read)

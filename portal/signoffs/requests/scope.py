@@ -47,6 +47,7 @@ _ENDPOINTS: Final[Mapping[str, str]] = {
     ),
     "members": "logo logo_image",
     "evidence": "index file",
+    "letters": "make_bundle",
     "campaigns": "show",
     "desk": "campaign letter",
     "errands": "show file seen stop",

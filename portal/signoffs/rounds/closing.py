@@ -221,8 +221,8 @@ def _mark_cancelled(
     return view
 
 
-def abandon_letter(session: Session, act: Actor, *, letter_id: str) -> None:
-    """Abandon a letter, cancelling any open round on it and notifying the members.
+def abandon_letter(session: Session, act: Actor, *, letter_id: str, notify: bool = True) -> None:
+    """Abandon a letter and cancel any open round on it. Without *notify*, the caller tells the members.
 
     Raises `Conflict` if the letter already has a reference number.
     """
@@ -236,7 +236,7 @@ def abandon_letter(session: Session, act: Actor, *, letter_id: str) -> None:
     drafting.mark_letter_abandoned(session, act, letter_id=letter_id)
     for row in rows:
         if row.state is RoundState.open:
-            _mark_cancelled(session, act, row, CloseCode.abandoned)
+            _mark_cancelled(session, act, row, CloseCode.abandoned, notify=notify)
 
 
 def take_snapshot(session: Session, act: Actor, row: Round, event: SnapshotEvent) -> None:

@@ -1,0 +1,76 @@
+"""Email staff and everyone who was asked to sign when a letter is published or withdrawn."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.identity.people.email_addresses import address_key
+from portal.letters.models import Issue
+from portal.members import service as members
+from portal.notifications import outbox
+from portal.signoffs import tally
+from portal.signoffs.emails import build_link_secret
+from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
+
+
+def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | None, members.Recipient]]:
+    """Yield everyone who is emailed about a round's letter, with their member's id or None for staff."""
+    for seat in members.list_active_seats(session, None):
+        yield None, members.Recipient(seat.id, seat.email, seat.language, seat.person_name, {})
+    roll = members.include_merge_targets(
+        session, (line.member_id for line in tally.get_roll(session, round_id))
+    )
+    for member_id, recipients in list_round_recipients(session, round_id, roll).items():
+        for recipient in recipients:
+            yield member_id, recipient
+
+
+def build_letter_context(issue: Issue, recipient: members.Recipient) -> dict[str, Any]:
+    """Return what every email about an issued letter says: the letter, its addressees and the reader."""
+    addressee = issue.record["addressee"]
+    return {
+        "reference": issue.reference,
+        "issue_id": issue.id,
+        "subject": issue.record["subject"],
+        "addressees": [addressee["names"], *addressee.get("recipients", ())],
+        "member": dict(recipient.member_names),
+        "reader": recipient.person_name,
+        "by_link": isinstance(recipient, RequestedSigner),
+    }
+
+
+def notify_status_change(
+    session: Session, act: Actor, issue: Issue, supplement_round_ids: Sequence[str] = ()
+) -> None:
+    """Queue the news that the letter was published, or else that it was withdrawn, once per recipient.
+
+    *supplement_round_ids*, oldest first, adds the recipients of the letter's supplements. Someone who was
+    asked more than once for the same company gets the link to the latest round.
+    """
+    template = "letters/published" if issue.ended_at is None else "letters/withdrawn"
+    recipients = {
+        (member_id, address_key(recipient.email)): (recipient, round_id)
+        for round_id in (issue.round_id, *supplement_round_ids)
+        for member_id, recipient in iter_recipients(session, round_id)
+    }
+    for (member_id, _), (recipient, round_id) in recipients.items():
+        outbox.enqueue_message(
+            session,
+            act,
+            key=f"{template}:{issue.id}:{recipient.id}",
+            to=recipient.email,
+            language=recipient.language,
+            template=template,
+            context={
+                **build_letter_context(issue, recipient),
+                "reason": issue.end_reason,
+                "successor": issue.successor,
+                "has_supplement": round_id != issue.round_id,
+                "page": f"/rounds/{round_id}/sign" if member_id else f"/issues/{issue.id}",
+            },
+            secret=build_link_secret(session, act, recipient),
+        )
