@@ -13,6 +13,7 @@ from flask import g, has_request_context, request
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns.member_emails import configure_link_holders
 from portal.config import Settings
 from portal.core.actor import Actor, FactorKind, StepUpProof, get_code_request_id, system_actor
 from portal.core.assurance import Assurance
@@ -37,6 +38,7 @@ from portal.privacy.purge import read_retention_period
 from portal.signoffs.receipts.checkpoint import build_checkpoint_context
 from portal.signoffs.requests import codes, failed_emails, scope
 from portal.signoffs.requests.grants import GrantedRole
+from portal.signoffs.requests.link_holders import find_link_holders
 from portal.signoffs.rounds.preflight import PlannedLetter, configure_preflight
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.views import link_auth
@@ -284,6 +286,11 @@ def install_preflight(house: Installation) -> None:
         return preflight.to_check_results(preflight.check_planned_letter(session, act, planned, house=house))
 
     configure_preflight(check)
+
+
+def install_link_holders() -> None:
+    """Make the emails about works and drafts reach the people who act through a personal link."""
+    configure_link_holders(find_link_holders)
 
 
 def create_mailer(house: Installation) -> mailer.Mailer:

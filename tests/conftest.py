@@ -17,6 +17,7 @@ from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
 
 from portal import db
+from portal.campaigns.member_emails import configure_link_holders
 from portal.config import ROOT
 from portal.core.actor import Actor, StepUpProof
 from portal.core.ids import new_id
@@ -113,10 +114,11 @@ def a_mailer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True, scope="module")
-def no_preflight_left_behind() -> Iterator[None]:
-    """Remove the preflight that an application installed, so that it does not affect the next module."""
+def no_hooks_left_behind() -> Iterator[None]:
+    """Remove the hooks that an application installed, so that they do not affect the next module."""
     yield
     configure_preflight(None)
+    configure_link_holders(None)
 
 
 @pytest.fixture(scope="session")

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import chain
 
 from sqlalchemy.orm import Session
 
 from portal.campaigns import service as campaigns
+from portal.campaigns.member_emails import list_link_holders, notify_people
 from portal.core.actor import Actor
 from portal.members import service as members
-from portal.notifications import outbox
 
 
 def notify_revision_published(
@@ -21,10 +22,18 @@ def notify_revision_published(
     number: int,
     subject: Mapping[str, str],
     note: str,
+    letter_id: str | None = None,
 ) -> None:
-    """Invite the users of every member that takes part in the campaign to read a new revision."""
-    participants = campaigns.list_participants(session, campaign_id)
-    joined = [entry.member_id for entry in participants if entry.state == "joined"]
+    """Invite the users of every member that takes part in the campaign to read a new revision.
+
+    With *letter_id*, also invite the signers who hold a link to that letter, unless their member opted out.
+    """
+    states = {entry.member_id: entry.state for entry in campaigns.list_participants(session, campaign_id)}
+    joined = [member_id for member_id, state in states.items() if state == "joined"]
+    asked = [member_id for member_id, state in states.items() if state in {"invited", "joined"}]
+    seats = chain.from_iterable(members.get_active_seats_by_member(session, joined).values())
+    holders = list_link_holders(session, campaign_id, asked) if letter_id else ()
+    signers = [holder for holder in holders if holder.letter_id == letter_id and not holder.for_works]
     context = {
         "campaign_id": campaign_id,
         "revision_id": revision_id,
@@ -32,14 +41,6 @@ def notify_revision_published(
         "subject": dict(subject),
         "note": note,
     }
-    for seats in members.get_active_seats_by_member(session, joined).values():
-        for seat in seats:
-            outbox.enqueue_message(
-                session,
-                act,
-                key=f"drafting/published:{revision_id}:{seat.id}",
-                to=seat.email,
-                language=seat.language,
-                template="drafting/published",
-                context={**context, "reader": seat.person_name, "member": dict(seat.member_names or {})},
-            )
+    notify_people(
+        session, act, [*seats, *signers], template="drafting/published", about=revision_id, context=context
+    )

@@ -215,6 +215,11 @@ def list_letters(session: Session, act: Actor, *, campaign_id: str) -> tuple[Let
     return views if act.is_staff else tuple(view for view in views if view.revisions)
 
 
+def list_active_letter_ids(session: Session, campaign_id: str) -> list[str]:
+    """Return the ids of the campaign's letters that were not discarded, newest first. No access check."""
+    return [row.id for row in _select_campaign_letters(session, campaign_id) if row.abandoned_at is None]
+
+
 @db.prepared_query
 def _select_campaign_letters(campaign_id: str) -> sa.Select[Letter]:
     return sa.select(Letter).where(Letter.campaign_id == campaign_id).order_by(Letter.number.desc())
@@ -361,10 +366,12 @@ def publish_revision(
     note: str,
     kind: RevisionKind = RevisionKind.material,
     notify: bool = True,
+    notify_signers: bool = True,
 ) -> RevisionView:
     """Publish the working copy as the next revision. *versions* are those that the user reviewed.
 
-    With *notify*, the members that take part are emailed a link to it.
+    With *notify*, the members that take part are emailed a link to it. So are the signers who hold a personal
+    link, unless the caller clears *notify_signers* because it sends them a request of its own.
 
     Raises `StaleDataError` if the working copy has changed since, and `ValidationError` for an invalid text
     or note. Raises `Conflict` if the text equals the latest revision or is held by counsel.
@@ -399,6 +406,7 @@ def publish_revision(
             number=revision.number,
             subject=document.subject,
             note=note,
+            letter_id=letter_id if notify_signers else None,
         )
     return revision
 

@@ -327,7 +327,9 @@ def _publish(session: Session, act: Actor, review: Review, note: str, *, notify:
     letter_id = review.letter.id
     copy = drafting.get_working_copy(session, act, letter_id=letter_id)
     versions = {language: text.version for language, text in copy.items()}
-    drafting.publish_revision(session, act, letter_id=letter_id, versions=versions, note=note, notify=notify)
+    drafting.publish_revision(
+        session, act, letter_id=letter_id, versions=versions, note=note, notify=notify, notify_signers=False
+    )
     _close_due_rounds(session, act, letter_id, notify=notify)
 
 

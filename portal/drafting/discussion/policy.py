@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.member_emails import LinkHolder, list_link_holders, notify_people
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
 from portal.core.errors import FieldError, NotFound, ValidationError
@@ -42,8 +43,9 @@ from portal.drafting.visibility import (
     filter_readable_ids,
     get_initial_sharing,
 )
+from portal.identity import service as identity
+from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
-from portal.notifications import outbox
 
 MAX_COMMENT_LENGTH = 4_000
 """Maximum length of a comment or reason, in characters."""
@@ -296,29 +298,27 @@ def notify_author(
     letter: LetterView,
     context: Mapping[str, Any],
 ) -> None:
-    """Email the member's user who wrote *row*, if they still have a seat and are not the actor.
+    """Email the person who wrote *row*, if they still have a seat or a personal link and are not the actor.
 
     *about* is part of the message's deduplication key.
     """
-    if row.member_id is None or row.written_by == act.person_id:
+    if row.member_id is None or row.written_by is None or row.written_by == act.person_id:
         return
-    for seat in members.list_active_seats(session, row.member_id):
-        if seat.person_id == row.written_by:
-            outbox.enqueue_message(
-                session,
-                act,
-                key=f"{template}:{about}:{seat.id}",
-                to=seat.email,
-                language=seat.language,
-                template=template,
-                context={
-                    "member": dict(seat.member_names or {}),
-                    "reader": seat.person_name,
-                    "subject": dict(letter.title),
-                    "path": build_passage_path(row.revision_id, (row.section_id, row.block_id)),
-                    **context,
-                },
-            )
+    author = address_key(identity.get_people(session, [row.written_by])[row.written_by].email)
+    holders = list_link_holders(session, letter.campaign_id, [row.member_id])
+    people: list[members.SeatView | LinkHolder] = [
+        *members.list_active_seats(session, row.member_id),
+        *sorted(holders, key=lambda holder: holder.letter_id != letter.id),
+    ]
+    path = build_passage_path(row.revision_id, (row.section_id, row.block_id))
+    notify_people(
+        session,
+        act,
+        (person for person in people if address_key(person.email) == author),
+        template=template,
+        about=about,
+        context={"subject": dict(letter.title), "path": path, **context},
+    )
 
 
 def build_passage_path(revision_id: str, place: PassageLocation) -> str:

@@ -10,10 +10,10 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns.member_emails import list_link_holders, notify_people
 from portal.core.actor import Actor
 from portal.core.permissions import POLICY, Permission
 from portal.members import service as members
-from portal.notifications import outbox
 from portal.works.claim_rules import MemberClaimStatus, claim_status_for_member
 from portal.works.claims.decisions import split_fingerprint
 from portal.works.claims.derivation import derive_member_claims
@@ -49,21 +49,16 @@ def _queue_emails(
     session: Session, act: Actor, *, submission_id: str, campaign_id: str, asked: Mapping[str, int]
 ) -> None:
     for member_id, count in asked.items():
-        for seat in members.list_active_seats(session, member_id, *POLICY[Permission.claim_mark].roles):
-            outbox.enqueue_message(
-                session,
-                act,
-                key=f"works/claimed:{submission_id}:{seat.id}",
-                to=seat.email,
-                language=seat.language,
-                template="works/claimed",
-                context={
-                    "campaign_id": campaign_id,
-                    "count": count,
-                    "member": dict(seat.member_names or {}),
-                    "reader": seat.person_name,
-                },
-            )
+        seats = members.list_active_seats(session, member_id, *POLICY[Permission.claim_mark].roles)
+        holders = list_link_holders(session, campaign_id, [member_id])
+        notify_people(
+            session,
+            act,
+            [*seats, *(holder for holder in holders if not holder.for_works)],
+            template="works/claimed",
+            about=submission_id,
+            context={"campaign_id": campaign_id, "count": count},
+        )
 
 
 def _count_new_claims(

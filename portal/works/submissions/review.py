@@ -9,6 +9,7 @@ from sqlalchemy.orm import Session
 
 from portal.audit import log
 from portal.campaigns import service as campaigns
+from portal.campaigns.member_emails import list_link_holders, notify_people
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_bytes
 from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
@@ -16,7 +17,6 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import POLICY, Permission
 from portal.core.state_machine import transition
 from portal.members import service as members
-from portal.notifications import outbox
 from portal.works import remarks
 from portal.works.dto import NumberedRow, SubmissionView
 from portal.works.lists.service import (
@@ -150,25 +150,16 @@ def return_submission(
 
 
 def _notify_returned(session: Session, act: Actor, row: WorksList, submission_id: str, sent: int) -> None:
-    """Email each of the member's users who can edit the list."""
-    for seat in members.list_active_seats(session, row.member_id):
-        if not can_edit_works(seat.roles):
-            continue
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"works/returned:{submission_id}:{seat.id}",
-            to=seat.email,
-            language=seat.language,
-            template="works/returned",
-            context={
-                "campaign_id": row.campaign_id,
-                "reason": row.reason,
-                "remarks": sent,
-                "member": dict(seat.member_names or {}),
-                "reader": seat.person_name,
-            },
-        )
+    """Email each of the member's people who can edit the list."""
+    seats = [seat for seat in members.list_active_seats(session, row.member_id) if can_edit_works(seat.roles)]
+    notify_people(
+        session,
+        act,
+        [*seats, *list_link_holders(session, row.campaign_id, [row.member_id])],
+        template="works/returned",
+        about=submission_id,
+        context={"campaign_id": row.campaign_id, "reason": row.reason, "remarks": sent},
+    )
 
 
 def can_edit_works(roles: Iterable[Any]) -> bool:

@@ -1,0 +1,80 @@
+"""Email a member's people about a campaign: its users, and those who act through a personal link.
+
+Personal links belong to `portal.signoffs`, which is in a higher layer. `portal.hooks` connects the two.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.identity.people.email_addresses import address_key
+from portal.members import service as members
+from portal.notifications import outbox
+
+
+@dataclass(frozen=True)
+class LinkHolder(members.Recipient):
+    """A signer, or a colleague who was asked only ``for_works``. ``id`` is that of the request."""
+
+    member_id: str
+    letter_id: str
+    for_works: bool
+    build_secret: Callable[[Session, Actor], Mapping[str, str] | None]
+    """Create a new personal link, as the ``secret`` of an email."""
+
+
+LinkHolderFinder = Callable[[Session, str, Collection[str]], Sequence[LinkHolder]]
+
+_finder: LinkHolderFinder | None = None
+
+
+def configure_link_holders(finder: LinkHolderFinder | None) -> None:
+    """Install the implementation of `list_link_holders` for this process."""
+    global _finder  # noqa: PLW0603 - set at startup, like the mailer
+    _finder = finder
+
+
+def list_link_holders(
+    session: Session, campaign_id: str, member_ids: Collection[str]
+) -> Sequence[LinkHolder]:
+    """Return the members' link holders for the campaign's letters, newest letter first. No access check."""
+    return _finder(session, campaign_id, member_ids) if _finder else ()
+
+
+def notify_people(
+    session: Session,
+    act: Actor,
+    people: Iterable[members.SeatView | LinkHolder],
+    *,
+    template: str,
+    about: str,
+    context: Mapping[str, Any],
+) -> None:
+    """Queue one email per member and address, to the first of *people* who has it. *about* names the event.
+
+    A link holder gets a new personal link, which the template shows with ``letter_button``.
+    """
+    unique: dict[tuple[str | None, str], members.SeatView | LinkHolder] = {}
+    for person in people:
+        unique.setdefault((person.member_id, address_key(person.email)), person)
+    for person in unique.values():
+        outbox.enqueue_message(
+            session,
+            act,
+            key=f"{template}:{about}:{person.id}",
+            to=person.email,
+            language=person.language,
+            template=template,
+            context={
+                "member": dict(person.member_names or {}),
+                "reader": person.person_name,
+                "by_link": isinstance(person, LinkHolder),
+                **context,
+            },
+            secret=person.build_secret(session, act) if isinstance(person, LinkHolder) else None,
+        )

@@ -1,0 +1,213 @@
+"""The works and discussion features, for people who act through a personal link and have no account."""
+
+import io
+import re
+from urllib.parse import urlsplit
+
+import lxml.html
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.drafting import service as drafting
+from portal.drafting.discussion import comments, proposals
+from portal.drafting.imports.reader import import_text
+from portal.drafting.text.edits import make_rewording
+from portal.drafting.visibility import Audience
+from portal.notifications import delivery, mailer
+from portal.notifications.models import Message
+from portal.sending import service as sending
+from portal.sending.signers import parse_signers
+from portal.signoffs.answers import participation
+from portal.signoffs.requests import links, scope
+from portal.signoffs.requests import service as requests
+from portal.web.access import PUBLIC, get_endpoint_access
+from portal.works import service as works
+from portal.works.fields.work import WorkKind, WorkRow
+from tests.application.small_app import submit
+from tests.sending.conftest import LETTER
+from tests.signoffs.requests.helpers import client_with, configure, enter, latest_token, visitor
+from tests.signoffs.requests.test_access import actor_at
+
+JANE, OMAR, YUI = "jane@acme.example", "omar@acme.example", "yui@aozora.example"
+LINES = f"ACME, Jane Smith, {JANE}\nAozora Ltd, Yui Ono, {YUI}"
+
+
+class Holder:
+    """A person who has opened their link and entered a code."""
+
+    def __init__(self, app, office, token):
+        self.session = enter(token)
+        self.client = client_with(app, self.session)
+        self.home = f"/campaigns/{office.letter.campaign_id}/works"
+        self.act = actor_at(app, self.session, self.home)
+        self.scope = {"campaign_id": office.letter.campaign_id, "member_id": self.act.member_id}
+        db.run(participation.join_letter, self.act, letter_id=office.letter.id)
+
+    def submit_list(self, *titles):
+        db.run(
+            works.replace_rows,
+            self.act,
+            **self.scope,
+            rows=[WorkRow(title, kind=WorkKind.film, published="2013") for title in titles],
+        )
+        shown = db.read(works.get_works_list, self.act, **self.scope).version
+        return db.run(works.submit_list, self.act, **self.scope, consent="public", shown=shown)
+
+
+def read_emails(template):
+    """Return the text and the personal link's token of each queued email of this kind, by recipient."""
+    query = sa.select(Message.recipient, Message.context, Message.secret).where(Message.template == template)
+    emails = {}
+    for to, context, secret in db.read(lambda session, _act: session.execute(query).all(), visitor()):
+        assert to not in emails
+        values = {**context, **mailer.get_mailer().decrypt(secret)}
+        text = delivery.render_email(template, "en", values, mailer.get_mailer())[1]
+        emails[to] = text, re.search(r"/sign/([\w-]+)", text)[1]
+    return emails
+
+
+def open_link(token):
+    return db.read(links.open_link, visitor(), token=token)
+
+
+@pytest.fixture
+def holders(app, office):
+    """Send a letter that collects works. Return two signers and the colleague of the first, by address."""
+    values = {"addressee": {"names": {"en": "Ministry"}}, "imported": import_text(LETTER, markdown=True)}
+    office.letter = db.run(sending.create_letter, office.staff, **values, collects_works=True)
+    office.send(LINES)
+    people = {to: Holder(app, office, token) for to, (_, token) in read_emails("signoffs/request").items()}
+    target = {"round_id": people[JANE].act.grant.round_id, "member_id": people[JANE].act.member_id}
+    db.run(requests.request_works, people[JANE].act, **target, name="Omar Diaz", email=OMAR)
+    return {**people, OMAR: Holder(app, office, latest_token())}
+
+
+def discuss(office, author):
+    """Comment on the first paragraph and propose a change to it."""
+    revision = db.read(lambda session, _act: drafting.load_latest_revision(session, office.letter.id), author)
+    section = revision.document.sections["en"][0]
+    place, common = (section.id, section.blocks[0].id), {"revision_id": revision.id, "language": "en"}
+    common["audience"] = Audience.staff
+    comment = db.run(comments.add_comment, author, **common, place=place, quote="", text="Which fees?")
+    change = make_rewording(place, section.blocks[0].text, "Dear Madam,")
+    return comment, db.run(proposals.create_proposals, author, **common, changes=[change], reason="")[0]
+
+
+def test_only_the_author_gets_the_reply_and_the_decision_with_a_working_link(office, holders):
+    comment, proposal = discuss(office, holders[JANE].act)
+    reply = {"text": "Berth fees.", "audience": Audience.participants}
+    db.run(comments.reply_to_comment, office.staff, comment_id=comment.id, **reply)
+    db.run(proposals.decline_proposal, office.staff, proposal_id=proposal.id, reason="Too formal.")
+    for template, expected in (("drafting/answered", "Berth fees."), ("drafting/decided", "Too formal.")):
+        ((to, (text, token)),) = read_emails(template).items()
+        assert (to, open_link(token).name) == (JANE, "Jane Smith")
+        assert expected in text
+
+
+def test_returned_list_reaches_the_signer_and_the_colleague(office, holders):
+    submission = holders[OMAR].submit_list("Alpha Voyage")
+    db.run(
+        works.return_submission,
+        office.staff,
+        **holders[OMAR].scope,
+        submission_id=submission.id,
+        reason="Year?",
+    )
+    names = {to: open_link(token).name for to, (_, token) in read_emails("works/returned").items()}
+    assert names == {JANE: "Jane Smith", OMAR: "Omar Diaz"}
+
+
+def test_claims_reach_the_signers_who_can_answer_them(office, holders):
+    holders[YUI].submit_list("Alpha Voyage")
+    works.notify_new_claims(office.staff, {"submission_id": holders[OMAR].submit_list("Alpha Voyage").id})
+    assert read_emails("works/claimed").keys() == {JANE, YUI}
+
+
+@pytest.mark.parametrize(("assurance", "expected"), [("standard", {JANE, YUI}), ("strict", set())])
+def test_new_revision_is_announced_to_signers_unless_links_no_longer_suffice(
+    office, holders, assurance, expected
+):
+    configure(assurance=assurance)
+    office.edit("keep", "lower")
+    copy = db.read(drafting.get_working_copy, office.staff, letter_id=office.letter.id)
+    versions = {"en": copy["en"].version}
+    db.run(
+        drafting.publish_revision, office.staff, letter_id=office.letter.id, versions=versions, note="Firmer."
+    )
+    assert read_emails("drafting/published").keys() == expected
+
+
+def test_circulating_again_sends_no_second_email_about_the_revision(office):
+    for word in ("keep", "hold"):
+        office.edit(word, "hold" if word == "keep" else "lower")
+        signers = parse_signers(LINES)[0]
+        db.run(
+            sending.circulate_letter,
+            office.staff,
+            letter_id=office.letter.id,
+            signers=signers,
+            note="Firmer.",
+        )
+    assert read_emails("drafting/published") == {}
+
+
+def list_dead_ends(app, client, start):
+    """Follow the links of the works and drafting pages. Return the pages seen and what cannot be used."""
+    adapter, pending, seen, dead = app.url_map.bind("localhost"), list(start), set(), set()
+    while pending:
+        path = pending.pop()
+        endpoint = adapter.match(urlsplit(path).path)[0]
+        with app.app_context():
+            if endpoint in seen or get_endpoint_access(endpoint) == PUBLIC:
+                continue
+        seen.add(endpoint)
+        response = client.get(path, follow_redirects=True)
+        if response.status_code != 200 or response.request.path == "/sign-in":
+            dead.add(endpoint)
+        elif endpoint.startswith(("works.", "drafting.", "evidence.")) and response.mimetype == "text/html":
+            page = lxml.html.fromstring(response.text)
+            pending += page.xpath("//a[starts-with(@href, '/')]/@href")
+            actions = page.xpath("//form[@method='post']/@action | //@formaction")
+            dead |= {adapter.match(urlsplit(a).path, "POST")[0] for a in actions} - scope.ALLOWED_ENDPOINTS
+    return seen, dead
+
+
+@pytest.mark.parametrize("reader", [JANE, OMAR])
+def test_works_and_discussion_pages_offer_nothing_outside_the_session(app, office, holders, reader):
+    discuss(office, holders[JANE].act)
+    client, home = holders[reader].client, holders[reader].home
+    holders[YUI].submit_list("Alpha Voyage")
+    submission = holders[OMAR].submit_list("Alpha Voyage")
+    seen, dead = list_dead_ends(app, client, [home])
+    assert dead == set()
+    assert {"signoffs.letter", "works.staff", "works.submission_files", "works.claim"} <= seen
+    assert ({"drafting.passage", "drafting.word"} <= seen) == (reader == JANE)
+
+    db.run(
+        works.return_submission,
+        office.staff,
+        **holders[OMAR].scope,
+        submission_id=submission.id,
+        reason="Year?",
+    )
+    submit(client, f"{home}/upload", on=home, file=(io.BytesIO(b"Title\nBeta Garden\n"), "works.csv"))
+    seen, dead = list_dead_ends(app, client, [home])
+    assert dead == set()
+    assert {"works.preview", "works.submit", "works.edit_row"} <= seen
+
+
+def test_signer_answers_own_claim_but_cannot_read_another_list(holders):
+    jane, yui = holders[JANE], holders[YUI]
+    jane.submit_list("Alpha Voyage")
+    other = yui.submit_list("Alpha Voyage", "Secret Garden")
+    path = f"{jane.home}/members/{other.member_id}"
+    for suffix in ("", f"/submissions/{other.id}/files", f"/submissions/{other.id}.csv"):
+        assert jane.client.get(path + suffix).status_code == 404
+    page = jane.client.get(f"{jane.home}/claims").text
+    assert "Aozora" not in page
+    (key,) = lxml.html.fromstring(page).xpath("//input[@name='key']/@value")
+    submit(jane.client, f"{jane.home}/claims/mark", on=f"{jane.home}/claims", key=key, do="joint")
+    page = jane.client.get(f"{jane.home}/claims").text
+    assert "Alpha Voyage" in page
+    assert key not in lxml.html.fromstring(page).xpath("//input/@value")
