@@ -12,7 +12,6 @@ from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 from flask import Flask
 from flask_babel import lazy_gettext as _l
 from flask_login import LoginManager
-from flask_wtf.csrf import CSRFProtect
 from sqlalchemy.exc import OperationalError
 from werkzeug.middleware.proxy_fix import ProxyFix
 from whitenoise import WhiteNoise
@@ -55,9 +54,11 @@ from portal.ops.status import views as status
 from portal.rehearsal import views as rehearsal
 from portal.sending import views as sending
 from portal.signoffs import views as signoffs
+from portal.signoffs.views import link_auth, resume
 from portal.tasks import views as tasks
 from portal.web import access, layout, responses
 from portal.web.cookies import SessionCookie
+from portal.web.csrf import FormProtection
 from portal.web.form_parser import LimitedFormRequest
 from portal.web.hooks import EXTENSION_KEY
 from portal.web.jinja.environment import TemplateEnvironment
@@ -207,11 +208,12 @@ def _init_request_handling(app: Flask) -> None:
     responses.init(app)
     for check in (record_route, access.treat_head_as_get, access.reject_malformed_request):
         app.before_request(check)
-    CSRFProtect(app)
+    FormProtection(app)
     login = LoginManager(app)
     login.session_protection = None  # The session table decides which sessions are valid.
     login.user_loader(hooks.load_user)
-    app.before_request(access.check_access)
+    for check in (link_auth.activate_stored_session, resume.offer_new_code, access.check_access):
+        app.before_request(check)
     submissions.init(app)
     app.teardown_request(lambda _error: release_large_fonts())  # Few requests draw a PDF.
 

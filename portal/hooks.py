@@ -42,7 +42,9 @@ from portal.signoffs.requests.link_holders import find_link_holders
 from portal.signoffs.rounds.preflight import PlannedLetter, configure_preflight
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.views import link_auth
+from portal.web import code_sessions
 from portal.web.context import SignedInUser, is_polling_request
+from portal.web.csrf import has_stale_token
 from portal.web.hooks import Hooks
 
 
@@ -104,6 +106,8 @@ def load_user(token: str) -> SignedInUser | None:
             appearance=view.appearance,
         )
 
+    if has_request_context() and has_stale_token():
+        return None
     return db.read(load, system_actor(datetime.now(UTC)))
 
 
@@ -180,6 +184,7 @@ def verify_step_up(
         factor, entered = codes.renew_code_session(
             act, request_id=request_id, session_token=token, code=given["code"]
         )
+        code_sessions.replace_token(token, entered.token)
         return StepUpProof(permission, about, factor.at, (factor,)), entered.token
     proof, entered = identity.perform_step_up(
         token, permission, about, identity.SubmittedCredentials(**given), act

@@ -26,6 +26,7 @@ from portal.works import service as works
 MAX_REASON: Final = 2_000
 """Maximum length of a reason, a reservation or its answer, in characters."""
 
+CLOSED_MESSAGE: Final = msg("This vote is no longer accepting answers.")
 
 STALE_CONTENT_MESSAGES: Final = {
     "revision": msg("The text has changed. Read it again before answering."),
@@ -95,7 +96,7 @@ def require_open(view: RoundView, act: Actor) -> None:
     if view.superseded and view.state is RoundState.open:
         raise StaleDataError(msg("This vote has ended because a newer revision was published."))
     if not view.takes_acts(act.at):
-        raise Conflict(msg("This vote is no longer accepting answers."))
+        raise Conflict(CLOSED_MESSAGE)
 
 
 def get_current_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionRef:

@@ -18,19 +18,22 @@ from portal.signoffs.requests.grants import require_declared_authority
 from portal.signoffs.rounds.frame import get_assurance
 
 
-def require_live_seat(session: Session, act: Actor, permission: Permission) -> Mapping[str, Any] | None:
+def require_live_seat(
+    session: Session, act: Actor, permission: Permission, *, binding: bool = True
+) -> Mapping[str, Any] | None:
     """Raise `Forbidden` unless the actor has an active seat with a role that grants *permission*.
 
     The actor's roles were read at the start of the request, and the seat or its authority may have ended
     since. The seat's row is locked, so a concurrent revocation happens either before or after this action.
 
     Returns the authority record for the evidence, or None for the system actor or a seat without one.
-    For an actor whose role comes from a signature request, the request takes the place of the seat.
+    For an actor whose role comes from a signature request, the request takes the place of the seat. Its
+    signer must have declared their authority, unless the answer is not *binding*: a decline or an abstention.
     """
     if act.person_id is None or Role.system in act.roles:
         return None
     if act.grant is not None:
-        return require_declared_authority(session, act, permission)
+        return require_declared_authority(session, act, permission, binding=binding)
     seat = members.lock_own_seat(session, act, *POLICY[permission].roles)
     if seat is None:
         raise Forbidden(msg("You no longer have permission to do this."))

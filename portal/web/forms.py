@@ -13,6 +13,7 @@ from flask import g, request, url_for
 from flask_babel import lazy_gettext as _l
 from flask_login import current_user
 from flask_wtf import FlaskForm
+from flask_wtf.csrf import generate_csrf
 from markupsafe import Markup
 from werkzeug.datastructures import CombinedMultiDict, MultiDict
 from wtforms import Field, FileField, HiddenField, MultipleFileField, PasswordField, StringField
@@ -62,6 +63,7 @@ class _TokenAndSeat(HiddenInput):  # type: ignore[misc]  # wtforms ships no type
     """A widget that renders the CSRF token together with the seat field, so that no form omits the seat."""
 
     def __call__(self, field: Field, **kwargs: Any) -> Markup:
+        field.current_token = generate_csrf()  # The request may have signed in since the form was built.
         token: Markup = super().__call__(field, **kwargs)
         return token + render_seat_field()
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
@@ -33,7 +34,9 @@ from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.forms import PasskeyForm, SecondFactorForm, SignInForm
 from portal.identity.views.base import bp
+from portal.web import code_sessions
 from portal.web.access import public
+from portal.web.code_sessions import StoredSession
 from portal.web.context import (
     SignedInUser,
     SignInRequiredError,
@@ -50,14 +53,16 @@ from portal.web.parameters import validate_local_path
 from portal.web.responses import add_retry_after, flash_and_redirect, handle_portal_error, wants_json
 
 
-def start_browser_session(entered: identity.SessionGrant, name: str = "", email: str = "") -> None:
-    """Sign this browser in to the granted session and discard its previous cookie data.
+def start_browser_session(
+    entered: identity.SessionGrant, name: str = "", email: str = "", *, keep: Sequence[StoredSession] = ()
+) -> None:
+    """Sign this browser in to the granted session, and end its other sessions except those to *keep*.
 
     The cookie is cleared first, which invalidates any CSRF token planted before sign-in.
     """
-    if current_user.is_authenticated:  # A new sign-in ends the browser's previous session.
-        db.run(identity.sign_out, current_actor(), token=get_signed_in_user().token)
+    _end_browser_sessions(keep)
     session.clear()  # Also clears the language: the user's own preference applies from now on.
+    g.pop("csrf_token", None)  # Flask-WTF's cached token.
     reset_language()
     login_user(
         SignedInUser(
@@ -76,6 +81,12 @@ def start_browser_session(entered: identity.SessionGrant, name: str = "", email:
             seats=0,
         )
     )
+
+
+def _end_browser_sessions(keep: Sequence[StoredSession] = ()) -> None:
+    tokens = {code_sessions.get_active_token(), *(entry.token for entry in code_sessions.list_stored())}
+    for token in filter(None, tokens - {entry.token for entry in keep}):
+        db.run(identity.sign_out, current_actor(), token=token)
 
 
 def finish_sign_in(entered: identity.SessionGrant, form: Any) -> ResponseReturnValue:
@@ -279,20 +290,26 @@ def render_resubmit_page(again: SavedForm, entered: identity.SessionGrant) -> Re
         if token := get_hooks().resume_seat(act, entered.session_id, seat_id):
             store_session_token(token)
     g.pop("_login_user", None)  # Reload the user with the seat.
-    g.pop("csrf_token", None)  # The anonymous session's token is no longer valid.
-    fields = [(name, value) for name, value in again.fields if name != SEAT_FIELD]
+    return render_saved_form(again)
+
+
+def render_saved_form(saved: SavedForm) -> str:
+    """Render the page that resubmits a preserved form under the seat for which it was filled in."""
     return render_template(
-        "identity/send_again.html", kept=again, fields=fields, seat=seat_id, seat_name=SEAT_FIELD
+        "identity/send_again.html",
+        kept=saved,
+        fields=[(name, value) for name, value in saved.fields if name != SEAT_FIELD],
+        seat=dict(saved.fields).get(SEAT_FIELD),
+        seat_name=SEAT_FIELD,
     )
 
 
 @public(bp, "/sign-out", methods=["POST"])
 def sign_out() -> ResponseReturnValue:
-    """End the current session."""
+    """End all of the browser's sessions."""
     page_language = current_language() if current_user.is_authenticated else session.get("language")
-    if current_user.is_authenticated:
-        db.run(identity.sign_out, current_actor(), token=get_signed_in_user().token)
-        logout_user()
+    _end_browser_sessions()
+    logout_user()
     session.clear()
     if page_language:
         session["language"] = page_language  # Keep the user's language for the sign-in page.

@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.signoffs import tally
+from portal.signoffs.consents import narrow_consents
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Decision, Round, Signoff
 
@@ -49,6 +50,16 @@ def find_last_approved_revision(
 
 
 def get_last_consents(session: Session, letter_id: str, member_id: str) -> Mapping[str, Any] | None:
-    """Return the consents of the member's latest approval of a letter."""
+    """Return the consents of the member's latest approval of a letter, even if it has answered again since.
+
+    An approval that staff voided can narrow the one before it, but not widen it.
+    """
     rows = _query_newest_first(session, letter_id, member_id)
-    return next((row.consents for row in rows if row.decision in _APPROVALS), None)
+    voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
+    last: Mapping[str, Any] | None = None
+    for row in rows:
+        if row.decision in _APPROVALS:
+            last = narrow_consents(last or row.consents, row.consents)
+            if row.id not in voided:
+                break
+    return last

@@ -10,9 +10,8 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
-from portal.core.permissions import Permission, Role
+from portal.core.permissions import POLICY, Permission, Role
 from portal.drafting import service as drafting
 from portal.drafting.text import redline
 from portal.members import service as members
@@ -29,24 +28,31 @@ from portal.signoffs.receipts.document import DisplayedDigests
 
 @dataclass(frozen=True)
 class UnseenChanges:
-    """The changes since revision ``number``, by language.
+    """The changes since revision ``number``, by language, and the ``notes`` that give their reasons.
 
-    That revision is the last one the member approved or, if there is none, the last one the user read (at
-    ``read_at``).
+    That revision is the last one that the member approved (``was_approved``), or else the last one that the
+    user read (at ``read_at``), or else the last one that the member was asked about.
     """
 
     number: int
     revision_id: str
     read_at: datetime | None
     changes: Mapping[str, Sequence[redline.RedlineGroup]]
+    notes: tuple[str, ...] = ()
+    was_approved: bool = False
 
 
 @dataclass(frozen=True)
 class Colleagues:
-    """Names of the member's signatories and managers, excluding the current user."""
+    """Names of the member's signatories and managers, excluding the current user.
+
+    ``can_prepare``: another user can prepare an answer. ``can_invite``: the user's own seat can invite one.
+    """
 
     signatories: tuple[str, ...]
     managers: tuple[str, ...]
+    can_prepare: bool = False
+    can_invite: bool = False
 
 
 @dataclass(frozen=True)
@@ -87,7 +93,7 @@ def build_signoff_page_context(
     by_another = prepared is not None and prepared.person_id != act.person_id
     may_sign = act.may(Permission.signoff_place)
     return SignoffPageContext(
-        since=_get_unseen_changes(session, act, view, signed),
+        since=_get_unseen_changes(session, act, view, member_id, signed),
         prepared=prepared,
         two_people=needs_two_people,
         places=may_sign and (by_another or not needs_two_people),
@@ -102,8 +108,8 @@ def get_changes_since_last_round(session: Session, view: RoundView, member_id: s
 
     This is for personal links, which must not reveal the member's answers. The caller must check access.
     """
-    earlier = session.scalar(
-        sa.select(Round)
+    earlier_id = view.number > 1 and session.scalar(
+        sa.select(Round.revision_id)
         .join(RollEntry, RollEntry.round_id == Round.id)
         .where(
             Round.letter_id == view.letter_id, Round.number < view.number, RollEntry.member_id == member_id
@@ -111,42 +117,48 @@ def get_changes_since_last_round(session: Session, view: RoundView, member_id: s
         .order_by(Round.number.desc())
         .limit(1)
     )
-    base_id = view.opened_revision_id if earlier is None else earlier.revision_id
+    return _compare(session, view, earlier_id or view.opened_revision_id)
+
+
+def _get_unseen_changes(
+    session: Session, act: Actor, view: RoundView, member_id: str, signed: str | None
+) -> UnseenChanges | None:
+    if signed is not None:
+        return _compare(session, view, signed, was_approved=True)
+    if (read := drafting.get_last_read_revision(session, act, letter_id=view.letter_id)) is not None:
+        return _compare(session, view, read[0], read_at=read[1])
+    return get_changes_since_last_round(session, view, member_id)
+
+
+def _compare(
+    session: Session,
+    view: RoundView,
+    base_id: str,
+    *,
+    read_at: datetime | None = None,
+    was_approved: bool = False,
+) -> UnseenChanges | None:
     if base_id == view.revision_id:
         return None
     old, new = drafting.load_revision(session, base_id), drafting.load_revision(session, view.revision_id)
+    if old.number > new.number:
+        return None
     changes = {
         code: redline.group_redline_rows(redline.compare_documents(old.document, new.document, code))
         for code in new.document.languages
     }
-    return UnseenChanges(old.number, old.id, None, changes)
-
-
-def _get_unseen_changes(
-    session: Session, act: Actor, view: RoundView, signed: str | None
-) -> UnseenChanges | None:
-    base_id, read_at = signed, None
-    if (
-        base_id is None
-        and (read := drafting.get_last_read_revision(session, act, letter_id=view.letter_id)) is not None
-    ):
-        base_id, read_at = read
-    if base_id is None or base_id == view.revision_id:
-        return None
-    if not campaigns.has_joined(session, view.campaign_id, act.member_id):
-        return None  # A member that has left can read only the revision it votes on.
-    old, _new, lines = drafting.compare_revisions(session, act, old_id=base_id, new_id=view.revision_id)
-    return UnseenChanges(
-        old.number,
-        old.id,
-        read_at,
-        {code: redline.group_redline_rows(language_lines) for code, language_lines in lines.items()},
-    )
+    revisions = reversed(drafting.load_letter(session, view.letter_id).revisions)
+    notes = tuple(one.note for one in revisions if old.number < one.number <= new.number and one.note)
+    return UnseenChanges(old.number, old.id, read_at, changes, notes, was_approved)
 
 
 def _list_colleagues(session: Session, act: Actor, member_id: str) -> Colleagues:
-    def names(role: Role) -> tuple[str, ...]:
-        seats = members.list_active_seats(session, member_id, role)
-        return tuple(seat.person_name for seat in seats if seat.person_id != act.person_id)
-
-    return Colleagues(names(Role.signatory), names(Role.manager))
+    seats = members.list_active_seats(session, member_id)
+    others = [seat for seat in seats if seat.person_id != act.person_id]
+    own_roles = {role for seat in seats if seat.person_id == act.person_id for role in seat.roles}
+    return Colleagues(
+        signatories=tuple(seat.person_name for seat in others if Role.signatory in seat.roles),
+        managers=tuple(seat.person_name for seat in others if Role.manager in seat.roles),
+        can_prepare=any(seat.roles & POLICY[Permission.answer_prepare].roles for seat in others),
+        can_invite=bool(own_roles & POLICY[Permission.invitation_send].roles),
+    )

@@ -93,10 +93,13 @@ def submit_signoff(
     if repeated is not None:
         _require_same_answer(repeated.signoff, decision, consents, reason, reservation)
         return repeated
-    authority = require_live_seat(session, act, Permission.signoff_place)
+    approves = decision in {Decision.approve, Decision.approve_with_reservation}
+    authority = require_live_seat(session, act, Permission.signoff_place, binding=approves)
     view = tally.build_round_view(session, row)
     require_open(view, act)
-    submission = get_current_submission(session, view.campaign_id, line.member_id)
+    submission = SubmissionRef(None, None, 0)
+    if approves or shown.submission:  # Other answers do not cover the list, so need not have shown it.
+        submission = get_current_submission(session, view.campaign_id, line.member_id)
     require_current(view, submission, shown)
     parsed_consents, objection = validate_answer_content(
         session, view, decision, consents, reason, reservation

@@ -9,6 +9,7 @@ from flask_babel import lazy_gettext as _l
 from wtforms import (
     BooleanField,
     DateTimeLocalField,
+    Field,
     HiddenField,
     RadioField,
     SelectField,
@@ -20,6 +21,7 @@ from wtforms.validators import InputRequired, Length, Optional
 from portal.core.actor import step_up_binding
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
+from portal.signoffs.consents import narrow_consents
 from portal.signoffs.models import CloseCode, Decision, RoundState, Visibility
 from portal.signoffs.receipts.document import DisplayedDigests, build_signoff_binding
 from portal.signoffs.receipts.labels import ANSWER_LABELS
@@ -53,6 +55,12 @@ LIKE_NAMING: Final = "same"
 _LISTING_BY_NAMING: Final = {"public": "public", "addressee": "addressee", "unnamed": "withheld"}
 
 
+def _describe_field(field: Field) -> tuple[str, str]:
+    """Return a field's label, and its value as the page words it."""
+    labels = {True: _l("Yes"), **dict(getattr(field, "choices", ()))}
+    return field.label.text, labels.get(field.data, field.data)
+
+
 class SignoffForm(StepUpForm):
     """A member's decision and consents. Hidden fields hold the digests of the displayed content."""
 
@@ -63,6 +71,7 @@ class SignoffForm(StepUpForm):
     consents = HiddenField()
     frame = HiddenField()
     entry = HiddenField()
+    earlier = HiddenField()  # See `portal.signoffs.answers.confirmation`.
     key = HiddenField()
     decision = RadioField(
         _l("Your company’s answer"),
@@ -121,6 +130,21 @@ class SignoffForm(StepUpForm):
         """The step-up binding: the round and the displayed digests."""
         return build_signoff_binding(self.parts[0] or "", self.shown)
 
+    @property
+    def approves(self) -> bool:
+        """Whether the selected decision is an approval."""
+        return self.decision.data in {Decision.approve, Decision.approve_with_reservation}
+
+    @property
+    def typed_answer(self) -> list[tuple[str, str]]:
+        """The labels and values of what was entered, as far as it applies to the selected decision."""
+        fields = [self.decision, *([self.naming] if self.approves else []), self.title]
+        if self.decision.data == Decision.approve_with_reservation:
+            fields.append(self.reservation)
+        if self.decision.data == Decision.decline:
+            fields.append(self.reason)
+        return [_describe_field(field) for field in fields if field.data]
+
     def fill(self, content: Mapping[str, Any]) -> None:
         """Populate the form from a prepared answer (see `serialize_answer`)."""
         objection = content["reservation"] or {}
@@ -138,12 +162,23 @@ class SignoffForm(StepUpForm):
         self.fill_consents(consents)
 
     def fill_consents(self, consents: Mapping[str, Any] | None) -> None:
-        """Select these consents, or the defaults."""
+        """Select these consents, or the defaults.
+
+        A restricted listing is selected as such, so that it does not follow a wider naming choice.
+        """
         consents = consents or {"naming": "public", "corrections": True}
         self.naming.data, self.corrections.data = consents["naming"], consents["corrections"]
-        implied = _LISTING_BY_NAMING[consents["naming"]]
-        listing = consents.get("listing", implied)
-        self.listing.data = LIKE_NAMING if listing == implied else listing
+        listing = consents.get("listing", LIKE_NAMING)
+        self.listing.data = LIKE_NAMING if listing == consents["naming"] == "public" else listing
+
+    def narrow(self, limit: Mapping[str, Any] | None) -> list[tuple[str, str]]:
+        """Select the choice in *limit* wherever it is narrower. Return each replaced label and choice."""
+        entered, replaced = self.given(), []
+        for name, choice in narrow_consents(entered, limit).items():
+            if choice != entered[name]:
+                replaced.append(_describe_field(self[name]))
+                self[name].data = choice
+        return replaced
 
     def answer(self) -> dict[str, Any]:
         """Return the keyword arguments for `submit_signoff` and `prepare_answer`."""

@@ -9,8 +9,9 @@ from flask_babel import lazy_gettext as _l
 from wtforms import HiddenField, StringField
 from wtforms.validators import InputRequired, Length
 
+from portal.signoffs.answers.confirmation import UNSEEN
 from portal.signoffs.forms.answers import SignoffForm
-from portal.signoffs.models import Decision
+from portal.web.form_recovery import SavedForm, load_saved_form
 from portal.web.forms import Form
 
 
@@ -31,6 +32,9 @@ _NOT_CARRIED: Final = frozenset({"csrf_token", "email_code", "password", "code",
 class CodeForm(Form):
     """Input given through a personal link. Nothing is stored until the code page posts it again."""
 
+    template = "signoffs/sign_code.html"
+    """The page that asks for the code."""
+
     task = HiddenField(filters=[lambda task: task if task in set(LinkTask) else LinkTask.sign])
     email_code = StringField(
         _l("Six-digit code"), render_kw={"autocomplete": "one-time-code", "inputmode": "numeric"}
@@ -48,10 +52,21 @@ class CodeForm(Form):
 class LinkForm(CodeForm, SignoffForm):
     """An answer given through a personal link."""
 
+    earlier = HiddenField(filters=[lambda earlier: earlier or UNSEEN])
+
+
+class ResumeForm(CodeForm):
+    """A new code for a session that has ended, with the page to return to or the interrupted form."""
+
+    template = "signoffs/sign_resume.html"
+
+    next = HiddenField()
+    kept = HiddenField()
+
     @property
-    def approves(self) -> bool:
-        """Whether the selected decision is an approval."""
-        return self.decision.data in {Decision.approve, Decision.approve_with_reservation}
+    def saved(self) -> SavedForm | None:
+        """The form that was interrupted, if any."""
+        return load_saved_form(self.kept.data)
 
 
 class ColleagueForm(Form):

@@ -13,7 +13,7 @@ from portal.core.actor import RequestGrant
 from portal.core.assurance import Assurance
 from portal.db import Base
 from portal.members import service as members
-from portal.signoffs.models import Round, RoundState
+from portal.signoffs.models import Round, RoundState, Signoff
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import get_request_stage
@@ -140,6 +140,13 @@ def get_url_assurance(session: Session, arguments: Mapping[str, Any]) -> Assuran
         return Assurance.strict
     campaign_id = _find_in_url(session, "campaign_id", arguments)
     return get_campaign_assurance(session, campaign_id) if campaign_id else Assurance.standard
+
+
+def find_member_and_letter(session: Session, arguments: Mapping[str, Any]) -> tuple[str | None, str | None]:
+    """Return the ids of the member and the letter that a URL is about, as far as it says."""
+    signoff = session.get(Signoff, arguments["signoff_id"]) if "signoff_id" in arguments else None
+    member_id = signoff.member_id if signoff else arguments.get("member_id")
+    return member_id, _find_in_url(session, "letter_id", arguments)
 
 
 def _find_in_url(session: Session, wanted: str, arguments: Mapping[str, Any]) -> str | None:

@@ -7,105 +7,195 @@ from zoneinfo import ZoneInfo
 
 from flask import current_app, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
-from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
-from portal.core.errors import FieldError, NotFound, PortalError, StaleDataError
-from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.core.errors import Conflict, FieldError, NotFound, PortalError, StaleDataError
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
-from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
 from portal.drafting.text.document import Document
-from portal.members import names
 from portal.members import service as members
 from portal.signoffs import service
 from portal.signoffs.answers import participation
-from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
+from portal.signoffs.answers.confirmation import (
+    UNSEEN,
+    ConfirmationRequiredError,
+    digest_earlier,
+    submit_answer,
+)
 from portal.signoffs.answers.entry import (
     ENTRY_CHANGED_MESSAGE,
     PrintedEntry,
-    build_own_entry,
     list_printed_names,
 )
-from portal.signoffs.answers.page_context import build_signoff_page_context
 from portal.signoffs.answers.service import RESERVATION_CHANGED_MESSAGE
-from portal.signoffs.disclosure.notices import get_mention_notice
-from portal.signoffs.dto import ReceiptView, RollLine, RoundView
+from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
+from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import LiftReservationForm, SignoffForm, WithdrawSignoffForm
+from portal.signoffs.models import Decision
 from portal.signoffs.preconditions import (
+    CLOSED_MESSAGE,
     STALE_CONTENT_MESSAGES,
     WITHDRAWAL_CHANGED_MESSAGE,
-    get_current_digests,
     get_withdrawal_effect,
 )
-from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.views.base import (
     bp,
     merge_form_errors,
     refresh_digest_fields,
-    signed_revision,
     to_form_errors,
 )
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.responses import flash_and_redirect
 from portal.web.submissions.guard import has_own_key
-from portal.works import service as works
 
-_UNSEEN_LIST_MESSAGE = msg(
-    "Your company has submitted a works list. Check the list below, then send your answer."
-)
+_SENT_AGAIN_MESSAGE = msg("The letter has been sent again since you opened it. Check it before answering.")
+
+bp.add_app_template_global(list_printed_names, "printed_names")
 
 
 @route(bp, "/rounds/<round_id>/sign", Permission.round_read, methods=("GET", "POST"))
 @has_own_key
 def sign(round_id: str) -> ResponseReturnValue:
-    """Show the sign-off page, and prepare or submit the member's answer."""
+    """Show the signing page, and prepare or submit the member's answer."""
     act, form = current_actor(), SignoffForm().binds(round_id)
     if act.grant is not None and act.grant.for_works:
         return redirect(url_for("signoffs.letter", letter_id=act.grant.letter_id), 303)
-    if form.validate_on_submit():
+    if form.validate_on_submit() and not wants_to_edit(form):
         return process_answer(act, round_id, form)
-    return _render_sign_page(act, round_id, form, ())
+    page = db.read(load_signing_page, act, source=round_id)
+    is_earlier = act.grant and act.grant.letter_id == page.round.letter_id and act.grant.round_id != round_id
+    if is_earlier and request.method == "GET":
+        return redirect(url_for("signoffs.letter", letter_id=page.round.letter_id), 303)
+    if page.next_round_id and request.method == "POST":
+        page = db.read(load_signing_page, act, source=page.next_round_id)
+    return render_signing_page(page, form)
+
+
+def wants_to_edit(form: SignoffForm) -> bool:
+    """Apply the Decline button, and return True if the signer still has something to enter or change."""
+    if request.form.get("do") == "decline":
+        form.decision.data = Decision.decline.value
+        return not (form.reason.data or "").strip()
+    return request.form.get("do") == "change"
 
 
 def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseReturnValue:
-    """Prepare or record the answer in a validated form. If that fails, show the page with the errors."""
+    """Prepare or record the answer in a validated form. Otherwise ask to confirm it, or show the errors."""
     try:
         if request.form.get("do") == "prepare":
             db.run(service.prepare_answer, act, round_id=round_id, **form.answer())
             sentence = msg("Answer prepared. Your company’s signers will be notified.")
             return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
         receipt = db.run(
-            _declare_and_submit,
+            submit_answer,
             form.prove(),
             round_id=round_id,
             title=form.title.data or "",
+            earlier=form.earlier.data or "",
             key=form.key.data or "",
             entry=form.entry.data or "",
             **form.answer(),
         )
-    except NotFound:
-        raise
     except PortalError as error:
-        problems = to_form_errors(error)
-        if isinstance(error, StaleDataError):
-            form.key.data = None  # The next submission is a new answer and needs a new key.
-        return _render_sign_page(act, round_id, form, problems)
+        return _render_unrecorded(act, round_id, form, error)
     message = msg("Your answer has been recorded. This is your receipt.")
     return flash_and_redirect(message, "signoffs.receipt", signoff_id=receipt.signoff.id)
 
 
-def _declare_and_submit(
-    session: Session, act: Actor, /, *, round_id: str, title: str, **answer: Any
-) -> ReceiptView:
-    """Record an answer, together with the job title of a signer who acts under a signature request."""
-    requests.declare_authority(session, act, round_id=round_id, title=title)
-    return service.submit_signoff(session, act, round_id=round_id, **answer)
+def _render_unrecorded(
+    act: Actor, round_id: str, form: SignoffForm, error: PortalError
+) -> ResponseReturnValue:
+    """Show an answer that was not recorded again, at the letter's current stage."""
+    problems = to_form_errors(error)
+    page = db.read(load_signing_page, act, source=round_id)
+    if page.next_round_id:
+        page = db.read(load_signing_page, act, source=page.next_round_id)
+        problems = (FieldError("", _SENT_AGAIN_MESSAGE),)
+    elif isinstance(error, ConfirmationRequiredError):
+        problems = _refresh_digests(page, form) if page.can_answer else (FieldError("", CLOSED_MESSAGE),)
+        if not problems:
+            return _render_confirmation(page, form)
+    elif isinstance(error, NotFound):  # A code session's form for a round that is no longer its own.
+        problems = (FieldError("", CLOSED_MESSAGE),)
+    if isinstance(error, StaleDataError):
+        form.key.data = None  # The next submission is a new answer and needs a new key.
+    return render_signing_page(page, form, problems)
+
+
+def _render_confirmation(page: SigningPage, form: SignoffForm) -> ResponseReturnValue:
+    assert page.own is not None
+    last = page.own.context.last_consents
+    narrowed = form.narrow(last) if form.earlier.data != digest_earlier(last) else []
+    form.earlier.data = digest_earlier(last)
+    _keep_title(page, form)
+    return render_template(
+        "signoffs/sign_confirm.html",
+        page=page,
+        form=form,
+        narrowed=narrowed,
+        asks_title=current_actor().grant is not None,
+    )
+
+
+def render_signing_page(
+    page: SigningPage, form: SignoffForm, problems: tuple[FieldError, ...] = (), **link: str | None
+) -> ResponseReturnValue:
+    """Render the signing page with what was entered and any errors, including for content that has changed.
+
+    *link* holds ``token`` and ``sign_in_url`` for a link without a code.
+    """
+    act, own = current_actor(), page.own
+    code = choose_text_language(page.document)
+    form.binds(page.round.id)
+    form.section.choices = list(page.document.get_section_titles(code).items())
+    if not form.decision.raw_data and not form.decision.data:
+        last = own.context.last_consents if own else None
+        form.preselect(last)
+        form.earlier.data = digest_earlier(last)
+        if own and own.context.prepared:
+            form.fill(own.context.prepared.content)
+    if own is None:
+        form.earlier.data = UNSEEN
+    if not page.is_title_optional:
+        _keep_title(page, form)
+    if form.earlier.data == UNSEEN:
+        problems = tuple(
+            error for error in problems if error.sentence != STALE_CONTENT_MESSAGES["submission"]
+        )
+    problems = merge_form_errors(_refresh_digests(page, form), problems)
+    form.key.data = form.key.data or new_id()
+    html = render_template(
+        "signoffs/sign.html",
+        page=page,
+        form=form,
+        problems=problems,
+        code=code,
+        asks_title=own is None or act.grant is not None,
+        delegates=own is not None and can_delegate(act, page.round),
+        **link,
+    )
+    return html, 422 if problems or form.errors else 200
+
+
+def _keep_title(page: SigningPage, form: SignoffForm) -> None:
+    """Require the job title and, once a code has been entered, offer the one that the request holds."""
+    form.require_title()
+    if page.own and page.request and not (form.title.data or "").strip():
+        form.title.data = page.request.title
+
+
+def _refresh_digests(page: SigningPage, form: SignoffForm) -> tuple[FieldError, ...]:
+    """Write the page's digests to the form, and report what has changed since the form was shown."""
+    now = {name: digest or "" for name, digest in page.digests.as_json().items()}
+    if page.own is None or (form.earlier.data == UNSEEN and not form.submission.data):
+        form.submission.data = now.pop("submission")  # A link does not show the list, so it has not changed.
+    return refresh_digest_fields(form, now, STALE_CONTENT_MESSAGES) + refresh_entry_field(form, page.entry)
 
 
 def choose_text_language(document: Document) -> str:
@@ -116,81 +206,6 @@ def choose_text_language(document: Document) -> str:
     )
 
 
-def _render_sign_page(
-    act: Actor, round_id: str, form: SignoffForm, problems: tuple[FieldError, ...]
-) -> ResponseReturnValue:
-    """Render the sign-off page with any errors, including one for content that has changed."""
-    ballot = db.read(service.get_ballot, act, round_id=round_id)
-    view = ballot.round
-    submission = db.read(
-        lambda session, _act: works.get_latest_submission(session, view.campaign_id, ballot.line.member_id),
-        act,
-    )
-    if submission is not None and submission.state == "returned":
-        submission = None
-    # A member on the roll can read the round's text even after leaving the campaign.
-    revision = db.read(lambda session, _act: drafting.load_revision(session, view.revision_id), act)
-    code = choose_text_language(revision.document)
-    form.section.choices = list(revision.document.get_section_titles(code).items())
-    digests = get_current_digests(view, submission.digest if submission else None)
-    signed = signed_revision(view.letter_id)
-    context = db.read(
-        build_signoff_page_context,
-        act,
-        view=view,
-        member_id=ballot.line.member_id,
-        shown=digests,
-        signed=signed,
-    )
-    signature_request = db.read(requests.list_requests, act, round_id=round_id).get(ballot.line.member_id)
-    form.require_title()
-    if request.method == "GET":
-        form.title.data = signature_request.title if signature_request else ""
-        form.preselect(context.last_consents)
-        if context.prepared is not None:
-            form.fill(context.prepared.content)
-    now = {name: digest or "" for name, digest in digests.as_json().items()}
-    stale_messages = STALE_CONTENT_MESSAGES
-    if not form.submission.data and submission is not None:
-        # A personal link does not show the list, so it may be unseen rather than changed.
-        stale_messages = {**stale_messages, "submission": _UNSEEN_LIST_MESSAGE}
-        problems = tuple(
-            error for error in problems if error.sentence != STALE_CONTENT_MESSAGES["submission"]
-        )
-    stale_errors = refresh_digest_fields(form, now, stale_messages)
-    entry = db.read(build_own_entry, act, frame=view.frame)
-    stale_errors += refresh_entry_field(form, entry)
-    problems = merge_form_errors(stale_errors, problems)
-    form.key.data = form.key.data or new_id()
-    page = render_template(
-        "signoffs/sign.html",
-        ballot=ballot,
-        round=view,
-        document=revision.document,
-        code=code,
-        signature_request=signature_request,
-        asks_title=act.grant is not None,
-        delegates=can_delegate(act, view),
-        submission=submission,
-        listed=_count_works_by_listing(act, submission.id) if submission else (),
-        form=form,
-        problems=problems,
-        takes=view.takes_acts(act.at),
-        act=act,
-        asked=context,
-        own_place=names.describe_list_position(ballot.line, view.frame["order"]),
-        **describe_entry(entry, ballot.line, revision.document),
-        mentions=db.read(
-            lambda session, _act: get_mention_notice(
-                session, view, ballot.line, submission.id if submission else None
-            ),
-            act,
-        ),
-        behalf=db.read(preview_coalition_paragraph, act, view=view, languages=[code]),
-    )
-    return page, 422 if problems or form.errors else 200
-
-
 def refresh_entry_field(form: SignoffForm, entry: PrintedEntry) -> tuple[FieldError, ...]:
     """Write the entry's digest to the form, and report if another entry was displayed before."""
     was_displayed = bool(form.entry.data)
@@ -198,8 +213,9 @@ def refresh_entry_field(form: SignoffForm, entry: PrintedEntry) -> tuple[FieldEr
     return errors if was_displayed else ()
 
 
+@bp.app_template_global()
 def describe_entry(entry: PrintedEntry, line: RollLine, document: Document) -> dict[str, Any]:
-    """Return the template variables that show how the member will appear in the letter."""
+    """Return the values that show how the member will appear in the letter."""
     act, settings = current_actor(), current_app.extensions["rensho-house"].settings
     zone = db.read(lambda session, _act: members.get_time_zone(session, settings), act)
     titles = (get_localized_text(entry.title, language) for language in document.languages if entry.title)
@@ -211,12 +227,6 @@ def describe_entry(entry: PrintedEntry, line: RollLine, document: Document) -> d
     }
 
 
-def _count_works_by_listing(act: Actor, submission_id: str) -> list[tuple[LazyMessage, int]]:
-    """Return the number of works in the submission for each listing choice, with its label."""
-    counts = db.read(lambda session, _act: works.count_works_by_consent(session, submission_id), act)
-    return [(works.LISTING_LABELS[listing], number) for listing, number in counts.items()]
-
-
 def can_delegate(act: Actor, view: RoundView) -> bool:
     """Return True if the actor can send a colleague a link. At Strict assurance, colleagues are invited."""
     return act.may(Permission.signoff_place) and get_assurance(view.frame) is Assurance.standard
@@ -225,7 +235,10 @@ def can_delegate(act: Actor, view: RoundView) -> bool:
 @route(bp, "/rounds/<round_id>/comment", Permission.comment_write, methods=("POST",))
 def comment(round_id: str) -> ResponseReturnValue:
     """Open the letter for comments. Commenting implies taking part in the campaign."""
-    view = db.run(participation.take_part, current_actor(), round_id=round_id)
+    try:
+        view = db.run(participation.take_part, current_actor(), round_id=round_id)
+    except (Conflict, StaleDataError, NotFound):  # The signing page says what has happened to the vote.
+        return redirect(url_for("signoffs.sign", round_id=round_id), 303)
     return redirect(url_for("drafting.revision", revision_id=view.revision_id), 303)
 
 

@@ -40,6 +40,6 @@ def _render(
     opened: LinkView, token: str, form: CodeForm, problems: tuple[FieldError, ...], *, resent: bool = False
 ) -> ResponseReturnValue:
     page = render_template(
-        "signoffs/sign_code.html", link=opened, token=token, form=form, problems=problems, resent=resent
+        form.template, link=opened, token=token, form=form, problems=problems, resent=resent
     )
     return page, 422 if problems else 200

@@ -15,6 +15,7 @@ from portal.core.permissions import Permission
 from portal.drafting.discussion.policy import build_passage_path
 from portal.signoffs.answers import draft_page, participation
 from portal.signoffs.answers.draft_page import DraftPage
+from portal.signoffs.forms.answers import SignoffForm
 from portal.signoffs.forms.drafts import DraftForm
 from portal.signoffs.forms.links import LinkTask
 from portal.signoffs.requests.service import LinkView
@@ -123,6 +124,12 @@ def _render(
     form.show(page.revision.id, page.revision.document, choose_text_language(page.revision.document))
     form.part.data = form.part.data or request.args.get("part", "")
     html = render_template(
-        "signoffs/draft.html", page=page, form=form, problems=problems, here=here, token=token
+        "signoffs/draft.html",
+        answer=SignoffForm().typed_answer,
+        page=page,
+        form=form,
+        problems=problems,
+        here=here,
+        token=token,
     )
     return html, 422 if problems or form.errors else 200

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import UTC, datetime
 from typing import Final
 
 from flask import g, request, url_for
@@ -10,15 +11,20 @@ from flask import session as cookie
 from flask_login import current_user
 from sqlalchemy.orm import Session
 
-from portal.core.actor import Actor, get_code_request_id
+from portal import db
+from portal.core.actor import Actor, RequestGrant, get_code_request_id, system_actor
 from portal.core.permissions import Permission
+from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.identity.views.login import start_browser_session
 from portal.identity.views.security import resolve_link_token
 from portal.signoffs.requests import codes, grants, links, scope
 from portal.signoffs.requests.dto import LinkView
+from portal.web import code_sessions
 from portal.web.access import PUBLIC, get_endpoint_access
+from portal.web.code_sessions import StoredSession
 from portal.web.context import current_actor, get_signed_in_user, is_polling_request, reset_language
+from portal.web.forms import SEAT_FIELD
 from portal.web.hooks import get_hooks
 
 _COOKIE_KEY: Final = "signature_request"
@@ -54,10 +60,56 @@ def sign_in_with_code(token: str, code: str) -> None:
     Raises `ValidationError` for a wrong code, `RateLimitExceeded`, `Forbidden` if a code is not accepted,
     and `NotFound` for an invalid link.
     """
-    start_browser_session(codes.open_code_session(current_actor(), token=token, code=code))
+    act = current_actor()
+    entered = codes.open_code_session(act, token=token, code=code)
+    link = db.read(links.open_link, act, token=token)
+    stored, csrf_secret = code_sessions.list_stored(), cookie.get("csrf_token")
+    others = [entry for entry in stored if entry.request_id != link.id][: code_sessions.MAX_CODE_SESSIONS - 1]
+    start_browser_session(entered, keep=others)
+    campaign_id = db.read(
+        lambda session, _act: drafting.load_letter(session, link.letter_id).campaign_id, act
+    )
+    new = StoredSession(entered.token, token, link.id, link.member_id, campaign_id, link.letter_id)
+    code_sessions.store([new, *others])
+    if stored and csrf_secret:  # The browser's first code replaced it, and the other tabs' forms now use it.
+        cookie["csrf_token"] = csrf_secret
     g.pop("_login_user", None)  # Reload the user with the request's role.
-    g.pop("csrf_token", None)  # The anonymous session's token is no longer valid.
+    g.pop("has_stale_token", None)  # The code has authenticated this request.
     reset_language()
+
+
+def activate_stored_session() -> None:
+    """Before the user is loaded, choose among several code sessions the one that this request is for."""
+    if len(code_sessions.list_stored()) > 1 and (entry := find_stored_session()):
+        code_sessions.activate(entry)
+
+
+def find_stored_session() -> StoredSession | None:
+    """Return the browser's code session, live or ended, in whose scope the URL is.
+
+    One person may sign for two companies. The form's own session is preferred, then that of the company and
+    the letter in the URL, then the one that was used last.
+    """
+    endpoint, arguments = request.endpoint or "", request.view_args or {}
+
+    def find(session: Session, _act: Actor) -> StoredSession | None:
+        member_id, letter_id = scope.find_member_and_letter(session, arguments)
+        seat_id = request.form.get(SEAT_FIELD)
+        stored.sort(
+            key=lambda e: (e.request_id != seat_id, e.member_id != member_id, e.letter_id != letter_id)
+        )
+        for entry in stored:
+            if scope.is_in_scope(
+                session,
+                RequestGrant(entry.request_id, None, entry.campaign_id, entry.letter_id),
+                endpoint,
+                arguments,
+            ):
+                return entry
+        return None
+
+    stored = code_sessions.list_stored()
+    return db.read(find, system_actor(datetime.now(UTC))) if stored else None
 
 
 def prove(permission: Permission, about: str) -> Actor:

@@ -8,9 +8,10 @@ accepted.
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import wraps
 
-from flask import redirect, render_template, request, session, url_for
+from flask import redirect, request, session, url_for
 from flask.typing import ResponseReturnValue
 from flask_login import current_user
 from sqlalchemy.orm import Session
@@ -19,31 +20,21 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import LANGUAGES, msg
-from portal.core.ids import new_id
-from portal.drafting import service as drafting
 from portal.identity.views.security import hide_url_from_referrer
 from portal.members.views.logo import send_logo
-from portal.signoffs import preconditions, tally
-from portal.signoffs.answers import participation
-from portal.signoffs.answers.entry import PrintedEntry, build_entry, get_signatory_style
-from portal.signoffs.answers.page_context import get_changes_since_last_round
+from portal.signoffs import preconditions
+from portal.signoffs.answers.entry import get_signatory_style
 from portal.signoffs.answers.service import is_answer_recorded
-from portal.signoffs.disclosure.notices import get_mention_notice
-from portal.signoffs.dto import RollLine
+from portal.signoffs.answers.signing_page import load_signing_page
 from portal.signoffs.forms.links import LinkForm, LinkTask
-from portal.signoffs.models import RollEntry
 from portal.signoffs.requests.service import LinkView
 from portal.signoffs.views import code_step, drafts, link_auth
-from portal.signoffs.views.answers import (
-    choose_text_language,
-    describe_entry,
-    process_answer,
-    refresh_entry_field,
-)
-from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, to_form_errors
+from portal.signoffs.views.answers import comment, process_answer, render_signing_page, wants_to_edit
+from portal.signoffs.views.base import bp, to_form_errors
 from portal.signoffs.views.renewal import render_expired_link
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
+from portal.web.csrf import needs_emailed_code
 
 _MAX_BODY_BYTES = 100_000
 
@@ -65,49 +56,52 @@ def with_link(view: Callable[[LinkView, str], ResponseReturnValue]) -> Callable[
 
 
 @public(bp, "/sign/<token>", ("GET", "POST"), most_bytes=_MAX_BODY_BYTES)
+@needs_emailed_code
 @with_link
 def link(opened: LinkView, token: str) -> ResponseReturnValue:
     """Show the letter. Posting checks the answer and emails a code."""
-    if opened.round is None or drafts.is_draft_link(opened):
+    if drafts.is_draft_link(opened):
         return drafts.respond_to_link(opened, token, with_code=False)
     form = LinkForm().binds(opened.round_id)
+    if link_auth.is_holder(opened) and request.method == "POST":
+        return _continue_signed_in(opened, form)
     if request.method == "GET":
         if link_auth.is_holder(opened) or link_auth.has_own_seat(opened):
             return _redirect_to_task(opened, LinkTask.view)
-        form.preselect()
-        form.title.data = opened.title
         return _render_letter(opened, token, form)
-    problems = _check_answer(opened, form)
-    if problems or form.errors or opened.needs_sign_in:
-        return _render_letter(opened, token, form, problems)
-    return code_step.send_code(opened, token, form)
+    return _render_if_unready(opened, token, form) or code_step.send_code(opened, token, form)
 
 
 @public(bp, "/sign/<token>/code", ("GET", "POST"), most_bytes=_MAX_BODY_BYTES)
+@needs_emailed_code
 @with_link
 def link_code(opened: LinkView, token: str) -> ResponseReturnValue:
     """Check the emailed code, then record the answer or continue to what the signer asked for."""
     if request.method == "GET":
         return redirect(url_for("signoffs.link", token=token), 303)
-    if opened.round is None or drafts.is_draft_link(opened):
+    if drafts.is_draft_link(opened):
         return drafts.respond_to_link(opened, token, with_code=True)
-    form, action = LinkForm().binds(opened.round_id), request.form.get("do")
+    form = LinkForm().binds(opened.round_id)
     if not link_auth.is_holder(opened):  # A form that is sent twice finds the session of the first.
-        problems = _check_answer(opened, form)
-        if problems or form.errors or action == "change" or opened.needs_sign_in:
-            return _render_letter(opened, token, form, problems)
-        if action == "resend":
+        if response := _render_if_unready(opened, token, form):
+            return response
+        if request.form.get("do") == "resend":
             return code_step.send_code(opened, token, form, resent=True)
-        if page := code_step.enter_code(opened, token, form):
-            return page
-    elif action in {"change", "resend"} or not form.validate():
-        return _redirect_to_task(opened, LinkTask.view)
-    if form.task.data == LinkTask.sign:
-        return process_answer(current_actor(), opened.round.id, form)
+        if response := code_step.enter_code(opened, token, form):
+            return response
+    return _continue_signed_in(opened, form)
+
+
+def _continue_signed_in(opened: LinkView, form: LinkForm) -> ResponseReturnValue:
+    assert opened.round is not None
+    act, round_id = current_actor(), opened.round.id
     if form.task.data == LinkTask.comment:
-        view = db.run(participation.take_part, current_actor(), round_id=opened.round.id)
-        return redirect(url_for("drafting.revision", revision_id=view.revision_id), 303)
-    return _redirect_to_task(opened, LinkTask(form.task.data))
+        return comment(round_id)
+    if form.task.data != LinkTask.sign:
+        return _redirect_to_task(opened, LinkTask(form.task.data))
+    if wants_to_edit(form) or not form.validate() or request.form.get("do") == "resend":
+        return render_signing_page(db.read(load_signing_page, act, source=round_id), form)
+    return process_answer(act, round_id, form)
 
 
 @public(bp, "/sign/<token>/logo.png")
@@ -128,77 +122,45 @@ def _redirect_to_task(opened: LinkView, task: LinkTask) -> ResponseReturnValue:
     return redirect(url_for(endpoint or "signoffs.sign", round_id=opened.round_id), 303)
 
 
-def _check_answer(opened: LinkView, form: LinkForm) -> tuple[FieldError, ...]:
-    """Report what would get the answer rejected, as far as the link may know, before sending a code."""
-    if not form.validate() or form.task.data != LinkTask.sign:
-        return ()
-    view, act, key = opened.round, current_actor(), form.key.data or ""
-    assert view is not None
-    if db.read(lambda db_session, _act: is_answer_recorded(db_session, view.id, opened.member_id, key), act):
-        return ()  # The response was lost. Lead to the receipt, even if this answer closed the vote.
+def _render_if_unready(opened: LinkView, token: str, form: LinkForm) -> ResponseReturnValue | None:
+    """Show the letter again unless a code is all that the form still needs."""
+    if wants_to_edit(form) or not form.validate() or opened.needs_sign_in:
+        return _render_letter(opened, token, form)
     try:
-        preconditions.require_open(view, act)
-        preconditions.require_current(view, preconditions.SubmissionRef(None, None, 0), form.shown)
-        if not (form.title.data or "").strip():
-            raise ValidationError([FieldError("title", msg("Enter your job title."))])
-        db.read(_validate_content, act, opened, form)
+        if form.task.data == LinkTask.sign:
+            db.read(_check_answer, current_actor(), opened, form)
     except PortalError as error:
-        return to_form_errors(error)
-    return ()
+        return _render_letter(opened, token, form, to_form_errors(error))
+    return None
 
 
-def _validate_content(db_session: Session, _act: Actor, opened: LinkView, form: LinkForm) -> None:
-    assert opened.round is not None
-    answer = form.answer()
+def _check_answer(db_session: Session, act: Actor, opened: LinkView, form: LinkForm) -> None:
+    """Raise the error that would get the answer rejected, as far as the link may know."""
+    page, answer = load_signing_page(db_session, act, source=opened), form.answer()
+    if is_answer_recorded(db_session, page.round.id, opened.member_id, form.key.data or ""):
+        return  # The response was lost. Lead to the receipt, even if this answer closed the vote.
+    preconditions.require_open(page.round, act)
+    no_list = preconditions.SubmissionRef(None, None, 0)
+    preconditions.require_current(page.round, no_list, replace(form.shown, submission=None))
+    if form.approves and not page.is_title_optional and not (form.title.data or "").strip():
+        raise ValidationError([FieldError("title", msg("Enter your job title."))])
     decision = preconditions.parse_decision(answer["decision"])
     preconditions.validate_answer_content(
-        db_session, opened.round, decision, answer["consents"], answer["reason"], answer["reservation"]
+        db_session, page.round, decision, answer["consents"], answer["reason"], answer["reservation"]
     )
-
-
-def _load_entry(db_session: Session, _act: Actor, opened: LinkView) -> tuple[PrintedEntry, RollLine]:
-    assert opened.round is not None
-    line = tally.to_roll_line(db_session.get_one(RollEntry, (opened.round_id, opened.member_id)))
-    return build_entry(db_session, opened.round.frame, opened.member_id, opened.name, {}), line
 
 
 def _render_letter(
     opened: LinkView, token: str, form: LinkForm, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
-    act, view = current_actor(), opened.round
-    assert view is not None
-    document = db.read(
-        lambda db_session, _act: drafting.load_revision(db_session, view.revision_id), act
-    ).document
-    code = choose_text_language(document)
-    form.section.choices = list(document.get_section_titles(code).items())
-    form.require_title()
-    is_answer = form.task.data == LinkTask.sign
-    if not is_answer:
-        form.preselect()
-    digests = preconditions.get_current_digests(view, None).as_json()
-    stale = refresh_digest_fields(
-        form, {name: digest or "" for name, digest in digests.items()}, preconditions.STALE_CONTENT_MESSAGES
-    )
-    entry, line = db.read(_load_entry, act, opened)
-    stale += refresh_entry_field(form, entry)
-    problems = merge_form_errors(stale if is_answer else (), problems)
-    form.key.data = new_id()
-    page = render_template(
-        "signoffs/sign_link.html",
-        **describe_entry(entry, line, document),
-        link=opened,
-        mentions=db.read(lambda db_session, _act: get_mention_notice(db_session, view, line), act),
+    if form.task.data != LinkTask.sign:  # Such a form holds no answer.
+        form = LinkForm(formdata=None)
+    form.key.data = None  # A link cannot tell whether the key has been used for another answer.
+    needs_account = opened.needs_sign_in or opened.awaits_enrolment
+    return render_signing_page(
+        db.read(load_signing_page, current_actor(), source=opened),
+        form,
+        problems,
         token=token,
-        round=view,
-        document=document,
-        code=code,
-        since=db.read(
-            lambda db_session, _act: get_changes_since_last_round(db_session, view, opened.member_id), act
-        ),
-        takes=view.takes_acts(act.at),
-        sign_in_url=link_auth.get_sign_in_url(opened, token) if opened.needs_sign_in else None,
-        form=form,
-        problems=problems,
+        sign_in_url=link_auth.get_sign_in_url(opened, token) if needs_account else None,
     )
-    return page, 422 if problems or form.errors else 200

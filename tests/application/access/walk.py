@@ -92,7 +92,13 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     "signoffs.leave": _EARLY,
     **{
         name: {"token": "signing_token"}
-        for name in ("signoffs.link", "signoffs.link_code", "signoffs.link_logo", "letters.link_preview")
+        for name in (
+            "signoffs.link",
+            "signoffs.link_code",
+            "signoffs.link_logo",
+            "signoffs.link_resume",
+            "letters.link_preview",
+        )
     },
     "signoffs.record": {"round_id": "heard_round_id"},
     "signoffs.record_withdrawal": {"round_id": "heard_round_id"},

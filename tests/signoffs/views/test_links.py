@@ -31,7 +31,8 @@ def read_secrets(template, email=EMAIL):
     message = db.Base.metadata.tables["message"].c
     query = sa.select(message.secret).where(message.template == template, message.recipient == email)
     with db.get_database().readers() as session:
-        return [mailer.get_mailer().decrypt(secret) for secret in session.scalars(query.order_by(message.id))]
+        secrets = session.scalars(query.order_by(message.id))
+        return [mailer.get_mailer().decrypt(secret) for secret in secrets if secret]
 
 
 class Signer:
@@ -140,7 +141,7 @@ def test_the_code_does_not_sign_content_that_was_not_shown(site, round_id):
     preview = site.post(me, f"/rounds/{round_id}/works", file=(io.BytesIO(b"Title\nMoon"), "works.csv"))
     site.post(me, f"/rounds/{round_id}/works/confirm", page=preview.location)
     review = signer.confirm(page)
-    assert "Your company has submitted a works list." in review.text
+    assert "Your company has submitted a works list" in review.text
     assert get_answer(site, round_id) is None
     signer.send(review, f"/rounds/{round_id}/sign", title="Counsel")
     assert get_answer(site, round_id).works == 1

@@ -1,0 +1,75 @@
+"""Record an answer from the signing page, unless the signer must first see what that page could not show.
+
+A form says in ``earlier`` which of the company's earlier consents its page took into account: their digest,
+or `UNSEEN` for a link without a code, which shows neither those nor the works list nor the job title.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict
+from portal.core.i18n.messages import msg
+from portal.signoffs import tally
+from portal.signoffs.answers.history import get_last_consents
+from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
+from portal.signoffs.consents import narrow_consents
+from portal.signoffs.dto import ReceiptView, RoundView
+from portal.signoffs.models import Decision, Round
+from portal.signoffs.preconditions import get_current_submission, lock_roll_entry
+from portal.signoffs.requests.grants import declare_authority
+
+UNSEEN: Final = "unseen"
+
+
+class ConfirmationRequiredError(Conflict):
+    """An approval was not recorded, because the signer has not seen something that bears on it."""
+
+    def __init__(self) -> None:
+        super().__init__(msg("Check your answer, then send it again."))
+
+
+def digest_earlier(consents: Mapping[str, Any] | None) -> str:
+    """Return the ``earlier`` value of a page that has taken these earlier consents into account."""
+    return digest_of(consents and dict(consents))
+
+
+def submit_answer(
+    session: Session, act: Actor, /, *, round_id: str, title: str, earlier: str, **answer: Any
+) -> ReceiptView:
+    """Record a requested signer's job title, then call `submit_signoff` with *answer*.
+
+    A link's form may leave *title* empty to keep the one declared before. *earlier* is empty for a client
+    that chooses every consent itself. Raises `ConfirmationRequiredError`, and the errors of `submit_signoff`.
+    """
+    approves = answer["decision"] in {Decision.approve, Decision.approve_with_reservation}
+    if approves and earlier == UNSEEN:
+        title = title.strip() or act.authority
+    if approves and earlier:
+        row = db.lock_row_shared(session, Round, round_id)
+        member_id = lock_roll_entry(session, act, row).member_id  # So that no colleague answers in between.
+        view = tally.build_round_view(session, row)
+        if _needs_confirmation(session, view, member_id, title, earlier, answer) and not is_answer_recorded(
+            session, round_id, member_id, answer["key"]
+        ):
+            raise ConfirmationRequiredError
+    declare_authority(session, act, round_id=round_id, title=title, required=approves)
+    return submit_signoff(session, act, round_id=round_id, **answer)
+
+
+def _needs_confirmation(
+    session: Session, view: RoundView, member_id: str, title: str, earlier: str, answer: Mapping[str, Any]
+) -> bool:
+    last = get_last_consents(session, view.letter_id, member_id)
+    if earlier != digest_earlier(last) and narrow_consents(answer["consents"], last) != answer["consents"]:
+        return True
+    if earlier != UNSEEN:
+        return False
+    submission = get_current_submission(session, view.campaign_id, member_id)
+    return not title or (submission.id is not None and not answer["shown"].submission)

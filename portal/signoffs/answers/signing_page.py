@@ -1,0 +1,137 @@
+"""Everything that the signing page shows, for a link without a code and for a signed-in user alike."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.i18n.messages import LazyMessage
+from portal.core.permissions import Permission
+from portal.drafting import service as drafting
+from portal.drafting.text.document import Document
+from portal.members.names import describe_list_position
+from portal.signoffs import service, tally
+from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
+from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_entry
+from portal.signoffs.answers.page_context import (
+    SignoffPageContext,
+    UnseenChanges,
+    build_signoff_page_context,
+    get_changes_since_last_round,
+)
+from portal.signoffs.disclosure.notices import MentionNotice, get_mention_notice
+from portal.signoffs.dto import RollLine, RoundView
+from portal.signoffs.models import RollEntry
+from portal.signoffs.preconditions import get_current_digests
+from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.dto import LinkView, SignatureRequestView
+from portal.works import service as works
+
+
+@dataclass(frozen=True)
+class CompanyData:
+    """What only a signed-in user of the company may see.
+
+    ``listed`` counts the submission's works by listing choice. ``behalf`` is the coalition paragraph.
+    """
+
+    ballot: service.MemberBallot
+    submission: works.SubmissionView | None
+    listed: tuple[tuple[LazyMessage, int], ...]
+    context: SignoffPageContext
+    position: LazyMessage
+    behalf: Mapping[str, str]
+
+
+@dataclass(frozen=True)
+class SigningPage:
+    """The signing page. Without a code, ``own`` is None and nothing depends on what the company has done.
+
+    ``can_answer``: the reader can sign or prepare an answer here, if need be after signing in.
+    ``next_round_id``: the later round of this letter in which the company has been asked since.
+    """
+
+    round: RoundView
+    line: RollLine
+    document: Document
+    request: LinkView | SignatureRequestView | None
+    since: UnseenChanges | None
+    entry: PrintedEntry
+    mentions: MentionNotice
+    digests: DisplayedDigests
+    is_open: bool
+    can_answer: bool
+    own: CompanyData | None = None
+    next_round_id: str | None = None
+
+    @property
+    def is_title_optional(self) -> bool:
+        """Whether a link may leave the job title empty, because the company may have given one before."""
+        return self.own is None and (self.round.number > 1 or self.since is not None)
+
+
+def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -> SigningPage:
+    """Return the page of a round, by its id, for the acting member, or that of a link without a code.
+
+    Raises `NotFound` if the member is not on the round's roll.
+    """
+    if isinstance(source, LinkView):
+        return _load_for_link(session, act, source)
+    ballot = service.get_ballot(session, act, round_id=source)
+    view, line, is_open = ballot.round, ballot.line, ballot.round.takes_acts(act.at)
+    # A member on the roll can read the round's text even after leaving the campaign.
+    document = drafting.load_revision(session, view.revision_id).document
+    submission = works.get_latest_submission(session, view.campaign_id, line.member_id)
+    if submission is not None and submission.state == "returned":
+        submission = None
+    digests = get_current_digests(view, submission.digest if submission else None)
+    signed = service.get_last_approved_revision(session, act, letter_id=view.letter_id)
+    context = build_signoff_page_context(
+        session, act, view=view, member_id=line.member_id, shown=digests, signed=signed
+    )
+    counts = works.count_works_by_consent(session, submission.id) if submission else {}
+    latest = None if is_open else service.find_letter_ballot(session, act, letter_id=view.letter_id)
+    may_answer = act.may(Permission.signoff_place) or act.may(Permission.answer_prepare)
+    return SigningPage(
+        round=view,
+        line=line,
+        document=document,
+        request=requests.list_requests(session, act, round_id=view.id).get(line.member_id),
+        since=context.since,
+        entry=build_own_entry(session, act, frame=view.frame),
+        mentions=get_mention_notice(session, view, line, submission.id if submission else None),
+        digests=digests,
+        is_open=is_open,
+        can_answer=is_open and may_answer and (act.grant is None or act.grant.round_id == view.id),
+        own=CompanyData(
+            ballot=ballot,
+            submission=submission,
+            listed=tuple((works.LISTING_LABELS[listing], number) for listing, number in counts.items()),
+            context=context,
+            position=describe_list_position(line, view.frame["order"]),
+            behalf=preview_coalition_paragraph(session, act, view=view, languages=document.languages),
+        ),
+        next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
+    )
+
+
+def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
+    view = link.round
+    assert view is not None  # A draft has a page of its own.
+    line = tally.to_roll_line(session.get_one(RollEntry, (view.id, link.member_id)))
+    return SigningPage(
+        round=view,
+        line=line,
+        document=drafting.load_revision(session, view.revision_id).document,
+        request=link,
+        since=get_changes_since_last_round(session, view, link.member_id),
+        entry=build_entry(session, view.frame, link.member_id, link.name, {}),
+        mentions=get_mention_notice(session, view, line),
+        digests=get_current_digests(view, None),
+        is_open=view.takes_acts(act.at),
+        can_answer=view.takes_acts(act.at),
+    )

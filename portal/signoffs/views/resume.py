@@ -1,0 +1,65 @@
+"""Continue with a new emailed code when a code session has ended. Its signer has no password."""
+
+from __future__ import annotations
+
+from flask import redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+from flask_login import current_user
+
+from portal import db
+from portal.core.errors import NotFound
+from portal.identity.views.login import render_saved_form
+from portal.signoffs.forms.links import ResumeForm
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.service import LinkView
+from portal.signoffs.views import code_step, link_auth
+from portal.signoffs.views.base import bp
+from portal.signoffs.views.links import link, with_link
+from portal.web import code_sessions
+from portal.web.access import PUBLIC, get_endpoint_access, public
+from portal.web.context import current_actor
+from portal.web.csrf import needs_emailed_code
+from portal.web.form_recovery import capture_form, get_return_path
+from portal.web.hooks import get_hooks
+from portal.web.parameters import validate_local_path
+from portal.web.responses import wants_json
+
+
+def offer_new_code() -> ResponseReturnValue | None:
+    """Before the access check, lead the signer of an ended code session back to their link or a new code."""
+    if get_endpoint_access(request.endpoint or "") in {None, PUBLIC} or current_user.is_authenticated:
+        return None
+    ended = link_auth.find_stored_session()
+    if ended is None or wants_json() or "HX-Request" in request.headers:
+        return None
+    if get_hooks().get_token_state(code_sessions.get_active_token() or "") == "superseded":
+        return None
+    token, saved = ended.link_token, capture_form()
+    to_link = url_for("signoffs.link", token=token)
+    try:
+        opened = db.read(requests.open_link, current_actor(), token=token)
+    except NotFound:
+        return None if saved else redirect(to_link, 303)
+    if opened.needs_sign_in:
+        return None
+    if request.endpoint == "signoffs.sign" and request.form.get("do") != "prepare":
+        return link(token) if saved else redirect(to_link, 303)  # The link has the same form.
+    form = ResumeForm(formdata=None, next=get_return_path(), kept=saved.sealed() if saved else "")
+    if saved:
+        return code_step.send_code(opened, token, form)
+    return render_template(form.template, link=opened, token=token, form=form, is_unsent=True)
+
+
+@public(bp, "/sign/<token>/resume", ("POST",))
+@needs_emailed_code
+@with_link
+def link_resume(opened: LinkView, token: str) -> ResponseReturnValue:
+    """Email or check a code, then return to the page or offer the form that was interrupted."""
+    form = ResumeForm()
+    if request.form.get("do") == "resend":
+        return code_step.send_code(opened, token, form)
+    if not link_auth.is_holder(opened) and (page := code_step.enter_code(opened, token, form)):
+        return page
+    if saved := form.saved:
+        return render_saved_form(saved)
+    return redirect(validate_local_path(form.next.data) or url_for("signoffs.link", token=token), 303)

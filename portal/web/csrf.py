@@ -1,0 +1,65 @@
+"""CSRF protection for a browser whose tabs outlive a sign-in.
+
+Signing in replaces the CSRF secret, and tokens expire, so a form in another tab can hold a stale token. Where
+an emailed code lets the user continue, such a request is processed instead of rejected, but as an anonymous
+one: a stale token never acts with a session's authority.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TypeVar
+from urllib.parse import urlsplit
+
+from flask import current_app, g, request
+from flask_wtf.csrf import CSRFError, CSRFProtect
+
+from portal.web import code_sessions
+from portal.web.access import PUBLIC, get_endpoint_access
+
+_View = TypeVar("_View", bound=Callable[..., object])
+
+
+def needs_emailed_code(view: _View) -> _View:
+    """Declare that a public view does nothing for an anonymous user except email and check a code."""
+    view.needs_emailed_code = True  # type: ignore[attr-defined]  # read by _leads_to_code
+    return view
+
+
+def has_stale_token() -> bool:
+    """Return True if the request must be treated as anonymous because its CSRF token is not valid."""
+    return "has_stale_token" in g
+
+
+class FormProtection(CSRFProtect):  # type: ignore[misc]  # flask-wtf ships no types
+    """Flask-WTF's check, except for the portal's own forms that lead to an emailed code."""
+
+    def protect(self, apply_exemptions: bool = False) -> None:
+        """Raise `CSRFError`, or mark the request as anonymous, unless it has a valid token."""
+        try:
+            super().protect(apply_exemptions)
+        except CSRFError:
+            if not (request.form.get("csrf_token") and _leads_to_code() and _is_same_origin()):
+                raise
+            g.csrf_valid = g.has_stale_token = True
+
+
+def _leads_to_code() -> bool:
+    endpoint = request.endpoint or ""
+    if get_endpoint_access(endpoint) == PUBLIC:
+        return hasattr(current_app.view_functions[endpoint], "needs_emailed_code")
+    return bool(code_sessions.list_stored())
+
+
+def _is_same_origin() -> bool:
+    """Check the header that browsers add to every cross-origin POST (Fetch Standard, §3.1).
+
+    Over HTTPS a request must name its source, as it must for Flask-WTF.
+    """
+    source = request.origin or request.referrer
+    if not source:
+        return not request.is_secure
+    try:
+        return urlsplit(source)[:2] == (request.scheme, request.host)
+    except ValueError:
+        return False

@@ -1,0 +1,51 @@
+"""A browser that sends only what a page's forms hold, for tests that follow a signer from the email."""
+
+import lxml.html
+
+from tests.signoffs.views.test_links import EMAIL, Signer, read_secrets
+
+
+class Page:
+    """A page in one tab. Tabs share their client's cookie."""
+
+    def __init__(self, client, response):
+        self.client, self.status, self.path = client, response.status_code, response.request.path
+        self.html = lxml.html.fromstring(response.text)
+        self.text = " ".join(" ".join(self.html.find(".//main").itertext()).split())
+
+    def value(self, name):
+        """Return what the page's form would send for a field."""
+        (form,) = self.html.xpath("//main//form[.//*[@name=$name]]", name=name)
+        return dict(form.form_values()).get(name)
+
+    def press(self, label, headers=None, **typed):
+        """Fill in the button's form and press it. A value of None clears a checkbox."""
+        (button,) = self.html.xpath("//button[normalize-space(.)=$label]", label=label)
+        form = next(button.iterancestors("form"))
+        own = {button.get("name"): button.get("value")} if button.get("name") else {}
+        data = {
+            name: value
+            for name, value in (dict(form.form_values()) | own | typed).items()
+            if value is not None
+        }
+        response = self.client.post(
+            form.action or self.path, data=data, headers=headers, follow_redirects=True
+        )
+        return Page(self.client, response)
+
+    def enter_code(self, label="Confirm and sign", email=EMAIL):
+        return self.press(label, email_code=read_secrets("signoffs/code", email)[-1]["code"])
+
+    def open(self, path):
+        return Page(self.client, self.client.get(path, follow_redirects=True))
+
+
+def open_link(site, email=EMAIL, *, beside=None):
+    """Open the latest link in a new browser, or in another tab *beside* a page."""
+    signer = Signer(site, email)
+    client = beside.client if beside else signer.client
+    return Page(client, client.get(signer.path, follow_redirects=True))
+
+
+def sign(page, email=EMAIL, **typed):
+    return page.press("Approve and sign", **{"title": "General Counsel"} | typed).enter_code(email=email)

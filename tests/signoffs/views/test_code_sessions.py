@@ -1,0 +1,162 @@
+"""Code sessions in one browser: side by side, after they have ended, and their CSRF protection."""
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.identity.models import SignInSession
+from portal.signoffs.requests import service as requests
+from portal.web import code_sessions
+from tests.signoffs.stage import create_test_campaign
+from tests.signoffs.views import test_links
+from tests.signoffs.views.browsing import open_link, sign
+from tests.signoffs.views.test_links import ask, read_secrets
+from tests.signoffs.views.test_signing_page import get_answer
+from tests.signoffs.views.test_voting import open_vote
+from tests.support.sessions import restore_step_up
+
+site, round_id = test_links.site, test_links.round_id  # the fixtures
+RECEIPT, OTHER = "This is your receipt.", "director@company.example"
+
+
+def ask_other(site, round_id, member=1):
+    target = {"round_id": round_id, "member_id": site.stage.member_ids[member]}
+    db.run(requests.request_signature, site.stage.staff, **target, name="Oda Jun", email=OTHER, language="en")
+
+
+def enter(page, **address):
+    return page.press("View your company’s answer").enter_code("Continue", **address)
+
+
+def time_out(site):
+    update = sa.update(SignInSession).values(last_seen_at=datetime.now(UTC) - timedelta(hours=1))
+    db.run(lambda session, _act: session.execute(update).close(), site.stage.staff)
+
+
+def copy_cookie(site, page):
+    client = site.app.test_client()
+    client.set_cookie("rensho", page.client.get_cookie("rensho").value)
+    return client
+
+
+def test_two_letters_are_signed_side_by_side_and_signing_out_ends_both(site, round_id):
+    stage = site.stage
+    ask(site, round_id)
+    stage.campaign_id, stage.letter_id = db.run(
+        create_test_campaign, stage.staff, member_ids=stage.member_ids
+    )
+    stage.publish()
+    ask_other(site, other_round_id := open_vote(site), 0)
+    first = open_link(site)
+    second = open_link(site, OTHER, beside=first).press("Approve and sign", title="Director")
+    first = enter(first)
+    assert first.open(f"/rounds/{other_round_id}/sign").path == "/sign-in"
+    receipt = second.enter_code(email=OTHER)
+    assert RECEIPT in receipt.text
+    assert RECEIPT in first.press("Approve and sign", title="Counsel").text
+    assert "Director" in receipt.open(receipt.path).text
+
+    stolen = copy_cookie(site, first)
+    first.press("Sign out")
+    for one in (round_id, other_round_id):
+        assert stolen.get(f"/rounds/{one}/sign").status_code == 303
+
+
+def test_each_form_and_receipt_stays_with_its_company(site, round_id):
+    ask(site, round_id)
+    ask_other(site, round_id)
+    first = enter(open_link(site))
+    second = enter(open_link(site, OTHER, beside=first), email=OTHER)
+    receipt = first.press("Approve and sign", title="Counsel", naming="unnamed")
+    assert get_answer(site, round_id, 1) is None
+    second.press("Approve and sign", title="Director")
+    assert [get_answer(site, round_id, n).consents.naming for n in (0, 1)] == ["unnamed", "public"]
+    assert "Counsel" in second.open(receipt.path).text
+
+
+def test_oldest_session_ends_when_the_cookie_is_full(site, round_id, monkeypatch):
+    monkeypatch.setattr(code_sessions, "MAX_CODE_SESSIONS", 1)
+    ask(site, round_id)
+    ask_other(site, round_id)
+    first = enter(open_link(site))
+    stolen = copy_cookie(site, first)
+    enter(open_link(site, OTHER, beside=first), email=OTHER)
+    assert stolen.get(first.path).status_code == 303
+
+
+def test_session_survives_a_step_up_and_a_visit_to_another(site, round_id):
+    restore_step_up(site.app)
+    ask(site, round_id)
+    ask_other(site, round_id)
+    first = enter(open_link(site))
+    second = enter(open_link(site, OTHER, beside=first), email=OTHER)
+
+    def age_codes(session, _act):
+        at = (datetime.now(UTC) - timedelta(minutes=20)).isoformat()
+        for row in session.scalars(sa.select(SignInSession)):
+            row.factors = [factor | {"at": at} for factor in row.factors]
+
+    db.run(age_codes, site.stage.staff)
+    asked = first.press("Approve and sign", title="Counsel")
+    receipt = asked.press("Approve and sign", code=read_secrets("signoffs/code")[-1]["code"])
+    second.press("Decline")
+    assert "Counsel" in receipt.open(receipt.path).text
+
+
+def test_token_from_before_the_code_carries_no_authority(site, round_id):
+    ask(site, round_id)
+    link = open_link(site)
+    planted = link.html.xpath("//input[@name='csrf_token']/@value")[0]
+    page = enter(link)
+    for stale in (
+        link.press("Approve and sign", title="A"),
+        page.press("Approve and sign", title="A", csrf_token=planted),
+    ):
+        assert "Check your email" in stale.text
+    assert get_answer(site, round_id) is None
+    assert page.press("Sign out", csrf_token=planted).status == 400
+
+
+@pytest.mark.parametrize(
+    "forged",
+    [
+        {"csrf_token": None},
+        {"headers": {"Origin": "http://elsewhere.example"}},
+        {"headers": {"Origin": "null"}},
+        {"headers": {"Referer": "http://elsewhere.example/"}},
+    ],
+)
+def test_stale_token_is_accepted_only_from_the_portals_own_form(site, round_id, forged):
+    ask(site, round_id)
+    link = open_link(site)
+    assert link.press("Approve and sign", title="A", **{"csrf_token": "stale"} | forged).status == 400
+    assert not read_secrets("signoffs/code")
+
+
+def test_ended_session_signs_with_a_new_code_and_what_was_typed(site, round_id):
+    ask(site, round_id)
+    page = enter(link := open_link(site))
+    time_out(site)
+    assert page.open(page.path).path == link.path
+    assert RECEIPT in sign(page, title="Director", naming="unnamed").text
+    assert get_answer(site, round_id).consents.naming == "unnamed"
+
+
+def test_ended_session_returns_to_its_page_or_form(site, round_id):
+    ask(site, round_id)
+    receipt = sign(open_link(site))
+    time_out(site)
+    ended = receipt.open(receipt.path)
+    assert len(read_secrets("signoffs/code")) == 1
+    ended = ended.press("Send a new code").press("Continue", email_code="wrong")
+    assert ended.status == 422
+    assert ended.enter_code("Continue").path == receipt.path
+
+    form = receipt.open(f"/rounds/{round_id}/withdraw")
+    time_out(site)
+    ended = form.press("Withdraw", reason="The board objects.")
+    assert "The board objects." in ended.text
+    assert "The board objects." in ended.enter_code("Continue").press("Resubmit form").text
+    assert get_answer(site, round_id) is None

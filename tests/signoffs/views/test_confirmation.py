@@ -1,0 +1,145 @@
+"""A link hides the company's list and earlier choices, so they are confirmed after the code."""
+
+import io
+import re
+
+import pytest
+
+from portal import db
+from portal.signoffs import service as signoffs
+from tests.signoffs.views import test_links
+from tests.signoffs.views.browsing import Page, open_link, sign
+from tests.signoffs.views.test_links import ask, read_secrets
+from tests.signoffs.views.test_signing_page import get_answer
+from tests.signoffs.views.test_voting import SIGN, open_vote
+
+site, round_id = test_links.site, test_links.round_id  # the fixtures
+RECEIPT = "This is your receipt."
+
+
+def submit_list(site, round_id):
+    me = site.member(0)
+    preview = site.post(me, f"/rounds/{round_id}/works", file=(io.BytesIO(b"Title\nMoon"), "works.csv"))
+    site.post(me, f"/rounds/{round_id}/works/confirm", page=preview.location)
+
+
+def revise(site, round_id):
+    db.run(signoffs.cancel_round, site.stage.staff, round_id=round_id, reason="A clearer text.")
+    site.stage.publish(change=lambda _code, text: text.replace("Service", "Newcomer"))
+    return open_vote(site)
+
+
+def test_submitted_list_is_confirmed_with_one_press_and_nothing_is_lost(site, round_id):
+    ask(site, round_id)
+    submit_list(site, round_id)
+    page = open_link(site)
+    section = page.html.xpath("//select[@name='section']/option/@value")[-1]
+    typed = {"decision": "approve_with_reservation", "section": section, "reservation": "Too soon."}
+    page = sign(page, naming="addressee", corrections=None, **typed)
+    assert page.status == 200
+    assert "Your list has 1 work." in page.text
+    assert get_answer(site, round_id) is None
+    assert page.press("Change answer").value("reservation").strip() == "Too soon."
+    assert RECEIPT in page.press("Confirm and sign").text
+    answer = get_answer(site, round_id)
+    assert (answer.works, answer.reservation.text, answer.reservation.section_id) == (1, "Too soon.", section)
+    assert (answer.consents.naming, answer.consents.listing) == ("addressee", "addressee")
+    assert (answer.consents.corrections, answer.act["evidence"]["authority"]) == (False, "General Counsel")
+
+
+@pytest.mark.parametrize("choice", [{"naming": "unnamed"}, {"listing": "withheld"}, {"corrections": None}])
+def test_defaults_keep_a_narrower_choice_even_after_a_decline(site, round_id, choice):
+    ask(site, round_id)
+    sign(open_link(site), **choice)
+    chosen = get_answer(site, round_id).consents
+    open_link(site).press("Decline", reason="Not now.").enter_code("Confirm and send")
+    page = sign(open_link(site))
+    assert "Your company chose differently last time." in page.text
+    assert get_answer(site, round_id).decision == "decline"
+    page.press("Confirm and sign")
+    assert get_answer(site, round_id).consents == chosen
+
+
+def test_revision_keeps_choices_and_job_title_and_widening_is_explicit(site, round_id):
+    ask(site, round_id)
+    sign(open_link(site), naming="unnamed")
+    round_id = revise(site, round_id)
+    page = open_link(site)
+    assert page.text.index("has been revised") < page.text.index("Newcomer") < page.text.index("Deadline")
+    page = sign(page, title="")
+    assert (page.value("naming"), page.value("title")) == ("unnamed", "General Counsel")
+    page.press("Confirm and sign", naming="public")
+    consents = get_answer(site, round_id).consents
+    assert (consents.naming, consents.listing) == ("public", "withheld")
+    assert "General Counsel" in sign(open_link(site), title="", listing="withheld").text
+
+
+def test_confirmation_asks_for_a_job_title_that_was_never_given(site, round_id):
+    ask(site, round_id)
+    revise(site, round_id)
+    page = sign(open_link(site), title="")
+    assert "Confirm your answer" in page.text
+    assert "Enter your job title." in page.press("Confirm and sign").text
+    assert RECEIPT in page.press("Confirm and sign", title="Director").text
+
+
+def test_open_form_does_not_undo_a_colleagues_narrower_choice(site, round_id):
+    client = site.client(site.member(0))
+    page = Page(client, client.get(f"/rounds/{round_id}/sign"))
+    site.post(site.member(0), page.path, **SIGN | {"naming": "unnamed"})
+    page.press("Approve and sign").press("Confirm and sign")
+    answer = get_answer(site, round_id)
+    assert (answer.sequence, answer.consents.naming) == (2, "unnamed")
+
+
+def test_decline_leads_to_the_reason_and_needs_neither_job_title_nor_list(site, round_id):
+    ask(site, round_id)
+    submit_list(site, round_id)
+    page = open_link(site).press("Decline")
+    assert (page.status, page.html.xpath("//*[@autofocus]/@name")) == (200, ["reason"])
+    assert not read_secrets("signoffs/code")
+    assert RECEIPT in page.press("Send answer", reason="Not now.").enter_code("Confirm and send").text
+    answer = get_answer(site, round_id)
+    evidence = answer.act["evidence"]
+    assert (answer.decision, answer.act["shown"]["submission"]) == ("decline", None)
+    assert (evidence["authority"], evidence["signature_request"]["declared_at"]) == ("", None)
+
+
+def test_link_looks_the_same_whatever_the_company_has_done(site, round_id):
+    signer = ask(site, round_id)
+
+    def read():
+        html = site.app.test_client().get(signer.path).text
+        return re.sub(r'name="(csrf_token|key)"[^>]*', "", html)
+
+    before = read()
+    submit_list(site, round_id)
+    sign(open_link(site), naming="unnamed").press("Confirm and sign")
+    assert get_answer(site, round_id).works == 1
+    assert read() == before
+
+
+def test_stale_forms_show_the_current_stage_with_what_was_typed(site, round_id):
+    ask(site, round_id)
+    in_session = open_link(site).press("View your company’s answer").enter_code("Continue")
+    link = open_link(site)
+    code = link.press("Approve and sign", title="Director", naming="unnamed")
+    new_round_id = revise(site, round_id)
+    typed = {"title": "Director", "naming": "unnamed"}
+    pages = [
+        link.press("Approve and sign", **typed),
+        code.enter_code(),
+        in_session.press("Approve and sign", **typed),
+    ]
+    for page in pages:
+        assert (page.status, page.value("title"), page.value("naming")) == (422, "Director", "unnamed")
+        assert "Newcomer" in page.text
+    assert get_answer(site, new_round_id) is None
+    assert in_session.open(in_session.path).path == f"/rounds/{new_round_id}/sign"
+    assert RECEIPT in pages[-1].press("Approve and sign").text
+
+    db.run(signoffs.cancel_round, site.stage.staff, round_id=new_round_id, reason="Called off.")
+    closed = pages[0].press("Decline", reason="Too late for us.")
+    assert "no longer accepting answers" in closed.text
+    assert "Too late for us." in closed.text
+    assert in_session.press("Comment on the letter").status == 200
