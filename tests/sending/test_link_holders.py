@@ -99,7 +99,7 @@ def test_only_the_author_gets_the_reply_and_the_decision_with_a_working_link(off
     reply = {"text": "Berth fees.", "audience": Audience.participants}
     db.run(comments.reply_to_comment, office.staff, comment_id=comment.id, **reply)
     db.run(proposals.decline_proposal, office.staff, proposal_id=proposal.id, reason="Too formal.")
-    for template, expected in (("drafting/answered", "Berth fees."), ("drafting/decided", "Too formal.")):
+    for template, expected in (("drafting/answered", "has replied"), ("drafting/decided", "Too formal.")):
         ((to, (text, token)),) = read_emails(template).items()
         assert (to, open_link(token).name) == (JANE, "Jane Smith")
         assert expected in text

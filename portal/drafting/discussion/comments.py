@@ -186,13 +186,7 @@ def add_comment(
         _reopen_on_reply(session, act, parent)
         if row.sharing is SharingState.shared and act.is_staff and not held:
             notify_author(
-                session,
-                act,
-                parent,
-                template="drafting/answered",
-                about=row.id,
-                letter=letter,
-                context={"reply": row.text},
+                session, act, parent, template="drafting/answered", about=row.id, letter=letter, context={}
             )
     return _to_comment_view(act, row, load_authors(session, act, [row], settings)[row.id], held)
 
