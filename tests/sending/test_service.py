@@ -125,7 +125,7 @@ def test_strict_assurance_and_new_accounts_need_step_up(office):
     unproven = replace(office.staff, proof=None)
     with pytest.raises(StepUpRequiredError):
         office.send(act=unproven, strict=True)
-    arguments = {"letter_id": office.letter.id, "signers": parse_signers(LINES)[0]}
+    arguments = {"letter_id": office.letter.id, "signers": parse_signers(LINES)[0], "strict": True}
     with pytest.raises(StepUpRequiredError):
         db.run(sending.circulate_letter, unproven, **arguments)
     db.run(sending.circulate_letter, office.staff, **arguments)

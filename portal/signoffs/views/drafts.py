@@ -12,6 +12,7 @@ from portal import db
 from portal.core.errors import FieldError, PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import build_passage_path
 from portal.signoffs.answers import draft_page, participation
 from portal.signoffs.answers.draft_page import DraftPage
@@ -37,6 +38,7 @@ def letter(letter_id: str) -> ResponseReturnValue:
     """Show the acting company the letter's current stage. Posting adds a comment, or opens the discussion."""
     act = current_actor()
     if act.is_staff:
+        db.read(drafting.get_letter, act, letter_id=letter_id)
         return redirect(url_for("drafting.letter", letter_id=letter_id), 303)
     stage, form = db.read(participation.get_own_stage, act, letter_id=letter_id), DraftForm()
     if act.grant is not None and form.validate_on_submit():

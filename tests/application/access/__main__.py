@@ -1,6 +1,7 @@
-"""``make access-matrix``: request every route and report differences from matrix.csv.
+"""``python -m tests.application.access [--write] [PREFIX…]``: report differences from matrix.csv.
 
-With WRITE=yes the file is rewritten. Review it before committing: it specifies the expected behaviour.
+Prefixes select endpoints; the default is all of them. With ``--write`` the file is updated. Review it before
+committing: it specifies the expected behaviour.
 """
 
 import sys
@@ -12,7 +13,7 @@ from tests.application.access import walk
 from tests.application.access.world import world
 
 
-def main(write: bool) -> int:
+def main(prefixes: tuple[str, ...], *, write: bool) -> int:
     """Print the rows that differ. Return 1 if there are any and *write* is false."""
     load_models()
     with (
@@ -20,7 +21,12 @@ def main(write: bool) -> int:
         world(Path(folder)) as test_world,
         walk.roll_back_transactions(),
     ):
-        walked = [walk.build_matrix_row(test_world, rule, method) for rule, method in walk.routes(test_world)]
+        walked = [
+            walk.build_matrix_row(test_world, rule, method)
+            for rule, method in walk.routes(test_world)
+            if rule.endpoint.startswith(prefixes)
+        ]
+    walked += [row for row in walk.read_matrix() if not row.endpoint.startswith(prefixes)]
     expected = set(walk.TABLE.read_text("utf-8").splitlines()) if walk.TABLE.exists() else set()
     text = walk.format_matrix(walked)
     differing = [row for row in text.splitlines() if row not in expected]
@@ -31,4 +37,5 @@ def main(write: bool) -> int:
 
 
 if __name__ == "__main__":
-    raise SystemExit(main("--write" in sys.argv[1:]))
+    selected = tuple(argument for argument in sys.argv[1:] if argument != "--write")
+    raise SystemExit(main(selected or ("",), write="--write" in sys.argv[1:]))

@@ -450,6 +450,8 @@ BODIES: Mapping[str, BodySource] = {
     "letters.countersign_and_issue": _countersign,
     "signoffs.request_signer": {"name": "New Signer", "email": "new.signer@example.example"},
     "signoffs.resend": {},
+    "signoffs.letter": {},
+    "signoffs.link_renew": {},
     "signoffs.extend": _extend,
     "signoffs.confirm_heard": _confirm_offline_answer,
     "signoffs.end_correction": _waiting_correction,

@@ -37,7 +37,7 @@ EXEMPT_TABLES = {"throttle", "letter_editor"}
 class Walked:
     """What was answered, and which rows a look has changed."""
 
-    lines: dict[tuple[str, str], MatrixRow] = field(default_factory=dict)
+    lines: dict[tuple[str, str, str], MatrixRow] = field(default_factory=dict)
     changed: list[str] = field(default_factory=list)
     heads: list[str] = field(default_factory=list)
     access: dict[str, str] = field(default_factory=dict)
@@ -136,7 +136,7 @@ def _heads(made: World, rule: walk.Rule, one: MatrixRow) -> list[str]:
 
 
 @pytest.fixture(scope="module")
-def table() -> dict[tuple[str, str], MatrixRow]:
+def table() -> dict[tuple[str, str, str], MatrixRow]:
     return {one.key: one for one in walk.read_matrix()}
 
 
@@ -145,7 +145,7 @@ def table() -> dict[tuple[str, str], MatrixRow]:
 
 @pytest.mark.asvs("8.2.1", "8.2.2", "8.3.1")
 def test_everybody_is_answered_as_the_table_says(
-    walked: Walked, table: dict[tuple[str, str], MatrixRow]
+    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
 ) -> None:
     wrong = [
         f"{key[1]} {one.address} as {persona}: {one.cells[persona]} and not {table[key].cells[persona]}"
@@ -158,7 +158,7 @@ def test_everybody_is_answered_as_the_table_says(
 
 
 def test_the_table_has_every_route_and_no_other(
-    walked: Walked, table: dict[tuple[str, str], MatrixRow]
+    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
 ) -> None:
     assert sorted(set(walked.lines) - set(table)) == [], "add a row: python -m tests.application.access"
     assert sorted(set(table) - set(walked.lines)) == [], "take the row out"
@@ -227,7 +227,7 @@ def test_everybody_may_follow_every_link_that_they_are_shown(walked: Walked) -> 
 
 
 def rules(
-    walked: Walked, table: dict[tuple[str, str], MatrixRow]
+    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
 ) -> Iterator[tuple[MatrixRow, str, frozenset[str]]]:
     """The lines that need a permission, that permission, and the personas whose role has it."""
     for one in table.values():
@@ -243,7 +243,7 @@ def _associations(one: MatrixRow) -> bool:
 
 
 @pytest.mark.asvs("8.2.1", "8.3.1")
-def test_who_may_not_is_refused(walked: Walked, table: dict[tuple[str, str], MatrixRow]) -> None:
+def test_who_may_not_is_refused(walked: Walked, table: dict[tuple[str, str, str], MatrixRow]) -> None:
     for one, access, allowed in rules(walked, table):
         for persona in (*MEMBER_PERSONAS, *STAFF_PERSONAS):
             own = one.cells[persona]["own"]
@@ -253,7 +253,9 @@ def test_who_may_not_is_refused(walked: Walked, table: dict[tuple[str, str], Mat
 
 
 @pytest.mark.asvs("8.2.2", "8.4.1")
-def test_what_is_not_ones_own_is_not_found(walked: Walked, table: dict[tuple[str, str], MatrixRow]) -> None:
+def test_what_is_not_ones_own_is_not_found(
+    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
+) -> None:
     """404 and never 403, whoever asks, and the same for what does not exist."""
     for one, _access, _allowed in rules(walked, table):
         for persona in MEMBER_PERSONAS:
@@ -265,7 +267,7 @@ def test_what_is_not_ones_own_is_not_found(walked: Walked, table: dict[tuple[str
 
 
 def test_what_does_not_exist_is_found_by_nobody(
-    walked: Walked, table: dict[tuple[str, str], MatrixRow]
+    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
 ) -> None:
     for one in table.values():
         if one.endpoint == "identity.oidc_start":
@@ -279,7 +281,7 @@ def test_what_does_not_exist_is_found_by_nobody(
 
 @pytest.mark.asvs("7.4.2", "8.2.1")
 def test_who_is_not_signed_in_is_asked_to_sign_in(
-    walked: Walked, table: dict[tuple[str, str], MatrixRow]
+    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
 ) -> None:
     """Strangers, and whoever is disabled; who has no seat (any more) is asked to choose one."""
     for one, access, _allowed in rules(walked, table):

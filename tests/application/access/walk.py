@@ -97,6 +97,7 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
             "signoffs.link_code",
             "signoffs.link_logo",
             "signoffs.link_resume",
+            "signoffs.link_renew",
             "letters.link_preview",
         )
     },
@@ -144,8 +145,8 @@ class MatrixRow:
     cells: Mapping[str, Mapping[str, str]]
 
     @property
-    def key(self) -> tuple[str, str]:
-        return self.endpoint, self.method
+    def key(self) -> tuple[str, str, str]:
+        return self.endpoint, self.method, self.address
 
 
 def routes(made: World) -> list[tuple[Rule, str]]:

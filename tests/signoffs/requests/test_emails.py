@@ -14,14 +14,13 @@ def render_for_signer(template):
     return [delivery.render_email(template, "en", context, mailer.get_mailer())[1] for context in contexts]
 
 
-def test_the_signer_gets_the_receipt_and_a_notice_that_needs_no_sign_in(lite):
+def test_receipt_that_is_resent_without_its_link_points_to_the_request(lite):
     open_vote(lite)
     ask(lite)
     lite.carry(0, 1, 2)
-    (receipt,), (notice,) = render_for_signer("signoffs/receipt"), render_for_signer("signoffs/carried")
+    (receipt,) = render_for_signer("signoffs/receipt")
     assert "use the personal link" in receipt
-    assert "use the personal link" in notice
-    assert "/rounds/" not in notice
+    assert "/signoffs/" not in receipt
 
 
 def test_at_strict_only_enrolled_users_get_the_receipt(lite):

@@ -1,0 +1,386 @@
+"""A personal link follows its letter from comments to the end of the vote."""
+
+import io
+import re
+from dataclasses import replace
+from datetime import timedelta
+
+import lxml.html
+import pytest
+import sqlalchemy as sa
+import time_machine
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.errors import StepUpRequiredError
+from portal.drafting.imports.reader import import_text
+from portal.notifications import delivery, mailer
+from portal.notifications.models import Message
+from portal.sending import service as sending
+from portal.sending.signers import parse_signers
+from portal.signoffs import service as signoffs
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.codes import MAX_WRONG_CODES
+from portal.signoffs.requests.models import SignatureLink, SignatureRequest
+from tests.application.html_checks import ValidatingClient
+from tests.sending.conftest import LETTER, LINES
+from tests.signoffs.requests.helpers import configure, visitor
+from tests.signoffs.views.test_voting import Site
+from tests.support.sessions import restore_step_up
+
+JANE, YAMADA = "jane@acme.example", "yamada@aozora.example"
+
+
+def read_mail(address):
+    """Return the subject and text of each queued email to the address, oldest first."""
+    query = sa.select(Message).where(Message.recipient == address, Message.state == "queued")
+    mail, texts = mailer.get_mailer(), []
+    for row in db.read(lambda session, _act: session.scalars(query.order_by(Message.id)).all(), visitor()):
+        values = {**row.context, **(mail.decrypt(row.secret) if row.secret else {})}
+        texts.append("\n".join(delivery.render_email(row.template, row.language, values, mail)))
+    return texts
+
+
+def find_last(address, pattern):
+    return re.findall(pattern, "\n".join(read_mail(address)))[-1]
+
+
+class Visitor:
+    """A new browser, and the last link that was emailed to the address."""
+
+    def __init__(self, app, address=JANE):
+        self.client, self.address = ValidatingClient(app, use_cookies=True), address
+        self.link = find_last(address, r"/sign/[\w-]+")
+        self.open(self.link)
+
+    def _show(self, response):
+        self.status, self.path = response.status_code, response.request.path
+        self.page = lxml.html.fromstring(response.text)
+        self.text = " ".join(self.page.xpath("//main")[0].text_content().split())
+        return self
+
+    def open(self, path):
+        return self._show(self.client.get(path, follow_redirects=True))
+
+    def follow(self, label):
+        return self.open(self.page.xpath("//main//a[normalize-space()=$label]/@href", label=label)[0])
+
+    def press(self, label, **fields):
+        button, *_ = self.page.xpath("//main//button[contains(., $label)]", label=label)
+        form = next(button.iterancestors("form"))
+        action = button.get("formaction") or form.action or self.path
+        return self._show(
+            self.client.post(action, data=dict(form.form_values()) | fields, follow_redirects=True)
+        )
+
+    def enter_code(self, label="Continue"):
+        return self.press(label, email_code=find_last(self.address, r"(?m)^\s*(\d{6})\s*$"))
+
+    def start_session(self):
+        token = self.page.xpath("//input[@name='csrf_token']/@value")[0]
+        self._show(self.client.post(self.link, data={"csrf_token": token, "task": "view"}))
+        return self.enter_code()
+
+    def sign(self):
+        return self.press("Approve and sign", title="Counsel").enter_code("Confirm and sign")
+
+    def upload(self):
+        file = io.BytesIO(b"Title\nCloud Station\nPaper Moon"), "works.csv"
+        return self.press("Upload", file=file).press("Submit this list")
+
+
+@pytest.fixture
+def letter(app, office):
+    """Give the office a letter that collects works lists, and let the application check step-up."""
+    imported = import_text(LETTER, markdown=True)
+    addressee = {"names": {"en": "Ministry"}}
+    office.letter = db.run(
+        sending.create_letter, office.staff, addressee=addressee, imported=imported, collects_works=True
+    )
+    restore_step_up(app)
+    return office
+
+
+def circulate(office, lines=LINES, **changes):
+    arguments = {"message": "Thoughts?", "deadline": office.staff.at + timedelta(days=3), **changes}
+    signers = parse_signers(lines)[0]
+    db.run(sending.circulate_letter, office.staff, letter_id=office.letter.id, signers=signers, **arguments)
+
+
+def revise(office, **changes):
+    office.edit("keep the fees", "cut the fees")
+    return office.send(note="The board asked for more.", **changes)
+
+
+def manage(office, use_case, **arguments):
+    member_id = office.members["Acme, Inc."]
+    return db.run(use_case, office.staff, letter_id=office.letter.id, member_id=member_id, **arguments)
+
+
+def execute(statement):
+    db.run(lambda session, _act: session.execute(statement).close(), visitor())
+
+
+def go_to_stage(app, office, stage):
+    """Ask for comments, open a vote or carry it, and return a browser in which Jane has entered a code."""
+    circulate(office)
+    if stage == "comments":
+        return Visitor(app).start_session()
+    view = office.send(rule="1")
+    jane = Visitor(app).sign()
+    if stage == "carried":
+        db.run(signoffs.close_round, office.staff, round_id=view.id)
+    return jane
+
+
+# --- Comments ---
+
+
+def test_circulating_emails_a_link_with_the_date_and_message_and_creates_no_account(letter):
+    circulate(letter)
+    (email,) = read_mail(JANE)
+    assert re.match(r"Please comment by \d+ \w+ \d{4}: Harbour fees\n", email)
+    assert "Thoughts?" in email
+    assert letter.column("SELECT id FROM invitation") == []
+    assert [
+        signer.email for signer in db.read(sending.list_signers, letter.staff, letter_id=letter.letter.id)
+    ] == [JANE, YAMADA]
+
+
+def test_circulating_again_emails_only_those_who_have_not_had_that_request(letter):
+    circulate(letter)
+    circulate(letter, f"{LINES}\nDelta Ltd, Dan Roe, dan@delta.example")
+    assert [len(read_mail(address)) for address in (JANE, "dan@delta.example")] == [1, 1]
+
+
+def test_first_comment_is_stored_only_after_the_code(app, letter):
+    circulate(letter)
+    jane = Visitor(app)
+    part = jane.page.xpath("//option[starts-with(., 'Please keep')]/@value")[0]
+    jane.press("Add comment", comment="Say which fees.", part=part).press("Confirm and send", email_code="0")
+    assert (jane.status, letter.column("SELECT text FROM letter_comment")) == (422, [])
+    jane.enter_code("Confirm and send")
+    assert letter.column("SELECT section_id || '.' || block_id FROM letter_comment") == [part]
+    assert "Say which fees." in jane.text
+
+
+def test_comment_typed_before_the_vote_opened_is_still_stored(app, letter):
+    circulate(letter)
+    jane = Visitor(app)
+    letter.send()
+    jane.press("Add comment", comment="Say which fees.").enter_code("Confirm and send")
+    assert letter.column("SELECT text FROM letter_comment") == ["Say which fees."]
+
+
+def test_comment_on_a_discarded_draft_is_refused_and_shown_again(app, letter):
+    circulate(letter)
+    jane = Visitor(app)
+    db.run(signoffs.abandon_letter, letter.staff, letter_id=letter.letter.id)
+    jane.press("Add comment", comment="Say which fees.").enter_code("Confirm and send")
+    assert "no longer open for comments" in jane.text
+    assert "Say which fees." in jane.text
+    assert letter.column("SELECT text FROM letter_comment") == []
+
+
+def test_draft_link_without_a_code_reveals_neither_list_nor_comments(app, letter):
+    circulate(letter)
+    before = Visitor(app).text
+    jane = Visitor(app).press("Upload your works list").enter_code().upload()
+    assert "list of 2 works has been submitted" in jane.text
+    jane.press("Add comment", comment="Say which fees.")
+    assert Visitor(app).text == before
+
+
+def test_colleague_gets_an_own_page_that_shows_no_answer(app, letter):
+    jane = go_to_stage(app, letter, "vote")
+    jane.open(jane.link).follow("Upload your works list").follow("Ask a colleague to upload the list")
+    jane.press("Send request", name="Ren Oda", email="ren@acme.example")
+    ren = Visitor(app, "ren@acme.example").press("Upload your works list").enter_code().upload()
+    assert "Thank you, you have finished" in ren.text
+    assert not re.search("Sign again|Approve|no signer", ren.text)
+
+
+def test_draft_circulated_after_a_cancelled_vote_is_what_the_link_opens(app, letter):
+    view = letter.send()
+    jane = Visitor(app)
+    db.run(signoffs.cancel_round, letter.staff, round_id=view.id, reason="Too early")
+    assert "Comment on the draft" not in jane.open(jane.link).text
+    circulate(letter)
+    assert "Comment on the draft" in jane.open(jane.link).text
+
+
+# --- Revisions ---
+
+
+def test_first_link_and_its_session_act_on_the_latest_revision(app, letter):
+    jane = go_to_stage(app, letter, "comments")
+    letter.send()
+    view = revise(letter)
+    assert jane.open(jane.link).path == f"/rounds/{view.id}/sign"
+    assert "cut the fees" in jane.text
+    jane.press("Approve and sign", title="Counsel")
+    assert letter.column("SELECT round_id FROM signoff") == [view.id]
+
+
+def test_revision_sends_each_company_one_email_with_the_reason(letter):
+    letter.send()
+    revise(letter)
+    _request, email = read_mail(JANE)
+    assert email.startswith("The letter has changed: please sign again (Harbour fees)")
+    assert "The board asked for more." in email
+
+
+def test_link_stored_by_version_0_2_opens_the_latest_round(app, letter):
+    letter.send()
+    execute(sa.update(SignatureRequest).values(letter_id=None, link_id=None))
+    execute(sa.update(SignatureLink).values(sent_at=None))
+    jane = Visitor(app)
+    assert "keep the fees" in jane.text
+    revise(letter)
+    assert "cut the fees" in jane.open(jane.link).text
+
+
+def test_simple_letter_sends_only_request_code_and_receipt_before_issue(app, letter):
+    view = letter.send(rule="1")
+    Visitor(app).sign()
+    db.run(signoffs.close_round, letter.staff, round_id=view.id)
+    assert [email.partition("\n")[0] for email in read_mail(JANE)] == [
+        "Please review and sign: Harbour fees",
+        "Your verification code: Harbour fees",
+        "Receipt for your answer: Harbour fees",
+    ]
+    assert Visitor(app).status == 200  # The receipt has a link of its own.
+
+
+# --- Replacing and resending ---
+
+
+@pytest.mark.parametrize("stage", ["comments", "vote", "carried"])
+@pytest.mark.parametrize("address", ["noah@acme.example", JANE])
+def test_replaced_signer_loses_links_and_session_at_every_stage(app, letter, stage, address):
+    jane = go_to_stage(app, letter, stage)
+    manage(letter, requests.request_signature, name="Noah Kim", email=address)
+    assert jane.open(f"/drafts/{letter.letter.id}/current").path == "/sign-in"
+    assert jane.open(jane.link).status == 404
+    assert "Email me a new link" not in jane.text
+    assert Visitor(app, address).start_session().status == 200
+
+
+def test_signer_replaced_on_review_loses_the_link(app, letter):
+    jane = go_to_stage(app, letter, "comments")
+    letter.send(LINES.replace("Jane Smith", "Noah Kim"))
+    assert jane.open(jane.link).status == 404
+
+
+def test_receipt_names_the_person_who_was_asked_at_a_shared_address(app, letter):
+    letter.send()
+    Visitor(app).start_session()
+    manage(letter, requests.request_signature, name="Noah Kim", email=JANE)
+    receipt = Visitor(app).sign().text
+    assert "Noah Kim" in receipt
+    assert "Jane Smith" not in receipt
+
+
+def test_resent_link_hides_the_declared_title_and_the_old_one_offers_a_new_link(app, letter):
+    jane = go_to_stage(app, letter, "vote")
+    manage(letter, requests.resend_request)
+    assert not Visitor(app).page.xpath("//input[@value='Counsel']")
+    assert "We have sent a new link" in jane.open(jane.link).press("Email me a new link").text
+
+
+def test_link_resent_long_after_the_vote_opens(app, letter):
+    go_to_stage(app, letter, "carried")
+    letter.staff = replace(letter.staff, at=letter.staff.at + timedelta(days=60))
+    with time_machine.travel(letter.staff.at):
+        manage(letter, requests.resend_request)
+        assert read_mail(JANE)[-1].startswith("Your personal link: Harbour fees")
+        assert "Receipt" in Visitor(app).start_session().text
+
+
+def test_expired_link_emails_a_new_one_and_stays_expired(app, letter):
+    circulate(letter)
+    with time_machine.travel(letter.staff.at + timedelta(days=40)):
+        jane = Visitor(app)
+        assert (jane.status, "Harbour fees" in jane.text) == (404, False)
+        jane.press("Email me a new link")
+        assert "keep the fees" in Visitor(app).text
+        assert jane.open(jane.link).status == 404
+        statuses = {jane.open(jane.link).press("Email me a new link").status for _ in range(4)}
+        assert 429 in statuses
+
+
+def test_staff_see_a_locked_link_and_resend_it_while_comments_are_open(app, letter):
+    circulate(letter)
+    execute(
+        sa.update(SignatureRequest).where(SignatureRequest.email == JANE).values(wrong_codes=MAX_WRONG_CODES)
+    )
+    site, path = Site(app, letter), f"/drafts/{letter.letter.id}"
+    assert "Link locked" in site.get(letter.staff, path)
+    site.post(letter.staff, f"{path}/signers/{letter.members['Acme, Inc.']}/resend", page=path)
+    assert "Link locked" not in site.get(letter.staff, path)
+    assert "Comment on the draft" in Visitor(app).start_session().text
+
+
+# --- Scope ---
+
+
+def test_comment_session_reaches_no_other_company_or_campaign(app, office, request):
+    other = office.letter
+    circulate(office)
+    jane = go_to_stage(app, request.getfixturevalue("letter"), "comments")
+    for path in (f"/drafts/{other.id}/current", f"/campaigns/{other.campaign_id}/works"):
+        assert jane.open(path).path == "/sign-in"
+    link = find_last(YAMADA, r"/sign/[\w-]+")
+    assert jane.open(link).path == link
+
+
+def test_session_and_first_link_stop_at_a_strict_revision(app, letter):
+    jane = go_to_stage(app, letter, "vote")
+    revise(letter, strict=True)
+    assert jane.open(f"/campaigns/{letter.letter.campaign_id}/works").path == "/sign-in"
+    assert "Approve and sign" not in jane.open(jane.link).text
+
+
+def test_finished_vote_keeps_its_receipt_but_not_the_works_of_a_campaign_raised_to_strict(app, letter):
+    jane = go_to_stage(app, letter, "carried")
+    receipt, works = jane.path, f"/campaigns/{letter.letter.campaign_id}/works"
+    assert jane.open(works).path == works
+    campaign = db.read(campaigns.get_campaign, letter.staff, letter.letter.campaign_id)
+    kept = {name: getattr(campaign, name) for name in ("title", "addressee", "summary", "order_rule")}
+    db.run(campaigns.update_campaign, letter.staff, campaign_id=campaign.id, **kept, strict=True)
+    assert jane.open(receipt).path == receipt
+    assert jane.open(works).path == "/sign-in"
+
+
+# --- Settings that need accounts ---
+
+
+@pytest.mark.parametrize(
+    ("setting", "warning", "role"),
+    [("two_people", "a colleague must prepare", "manager"), ("second_factor_for_all", "two-step", "viewer")],
+)
+def test_review_warns_and_sending_invites_when_a_setting_needs_accounts(app, letter, setting, warning, role):
+    configure(**{setting: True})
+    terms = signoffs.RoundTerms(letter.staff.at + timedelta(days=7))
+    checks = db.read(sending.check_review, letter.staff, review=letter.review(), rule="1", terms=terms)
+    assert any(warning in check.told.render("en") for check in checks)
+    letter.send()
+    assert [role in str(roles) for roles in letter.column("SELECT roles FROM invitation")] == [True, True]
+    assert Visitor(app).follow("Set up your account").status == 200
+
+
+def test_inviting_a_manager_for_the_two_person_rule_needs_step_up(letter):
+    configure(two_people=True)
+    with pytest.raises(StepUpRequiredError):
+        letter.send(act=replace(letter.staff, proof=None))
+
+
+@pytest.mark.parametrize("by_staff", [True, False])
+def test_signer_gets_an_invitation_once_two_step_verification_is_required(app, letter, by_staff):
+    circulate(letter)
+    configure(second_factor_for_all=True)
+    if by_staff:
+        manage(letter, requests.resend_request)
+    else:
+        Visitor(app).press("Email me a new link")
+    assert Visitor(app).follow("Set up your account").status == 200
