@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Any, Final
 
 from flask import request
@@ -23,7 +24,9 @@ from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.table import ReadError
 from portal.members.forms.contact_lists import SubmittedList, read_submitted_list
 from portal.sending.signers import SIGNERS_SCHEMA, ParsedSigners, Signer, is_japanese, read_signer_table
+from portal.sending.terms import Terms
 from portal.signoffs.forms.opening import RoundTermsForm
+from portal.signoffs.quorum.rules import RULE_PRESETS
 from portal.web.forms import Form, StepUpForm
 from portal.web.imports import TABLE_FILE_TYPES
 
@@ -165,6 +168,12 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
     order_rule = SelectField(
         _l("Order of signatories"), choices=list(ORDER_LABELS.items()), validate_choice=False
     )
+
+    def carry_terms(self, terms: Terms, now: datetime) -> None:
+        """Start from the letter's earlier terms, except in the fields that were submitted."""
+        self.carry(terms.rule, terms.vote, now)
+        presets = (name for name, condition in RULE_PRESETS.items() if condition == self.earlier_condition)
+        self._fill(threshold=next(presets, CUSTOM_THRESHOLD), message=terms.message)
 
 
 class AddSignerForm(StepUpForm):

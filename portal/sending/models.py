@@ -1,11 +1,14 @@
-"""Database model for the signers of a letter that has not been sent yet. Private to this package."""
+"""Database models for the signers and terms with which a letter will be sent. Private to this package."""
 
 from __future__ import annotations
+
+from datetime import datetime
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Mapped, mapped_column
 
-from portal.db import Base, Id
+from portal.db import Base, Id, Instant, Json
 
 
 class PlannedSigner(Base):
@@ -21,3 +24,17 @@ class PlannedSigner(Base):
     picked_id: Mapped[str | None] = mapped_column(
         Id, comment="the member, if it was picked from the registry"
     )
+
+
+class LetterTerms(Base):
+    """The terms with which staff last sent or circulated a letter from the Review page."""
+
+    __tablename__ = "letter_terms"
+
+    letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"), primary_key=True)
+    rounds: Mapped[int] = mapped_column(comment="how many rounds had been opened before")
+    rule: Mapped[dict[str, Any]] = mapped_column(Json)
+    deadline: Mapped[datetime] = mapped_column(Instant)
+    visibility: Mapped[str] = mapped_column(sa.String(20))
+    officers_needed: Mapped[int] = mapped_column()
+    message: Mapped[str] = mapped_column(sa.Text)

@@ -19,6 +19,7 @@ from portal.drafting.imports.service import list_import_notices
 from portal.letters.views.base import current_installation
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, THRESHOLD_LABELS, ReviewForm
+from portal.sending.terms import Terms, circulate_on_terms, find_terms, send_on_terms
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
 from portal.signoffs.forms.opening import (
@@ -53,9 +54,14 @@ def review(letter_id: str) -> ResponseReturnValue:
     if not current.lines:
         return redirect(url_for("sending.signers", letter_id=letter_id), 303)
     form = ReviewForm(deadline=get_default_deadline())
+    if earlier := db.read(find_terms, act, letter_id=letter_id):
+        form.carry_terms(earlier, act.at)
+    elif request.method == "GET" and current.letter.supplements:
+        form.threshold.data = CUSTOM_THRESHOLD
     campaign = db.read(campaigns.get_campaign, act, current.letter.campaign_id)
     form.show_letter_options(campaign.letter_options)
     form.order_rule.data = form.order_rule.data or campaign.order_rule
+    form.strict.data = form.strict.data or campaign.strict
     editor = _read_rule(form, current)
     if editor.complete and "save_options" in request.form:
         try:
@@ -104,8 +110,6 @@ def _redirect_to_errors(act: Actor, letter_id: str) -> ResponseReturnValue:
 
 def _read_rule(form: ReviewForm, current: service.Review) -> RuleEditorState:
     """Return the rule of the chosen threshold, or of the rule builder once that is in use."""
-    if request.method == "GET" and current.letter.supplements:
-        form.threshold.data = CUSTOM_THRESHOLD
     editor = read_rule_editor(form, current.lines, supplement=current.letter.supplements is not None)
     if form.threshold.data != CUSTOM_THRESHOLD:
         tree = builder.build_preset_tree(form.threshold.data, ())
@@ -139,6 +143,7 @@ def _submit(
     seen = form.seen.data or ""
     form.binds("send letter", seen)
     arguments: dict[str, Any] = {
+        "terms": Terms(rule, form.chosen, (form.message.data or "").strip()),
         "letter_id": current.letter.id,
         "signers": [match.signer for match in current.matches],
         "note": form.note.data or "",
@@ -149,17 +154,14 @@ def _submit(
         "order_rule": form.order_rule.data,
     }
     if "circulate" in request.form:
-        db.run(service.circulate_letter, form.prove(), **arguments)
+        db.run(circulate_on_terms, form.prove(), review=current, **arguments)
         sentence = msg("Draft circulated for comments.")
         return flash_and_redirect(sentence, "drafting.letter", letter_id=current.letter.id)
     view = db.run(
-        service.send_for_signature,
+        send_on_terms,
         form.prove() if _needs_step_up(act, form, current) else act,
-        rule=rule,
-        message=(form.message.data or "").strip(),
         seal=get_hooks().describe_seal(act.at),
         **arguments,
-        **vars(form.chosen),
     )
     return flash_and_redirect(msg("Letter sent for signature."), "signoffs.show", round_id=view.id)
 

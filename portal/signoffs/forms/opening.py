@@ -19,6 +19,7 @@ from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Visibility
 from portal.signoffs.quorum import builder
 from portal.signoffs.quorum.evaluation import parse_rule
+from portal.signoffs.quorum.rules import RULE_PRESETS
 from portal.signoffs.rounds.frame import has_schedule
 from portal.signoffs.service import OpeningDigests, RoundTerms
 from portal.web.context import current_language
@@ -27,6 +28,8 @@ from portal.web.jinja.filters import get_user_timezone
 
 DEFAULT_ROUND_DURATION: Final = timedelta(weeks=2)
 """The default length of a round."""
+_MIN_CARRIED_DURATION: Final = timedelta(days=2)
+"""How far ahead an earlier deadline must be to be offered again."""
 DEFAULT_SUPPLEMENT_RULE: Final = {"kind": "count", "at_least": 1}
 """The default rule for a supplement: one approval is enough."""
 PRESET_LABELS: Final[Mapping[str, LazyMessage]] = {
@@ -88,6 +91,36 @@ class RoundTermsForm(Form):
     officers_needed = IntegerField(
         _l("Countersignatures required"), default=1, validators=[InputRequired(), NumberRange(min=1, max=20)]
     )
+
+    earlier_condition: Mapping[str, Any] | None = None
+    """The condition that the rule editor starts from, if `carry` was called."""
+    dropped_deadline: datetime | None = None
+    """The earlier deadline, if `carry` found it too close to offer again."""
+
+    def carry(self, rule: Mapping[str, Any], terms: RoundTerms, now: datetime) -> None:
+        """Start from a letter's earlier rule and terms, except in the fields that were submitted."""
+        self.earlier_condition = rule["condition"]
+        self._fill(
+            abstentions=rule["abstentions"],
+            reservations=rule["reservations"],
+            visibility=terms.visibility.value,
+            officers_needed=terms.officers_needed,
+        )
+        if terms.deadline >= now + _MIN_CARRIED_DURATION:
+            self._fill(deadline=terms.deadline.astimezone(get_user_timezone()))
+        else:
+            self.dropped_deadline = terms.deadline
+
+    def _fill(self, **values: Any) -> None:
+        for name, value in values.items():
+            if not self[name].raw_data:
+                self[name].data = value
+
+    @property
+    def has_advanced_terms(self) -> bool:
+        """Whether a term that pages put under "Advanced" differs from its default."""
+        fields = self.abstentions, self.reservations, self.visibility, self.officers_needed
+        return any(term.data != term.default for term in fields)
 
     @property
     def chosen(self) -> RoundTerms:
@@ -163,11 +196,8 @@ def read_rule_editor(
     categories = sorted({line.category for line in lines} - {""})
     form_data = {name: request.form.getlist(name) for name in request.form}
     tree = builder.parse_rule_form(form_data)
-    default_tree = (
-        builder.condition_to_tree(DEFAULT_SUPPLEMENT_RULE)
-        if supplement
-        else builder.build_preset_tree("two thirds", ())
-    )
+    default = DEFAULT_SUPPLEMENT_RULE if supplement else RULE_PRESETS["two thirds"]
+    default_tree = builder.condition_to_tree(form.earlier_condition or default)
     editor = RuleEditorState(tree if tree and tree.is_group else default_tree)
     editor.complete = request.method == "GET" or form.validate()
     start, do = request.form.get("start", ""), request.form.get("do", "")

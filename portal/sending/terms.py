@@ -1,0 +1,84 @@
+"""Remember a letter's terms, so that Review starts from them when the letter is sent again.
+
+The assurance level and the letter options are not here, because the campaign stores them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor, require_permission
+from portal.core.permissions import Permission
+from portal.sending import service
+from portal.sending.matching import match_signers
+from portal.sending.models import LetterTerms
+from portal.sending.review import Review
+from portal.signoffs import service as signoffs
+from portal.signoffs.quorum.evaluation import bind_members
+from portal.signoffs.requests import service as requests
+
+
+@dataclass(frozen=True)
+class Terms:
+    """A parsed approval rule, the vote's other settings and the personal message."""
+
+    rule: Mapping[str, Any]
+    vote: signoffs.RoundTerms
+    message: str
+
+
+def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments: Any) -> signoffs.RoundView:
+    """Call `service.send_for_signature` with *terms* and the other *arguments*, and remember the terms."""
+    view = service.send_for_signature(
+        session, act, rule=terms.rule, message=terms.message, **vars(terms.vote), **arguments
+    )
+    _save(session, view.letter_id, replace(terms, rule=view.rule), rounds=view.number - 1)
+    return view
+
+
+def circulate_on_terms(
+    session: Session, act: Actor, /, *, review: Review, terms: Terms, **arguments: Any
+) -> None:
+    """Call `service.circulate_letter` with *arguments*, and remember *terms* for the vote that follows."""
+    service.circulate_letter(session, act, **arguments)
+    # The rule names new companies by `Match.key`. They have just become members.
+    matches = match_signers(session, act, review.letter, [match.signer for match in review.matches])
+    ids = {line.member_id: line.member_id for line in review.others}
+    ids |= {old.key: new.key for old, new in zip(review.matches, matches, strict=True)}
+    rounds = len(signoffs.list_letter_rounds(session, review.letter.id))
+    _save(session, review.letter.id, replace(terms, rule=bind_members(terms.rule, ids)), rounds=rounds)
+
+
+def _save(session: Session, letter_id: str, terms: Terms, *, rounds: int) -> None:
+    session.merge(
+        LetterTerms(
+            letter_id=letter_id, rounds=rounds, rule=terms.rule, message=terms.message, **vars(terms.vote)
+        )
+    )
+
+
+def find_terms(session: Session, act: Actor, *, letter_id: str) -> Terms | None:
+    """Return the letter's latest terms, or None if it has been neither circulated nor sent.
+
+    A vote's own settings take precedence, because staff may have extended or restricted it.
+    """
+    require_permission(act, Permission.round_open)
+    row, rounds = session.get(LetterTerms, letter_id), signoffs.list_letter_rounds(session, letter_id)
+    if row is not None and row.rounds == len(rounds):
+        vote = signoffs.RoundTerms(row.deadline, signoffs.Visibility(row.visibility), row.officers_needed)
+        return Terms(row.rule, vote, row.message)
+    if not rounds:
+        return None
+    last = rounds[0]
+    vote = signoffs.RoundTerms(last.deadline, last.visibility, last.officers_needed)
+    if row is not None:
+        return Terms(last.rule, vote, row.message)
+    # The letter was not sent from Review. A message that only some signers received was not meant for all.
+    messages = {
+        request.message for request in requests.list_requests(session, act, round_id=last.id).values()
+    }
+    return Terms(last.rule, vote, messages.pop() if len(messages) == 1 else "")

@@ -1,0 +1,78 @@
+"""Review starts from the terms with which a letter was last sent or circulated."""
+
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.extension import restrict_visibility
+from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
+from tests.signoffs.rounds.test_opening import sent
+
+TERMS = {"abstentions": "ignored", "reservations": "hold", "visibility": "names"}
+CUSTOM = {
+    "threshold": "custom",
+    "rule.kind": "all",
+    "rule.1.kind": "must_include",
+    "rule.1.members": "new-青空",
+}
+
+
+def list_rounds(office):
+    return db.read(lambda session, _act: signoffs.list_letter_rounds(session, office.letter.id), office.staff)
+
+
+def reopen_review(site):  # noqa: F811
+    site.stage.edit("keep", "never raise")
+    return site.get(site.stage.staff, f"/drafts/{site.stage.letter.id}/review")
+
+
+@pytest.mark.parametrize("rule", [{"threshold": "unanimity"}, CUSTOM], ids=["preset", "custom"])
+@pytest.mark.parametrize("omit_terms", [False, True])
+def test_resent_letter_keeps_its_terms(site, office, rule, omit_terms):  # noqa: F811
+    deadline = (office.staff.at + timedelta(days=5)).strftime("%Y-%m-%dT%H:%M")
+    press(site, open_review(site), 303, send="1", deadline=deadline, message="Thank you.", **TERMS, **rule)
+    counts = signoffs.Visibility.counts
+    db.run(restrict_visibility, office.staff, round_id=list_rounds(office)[0].id, visibility=counts)
+    page = reopen_review(site)
+    assert "<details open><summary>Advanced" in page
+    omitted = {name: [] for name in [*TERMS, *rule]} if omit_terms else {}
+    press(site, page, 303, send="1", note="Stronger.", **omitted)
+    second, first = list_rounds(office)
+    assert (second.rule, second.deadline, second.visibility) == (first.rule, first.deadline, counts)
+    assert set(office.column("SELECT message FROM signature_request")) == {"Thank you."}
+
+
+def test_terms_chosen_when_circulating_are_offered_for_the_vote(site, office):  # noqa: F811
+    press(
+        site,
+        open_review(site),
+        303,
+        circulate="1",
+        officers_needed="2",
+        message="Thank you.",
+        **TERMS,
+        **CUSTOM,
+    )
+    page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
+    assert "Thank you.</textarea>" in page
+    (member_id,) = set(office.column("SELECT id FROM member")) - set(office.members.values())
+    expected = {**TERMS, **CUSTOM, "officers_needed": "2", "rule.1.members": member_id}
+    assert {name: sent(page)[name][0] for name in expected} == expected
+
+
+def test_deadline_that_is_too_close_is_replaced_with_a_notice(site, office):  # noqa: F811
+    office.send(deadline=office.staff.at + timedelta(days=1), message="Sent through the API.")
+    page = reopen_review(site)
+    assert "has passed or is too close" in page
+    assert "Sent through the API." in page
+    press(site, page, 303, send="1", note="Stronger.")
+    assert list_rounds(office)[0].deadline > office.staff.at + timedelta(days=12)
+
+
+def test_open_a_vote_page_starts_from_the_earlier_terms(site, office):  # noqa: F811
+    view = office.send(rule="unanimity", visibility=signoffs.Visibility.counts)
+    db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="Too early.")
+    fields = sent(site.get(office.staff, f"/drafts/{office.letter.id}/rounds/new"))
+    assert (fields["rule.1.at_least"], fields["visibility"]) == (["1"], ["counts"])
