@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Any
@@ -86,6 +86,8 @@ class CampaignStatus:
     issue: letters.IssueView | None
     asked: int
     claims: int
+    objections_until: datetime | None = field(default=None, kw_only=True)
+    """Set while ``verdict`` includes approvals that their members may still take back by objecting."""
 
 
 @dataclass(frozen=True)
@@ -202,10 +204,11 @@ def get_campaign_status(
         campaign=campaign,
         letter=letter,
         round=round_,
-        verdict=signoffs.get_verdict(session, round_.id, round_.counted_at(act.at)) if round_ else None,
+        verdict=tally.get_displayed_verdict(session, round_, act.at) if round_ else None,
         issue=letters.find_letter_issue(session, letter.id) if letter and may_be_issued else None,
         asked=campaigns.count_participants(session, campaign_id) if with_asked else 0,
         claims=works.count_open_claims(session, campaign_id),
+        objections_until=tally.get_objection_deadline(session, round_, act.at) if round_ else None,
     )
 
 

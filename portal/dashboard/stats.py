@@ -103,7 +103,8 @@ def collect_campaign_stats(session: Session, act: Actor, campaign_id: str) -> Ca
 
 def get_vote_stats(session: Session, act: Actor, round_: signoffs.RoundView) -> VoteStats:
     """Return a round's tally and its approvals over time. The caller must check access."""
-    verdict, best = tally.evaluate_prospects(session, round_.id, act.at)
+    _, best = tally.evaluate_prospects(session, round_.id, act.at)
+    verdict = tally.get_displayed_verdict(session, round_, act.at)
     return VoteStats(round_, verdict, best, tally.get_approval_timeline(session, round_.id, act.at))
 
 
@@ -115,7 +116,7 @@ def _count_by_category(
     round_: signoffs.RoundView | None,
 ) -> tuple[CategoryCounts, ...]:
     """Count the invited members by their category on the roll, else in the registry. Largest first."""
-    current = tally.current_signoffs(session, round_.id, act.at) if round_ else {}
+    current = tally.current_signoffs(session, round_.id, round_.displayed_at(act.at)) if round_ else {}
     frozen = (
         {line.member_id: line.category for line in signoffs.get_roll(session, round_.id)} if round_ else {}
     )

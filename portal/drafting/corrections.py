@@ -39,16 +39,14 @@ def build_corrected_document(session: Session, revision_id: str, texts: Mapping[
     )
 
 
-def screen_correction(session: Session, act: Actor, *, letter_id: str, document: Document) -> None:
-    """Screen the corrected passages under competition law, and hold flagged ones for counsel."""
+def screen_correction(session: Session, act: Actor, *, letter_id: str, document: Document) -> bool:
+    """Screen the corrected passages under competition law. Return True if any is held for counsel."""
     letter = service.load_letter(session, letter_id)
     service.require_editable_text(letter)
     campaign_id = letter.campaign_id
     latest = service.load_latest_revision(session, letter_id)
     published = set(holds.iter_screened_texts(latest.document)) if latest else set()
-    for language, text in holds.iter_screened_texts(document):
-        if (language, text) in published:
-            continue
+    held = [
         holds.hold_if_flagged(
             session,
             act,
@@ -58,6 +56,10 @@ def screen_correction(session: Session, act: Actor, *, letter_id: str, document:
             text=text,
             language=language,
         )
+        for language, text in holds.iter_screened_texts(document)
+        if (language, text) not in published
+    ]
+    return any(held)
 
 
 def publish_editorial_revision(
@@ -76,9 +78,19 @@ def publish_editorial_revision(
     return service.add_revision(session, act, view, document, note=note, kind=RevisionKind.editorial)
 
 
+def revert_working_copy(session: Session, act: Actor, *, letter_id: str, unwanted: Document) -> None:
+    """Reset the working copy to the latest revision if it holds exactly *unwanted*. No access check."""
+    service.lock_letter(session, letter_id)
+    latest = service.load_latest_revision(session, letter_id)
+    if latest is not None:
+        _update_working_copy(session, act, letter_id, unwanted, latest.document)
+
+
 def _update_working_copy(session: Session, act: Actor, letter_id: str, old: Document, new: Document) -> None:
-    """Correct an unmodified working copy too; otherwise the next revision would restore the typo."""
+    """Replace the working copy with *new* if it equals *old*, so that no other edit is lost."""
     rows = session.scalars(sa.select(WorkingText).where(WorkingText.letter_id == letter_id)).all()
+    if not {row.language for row in rows} == set(old.languages) == set(new.languages):
+        return
     try:
         if _parse_preserving_ids(old, {row.language: row.text for row in rows}).digest != old.digest:
             return

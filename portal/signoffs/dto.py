@@ -242,6 +242,15 @@ class RoundView:
         over = self.state in {RoundState.lapsed, RoundState.cancelled}
         return self.closed_at if over and self.closed_at is not None else now
 
+    def displayed_at(self, now: datetime) -> datetime:
+        """Return the time to tally at for display only: in an open round, after every objection period.
+
+        Approvals that will count unless their members object are then included.
+        """
+        if self.state is not RoundState.open:
+            return self.counted_at(now)
+        return max((now, *(amendment.object_until for amendment in self.amendments)))
+
 
 @dataclass(frozen=True)
 class DeadlineExtension:

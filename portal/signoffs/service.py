@@ -249,8 +249,9 @@ def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot
     acts = answer_history.list_round_signoffs(session, view, entry.member_id)
     current = acts[-1] if acts and acts[-1].voice is not None else None
     names: list[Mapping[str, str]] = []
+    at = view.displayed_at(act.at)
     if view.visibility is Visibility.names:
-        signoffs = signoff_tally.current_signoffs(session, round_id, act.at)
+        signoffs = signoff_tally.current_signoffs(session, round_id, at)
         named = {signoff.member_id for signoff in signoffs.values() if signoff.is_public}
         names = [line.names for line in signoff_tally.get_roll(session, round_id) if line.member_id in named]
     return MemberBallot(
@@ -258,7 +259,7 @@ def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot
         signoff_tally.to_roll_line(entry),
         merged_acts + acts,
         current,
-        None if view.visibility is Visibility.nothing else signoff_tally.get_tally(session, round_id, act.at),
+        None if view.visibility is Visibility.nothing else signoff_tally.get_tally(session, round_id, at),
         tuple(names),
         answer_history.find_last_approved_revision(session, view.letter_id, entry.member_id, view.number),
         current is not None and _is_stale(session, act, view, current),

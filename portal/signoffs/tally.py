@@ -417,6 +417,28 @@ def get_verdict(session: Session, round_id: str, at: datetime) -> Verdict:
     return _compute_verdict(session, round_id, get_tally_cache_time(session, round_id, at))
 
 
+def get_displayed_verdict(session: Session, view: RoundView, now: datetime) -> Verdict:
+    """Evaluate the quorum as of `RoundView.displayed_at`. It is provisional if objections could defeat it.
+
+    Never decide a round with this verdict.
+    """
+    actual = get_verdict(session, view.id, view.counted_at(now))
+    if not view.amendments:
+        return actual
+    expected = get_verdict(session, view.id, view.displayed_at(now))
+    return replace(expected, provisional=expected.reached and not actual.certain)
+
+
+def get_objection_deadline(session: Session, view: RoundView, now: datetime) -> datetime | None:
+    """Return the end of an open round's objection period, or None if no approval is waiting for it."""
+    until = view.displayed_at(now)
+    return (
+        until
+        if until > now and view.takes_acts(now) and get_pending_approvals(session, view.id, now)
+        else None
+    )
+
+
 def _load_votes(session: Session, row: Round, at: datetime) -> tuple[Sequence[Voter], dict[str, VoteChoice]]:
     """Return the roll and the votes that count: grouped in SQL, unless the rule counts works."""
     if counts_works(row.rule["condition"]):  # Removed works are subtracted from each signed submission.

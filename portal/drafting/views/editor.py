@@ -93,7 +93,10 @@ def _require_same_languages(view: LetterView) -> None:
 def _continue_after_save(act: Actor, view: LetterView, form: Any) -> ResponseReturnValue:
     """Do what the pressed button asks for besides saving."""
     if "continue" in request.form:
-        return redirect(url_for("sending.review", letter_id=view.id), 303)
+        # Only a published text can be in a vote, where a change may count as a correction.
+        return redirect(
+            url_for("signoffs.edited" if view.latest else "sending.review", letter_id=view.id), 303
+        )
     if "publish" in request.form:
         return redirect(url_for("drafting.publish", letter_id=view.id), 303)
     if "languages" in request.form:

@@ -22,6 +22,7 @@ from portal.sending.forms import CUSTOM_THRESHOLD, THRESHOLD_LABELS, ReviewForm
 from portal.sending.terms import Terms, circulate_on_terms, find_terms, send_on_terms
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
+from portal.signoffs.corrections.edits import find_edit
 from portal.signoffs.forms.opening import (
     CONDITION_KIND_LABELS,
     DEFAULT_ROUND_DURATION,
@@ -193,6 +194,7 @@ def _render_review(
         editor=editor,
         problems=problems,
         checks=checks,
+        edit=db.read(find_edit, act, letter_id=current.letter.id) if current.open_round else None,
         sentence=sentence,
         notices=list_import_notices(current.letter),
         is_custom=form.threshold.data == CUSTOM_THRESHOLD,

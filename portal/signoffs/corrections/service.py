@@ -1,14 +1,14 @@
 """Propose and confirm editorial corrections during a round (invariant 2).
 
-One staff user proposes a correction and another confirms it. Every write locks the round's row first, which
-serializes corrections with answers and tallies.
+One staff user proposes a correction and another confirms it, unless the secretariat is one person. Every
+write locks the round's row first, which serializes corrections with answers and tallies.
 """
 
 from __future__ import annotations
 
 import secrets
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -36,14 +36,18 @@ from portal.signoffs.corrections.classifier import (
     count_typo_fixes,
     find_flagged_changes,
 )
+from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Amendment, Correction, Round
 from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import format_evidence_time
+from portal.signoffs.rounds.extension import extend_round
 from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
 
 AMENDMENT_FORMAT: Final = "rensho/amendment/1"
+_QUOTED_CONTEXT: Final = 40
+"""How many unchanged characters an email quotes on each side of a change."""
 CHANGE_CATEGORY_LABELS: Final[Mapping[ChangeCategory, LazyMessage]] = {
     ChangeCategory.structure: msg("Change to a deadline or to paragraph structure, order or numbering"),
     ChangeCategory.demand: msg("Change to a demand"),
@@ -80,6 +84,15 @@ class CorrectionView:
     lines: Mapping[str, tuple[redline.RedlineRow, ...]]
 
 
+@dataclass(frozen=True)
+class Confirmation:
+    """What the user who confirms a correction agreed to. See `confirm_correction` for the fields."""
+
+    accepted: Collection[str]
+    window: timedelta
+    extend: bool = False
+
+
 def propose_correction(
     session: Session, act: Actor, *, round_id: str, shown: str, texts: Mapping[str, str], reason: str
 ) -> CorrectionView:
@@ -89,19 +102,55 @@ def propose_correction(
     Raises `ValidationError` for changes beyond spelling, punctuation or layout, `StaleDataError` if the text
     has changed, and `Conflict` if another correction is pending or the round has ended.
     """
-    require_permission(act, Permission.correction_propose)
-    row = db.lock_row(session, Round, round_id)
-    view = tally.build_round_view(session, row)
-    _require_open(view, act)
+    view = _lock_for_proposal(session, act, round_id)
     if shown != view.revision_digest:
         raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])
-    if _find_pending(session, round_id) is not None:
+    document = draft_corrections.build_corrected_document(session, view.revision_id, texts)
+    row = _store_proposal(session, act, view, document, reason)
+    draft_corrections.screen_correction(session, act, letter_id=view.letter_id, document=document)
+    return _to_correction_view(session, row)
+
+
+def submit_working_copy(
+    session: Session, act: Actor, *, round_id: str, shown: str, reason: str, confirmation: Confirmation | None
+) -> bool:
+    """Propose the working copy, whose digest is *shown*, as a correction. Return True if it was also applied.
+
+    With *confirmation*, which needs a step-up proof, it is applied at once unless a second person must
+    confirm it or counsel must clear it. See `propose_correction` and `confirm_correction` for the errors.
+    """
+    if confirmation is not None:
+        require_permission(act, Permission.correction_confirm, about=step_up_binding(round_id, shown))
+    view = _lock_for_proposal(session, act, round_id)
+    drafting.lock_letter(session, view.letter_id)
+    document = drafting.parse_working_copy(session, act, letter_id=view.letter_id)
+    if document.digest != shown:
+        raise StaleDataError(STALE_EDIT_MESSAGE)
+    row = _store_proposal(session, act, view, document, reason)
+    is_held = draft_corrections.screen_correction(session, act, letter_id=view.letter_id, document=document)
+    if confirmation is None or is_held or _needs_colleague(session, act, view):
+        return False
+    _confirm(session, act, view, _to_correction_view(session, row), confirmation)
+    return True
+
+
+def _lock_for_proposal(session: Session, act: Actor, round_id: str) -> RoundView:
+    require_permission(act, Permission.correction_propose)
+    view = tally.build_round_view(session, db.lock_row(session, Round, round_id))
+    _require_open(view, act)
+    return view
+
+
+def _store_proposal(
+    session: Session, act: Actor, view: RoundView, document: Document, reason: str
+) -> Correction:
+    """Validate, store and log a proposed correction, and ask for a second person if one is needed."""
+    if find_pending_correction(session, view.id) is not None:
         raise Conflict(
             msg("Another correction is awaiting confirmation. Confirm or withdraw that correction first.")
         )
     if (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
         raise ValidationError([FieldError("reason", error)])
-    document = draft_corrections.build_corrected_document(session, view.revision_id, texts)
     old = drafting.load_revision(session, view.revision_id)
     if document.digest == old.digest:
         raise Conflict(msg("You have not changed the text."))
@@ -118,10 +167,9 @@ def propose_correction(
             ],
             msg("Only spelling, punctuation and layout can be corrected."),
         )
-    draft_corrections.screen_correction(session, act, letter_id=view.letter_id, document=document)
     new = Correction(
         id=new_id(),
-        round_id=round_id,
+        round_id=view.id,
         base_id=view.revision_id,
         document=document.as_json(),
         digest=document.digest,
@@ -131,43 +179,50 @@ def propose_correction(
     )
     session.add(new)
     session.flush()
-    log.append(session, act, "signoffs:correction:proposed", new.id, {"round": round_id})
-    emails.notify_staff(
-        session,
-        act,
-        template="signoffs/correction",
-        round_=view,
-        roles=(Role.case_manager, Role.counsel),
-        about=new.id,
-        context={"person": act.person_name, "reason": new.reason},
-    )
-    return _to_correction_view(session, new)
+    log.append(session, act, "signoffs:correction:proposed", new.id, {"round": view.id})
+    if _needs_colleague(session, act, view):
+        emails.notify_staff(
+            session,
+            act,
+            template="signoffs/correction",
+            round_=view,
+            roles=(Role.case_manager, Role.counsel),
+            about=new.id,
+            context={"person": act.person_name, "reason": new.reason},
+        )
+    return new
 
 
 def get_pending_correction(session: Session, act: Actor, *, round_id: str) -> CorrectionView | None:
     """Return the correction awaiting confirmation, if any."""
     require_permission(act, Permission.correction_propose)
-    row = _find_pending(session, round_id)
+    row = find_pending_correction(session, round_id)
     return None if row is None else _to_correction_view(session, row)
 
 
 def discard_correction(
     session: Session, act: Actor, *, round_id: str, correction_id: str, reason: str
 ) -> None:
-    """Withdraw or reject a pending correction. Raises `StaleDataError` if it is no longer pending."""
+    """Withdraw or reject a pending correction, also after the vote, and remove it from the working copy.
+
+    Raises `StaleDataError` if it is no longer pending.
+    """
     require_permission(act, Permission.correction_propose)
-    db.lock_row(session, Round, round_id)
-    row = _find_pending(session, round_id)
+    letter_id = db.lock_row(session, Round, round_id).letter_id
+    row = find_pending_correction(session, round_id)
     if row is None or row.id != correction_id:
         raise StaleDataError(NOT_PENDING_MESSAGE)
     if (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
         raise ValidationError([FieldError("reason", error)])
     row.ended_at, row.ended_by, row.end_reason = act.at, _require_person_id(act), reason.strip()
     session.flush()
+    unwanted = document_from_json(row.document)
+    draft_corrections.revert_working_copy(session, act, letter_id=letter_id, unwanted=unwanted)
     log.append(session, act, "signoffs:correction:ended", row.id, {"round": round_id})
 
 
 NOT_PENDING_MESSAGE: Final = msg("This correction has already been confirmed or withdrawn.")
+STALE_EDIT_MESSAGE: Final = msg("The draft has changed. Review it again.")
 
 
 def confirm_correction(
@@ -179,11 +234,13 @@ def confirm_correction(
     shown: str,
     accepted: Collection[str],
     window: timedelta,
+    extend: bool = False,
 ) -> AmendmentView:
     """Apply a pending correction to the round's text and notify every member on the roll.
 
     *shown* is the digest of the corrected text that was displayed. *accepted* holds the keys of the flagged
-    changes that the user confirmed as typo fixes. *window* is the length of the objection period. Idempotent.
+    changes that the user confirmed as typo fixes. *window* is the length of the objection period. With
+    *extend*, a deadline within that period is moved to its end. Idempotent.
 
     Raises `Forbidden` for the proposer, including another account with the same name (see
     `needs_second_person`); `ValidationError` if a
@@ -199,7 +256,7 @@ def confirm_correction(
         return next(amendment for amendment in amendments if amendment.id == amendment_id)
     view = tally.build_round_view(session, row)
     _require_open(view, act)
-    pending = _find_pending(session, round_id)
+    pending = find_pending_correction(session, round_id)
     if pending is None or (pending.id, pending.digest, pending.base_id) != (
         correction_id,
         shown,
@@ -207,22 +264,37 @@ def confirm_correction(
     ):
         raise StaleDataError(NOT_PENDING_MESSAGE)
     correction = _to_correction_view(session, pending)
-    if is_same_person(act, correction.proposed_by, correction.proposed_by_name) and needs_second_person(
-        session, act, view.frame, Permission.correction_confirm
+    if is_same_person(act, correction.proposed_by, correction.proposed_by_name) and _needs_colleague(
+        session, act, view
     ):
         raise Forbidden(msg("You proposed this correction, so a colleague must confirm it."))
+    _confirm(session, act, view, correction, Confirmation(accepted, window, extend))
+    return tally.list_amendments(session, round_id)[-1]
+
+
+def _confirm(
+    session: Session, act: Actor, view: RoundView, correction: CorrectionView, confirmation: Confirmation
+) -> None:
     authority = require_live_seat(session, act, Permission.correction_confirm)
-    missing = [finding for finding in correction.findings if finding.key not in accepted or finding.refused]
+    missing = [
+        finding
+        for finding in correction.findings
+        if finding.key not in confirmation.accepted or finding.refused
+    ]
     if missing:
         raise ValidationError(
             [FieldError("accepted", describe_flagged_change(finding)) for finding in missing],
             msg("Confirm that each of these changes fixes a typo and nothing more."),
         )
-    until = act.at + window
-    if until > row.deadline:
-        raise Conflict(msg("The objection period would end after the deadline. Extend the deadline first."))
+    until = act.at + confirmation.window
+    if until > view.deadline:
+        if not confirmation.extend:
+            raise Conflict(
+                msg("The objection period would end after the deadline. Extend the deadline first.")
+            )
+        reason = msg("To allow time for objections to a correction.").render(act.language)
+        extend_round(session, act, round_id=view.id, deadline=until, reason=reason, shown=view.deadline)
     _apply_correction(session, act, view, correction, until, authority)
-    return tally.list_amendments(session, round_id)[-1]
 
 
 def _apply_correction(
@@ -271,7 +343,7 @@ def _apply_correction(
         at=act.at,
         proposed_by=correction.proposed_by,
         confirmed_by=_require_person_id(act),
-        sole_staff=not needs_second_person(session, act, view.frame, Permission.correction_confirm),
+        sole_staff=not _needs_colleague(session, act, view),
     )
     session.add(new)
     session.flush()
@@ -279,11 +351,13 @@ def _apply_correction(
     updated = tally.build_round_view(session, session.get_one(Round, view.id))
     answers = tally.get_latest_answers(session, view.id)
     validities = tally.get_answer_validities(session, view.id, answers, act.at)
+    changes = _quote_changes(correction)
     for line in tally.get_roll(session, view.id):
         validity = validities.get(line.member_id)
         approves = line.member_id in answers and answers[line.member_id].approves
         context = {
             "reason": correction.reason,
+            "changes": changes,
             "until": format_evidence_time(until),
             "approves": approves,
             "waits": validity is AnswerValidity.waits,
@@ -300,7 +374,27 @@ def _apply_correction(
         )
 
 
+def _quote_changes(correction: CorrectionView) -> list[tuple[str, str]]:
+    """Return the old and new words of each changed passage, as plain text with a little context."""
+    quotes = []
+    for row in (row for rows in correction.lines.values() for row in rows):
+        pieces = [_shorten(piece) for piece in row.pieces]
+        quotes.append((redline.rebuild_old_text(pieces), redline.rebuild_new_text(pieces)))
+    return [(before, after) for before, after in quotes if before != after]
+
+
+def _shorten(piece: redline.DiffPiece) -> redline.DiffPiece:
+    if piece.change is not redline.DiffKind.same or len(piece.text) <= 3 * _QUOTED_CONTEXT:
+        return piece
+    start, end = piece.text[:_QUOTED_CONTEXT], piece.text[-_QUOTED_CONTEXT:]
+    return replace(piece, text=f"{start.rsplit(' ', 1)[0]} … {end.split(' ', 1)[-1]}")
+
+
 # --- Helpers ---
+
+
+def _needs_colleague(session: Session, act: Actor, view: RoundView) -> bool:
+    return needs_second_person(session, act, view.frame, Permission.correction_confirm)
 
 
 def describe_flagged_change(finding: FlaggedChange) -> LazyMessage:
@@ -328,21 +422,9 @@ def _require_person_id(act: Actor) -> str:
     return act.person_id
 
 
-def _find_pending(session: Session, round_id: str) -> Correction | None:
-    """Return the proposed correction that has been neither confirmed nor discarded, if any."""
-    return session.scalars(
-        sa.select(Correction)
-        .outerjoin(Amendment, Amendment.correction_id == Correction.id)
-        .where(Correction.round_id == round_id, Correction.ended_at.is_(None), Amendment.id.is_(None))
-        .order_by(Correction.id)
-    ).first()
-
-
 def _to_correction_view(session: Session, row: Correction) -> CorrectionView:
-    old, new = drafting.load_revision(session, row.base_id).document, document_from_json(row.document)
-    names = _collect_protected_names(
-        session, tally.build_round_view(session, session.get_one(Round, row.round_id))
-    )
+    new = document_from_json(row.document)
+    view = tally.build_round_view(session, session.get_one(Round, row.round_id))
     return CorrectionView(
         row.id,
         row.round_id,
@@ -353,10 +435,20 @@ def _to_correction_view(session: Session, row: Correction) -> CorrectionView:
         row.proposed_at,
         row.proposed_by,
         identity.get_people(session, [row.proposed_by])[row.proposed_by].name,
-        find_flagged_changes(old, new, names),
-        count_typo_fixes(old, new, names),
-        {language: redline.compare_documents(old, new, language) for language in new.languages},
+        *compare_texts(session, view, row.base_id, new),
     )
+
+
+def compare_texts(
+    session: Session, view: RoundView, base_id: str, new: Document
+) -> tuple[tuple[FlaggedChange, ...], int, dict[str, tuple[redline.RedlineRow, ...]]]:
+    """Return the ``findings``, ``slips`` and ``lines`` of a `CorrectionView` from a revision to *new*."""
+    old, names = drafting.load_revision(session, base_id).document, _collect_protected_names(session, view)
+    findings = find_flagged_changes(old, new, names)
+    if old.languages != new.languages:
+        return findings, 0, {}
+    lines = {language: redline.compare_documents(old, new, language) for language in new.languages}
+    return findings, count_typo_fixes(old, new, names), lines
 
 
 def _collect_protected_names(session: Session, view: RoundView) -> frozenset[str]:

@@ -13,6 +13,7 @@ from portal.audit import log, recovery
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission, Role
 from portal.signoffs import emails, tally
+from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Round, RoundState
 from portal.signoffs.requests.models import SignatureRequest
@@ -48,13 +49,16 @@ def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
 
     It must have been sent for signature, and everyone must have answered. Without a quorum it stays open, so
     that members can change their answers and staff can add a company. It also stays open while an approval
-    is held by a reservation, since that member would be left off the letter, and while a member is
-    asked to confirm a changed works list or, after a recovery, to check its answer.
+    is held by a reservation, since that member would be left off the letter, while a correction awaits
+    confirmation, and while a member is asked to confirm a changed works list or, after a recovery, to check
+    its answer.
     """
     if not view.takes_acts(at) or not is_sent_for_signature(session, view.id):
         return False
     verdict = tally.get_verdict(session, view.id, at)
     if not verdict.reached or verdict.tally.unanswered or verdict.tally.held:
+        return False
+    if find_pending_correction(session, view.id) is not None:
         return False
     if recovery.find_recovery_since(session, max(view.opened_at, at - recovery.CHECKING_PERIOD)):
         return False

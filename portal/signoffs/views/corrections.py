@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 from datetime import timedelta
+from typing import Any, Final
 
-from flask import current_app, render_template, request
+from flask import current_app, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
-from wtforms import HiddenField, SelectMultipleField, TextAreaField
+from wtforms import BooleanField, HiddenField, SelectMultipleField, TextAreaField
 from wtforms.validators import InputRequired, Length, Optional
 
 from portal import db
 from portal.config import Settings
 from portal.core.actor import Actor, step_up_binding
-from portal.core.errors import FieldError, NotFound, PortalError
+from portal.core.errors import FieldError, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import corrections as draft_corrections
@@ -23,15 +24,25 @@ from portal.drafting.service import order_languages
 from portal.drafting.text.plain_text import remove_ids
 from portal.drafting.text.redline import group_redline_rows
 from portal.signoffs import service
-from portal.signoffs.corrections import objections
+from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.seat_check import is_same_person
-from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, to_form_errors
+from portal.signoffs.views.base import (
+    bp,
+    merge_form_errors,
+    needs_colleague,
+    refresh_digest_fields,
+    to_form_errors,
+)
+from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form, StepUpForm
 from portal.web.responses import flash_and_redirect
+
+_PROPOSED_MESSAGE: Final = msg("Correction proposed. It will take effect once confirmed.")
+_CORRECTED_MESSAGE: Final = msg("Text corrected. All eligible members will be notified.")
 
 
 class ProposeCorrectionForm(Form):
@@ -52,11 +63,21 @@ class ConfirmCorrectionForm(StepUpForm):
     correction = HiddenField()
     shown = HiddenField()
     accepted = SelectMultipleField(validate_choice=False)
+    extend = BooleanField()
 
     @property
     def about(self) -> str:
         """The step-up binding: the correction and the displayed text."""
         return step_up_binding(self.correction.data or "", self.shown.data or "")
+
+
+class _EditForm(ProposeCorrectionForm, StepUpForm):
+    """The reason for an edit that is a correction and, for a secretariat of one, its confirmation."""
+
+    permission = Permission.correction_confirm
+
+    accepted = SelectMultipleField(validate_choice=False)
+    extend = BooleanField()
 
 
 class ObjectionForm(StepUpForm):
@@ -71,6 +92,9 @@ class ObjectionForm(StepUpForm):
     def about(self) -> str:
         """The step-up binding: the round and the displayed text."""
         return step_up_binding(*self.parts, self.shown.data or "")
+
+
+bp.add_app_template_global(corrections.CHANGE_CATEGORY_LABELS.get, "describe_change_category")
 
 
 @bp.app_template_global()
@@ -93,9 +117,119 @@ def correction_state(
     }
 
 
+@bp.app_template_global()
+def is_being_signed(letter_id: str) -> bool:
+    """Return True if the letter has a vote that accepts answers, for the editor."""
+    return db.read(edits.find_open_round, current_actor(), letter_id=letter_id) is not None
+
+
+@route(bp, "/drafts/<letter_id>/edited", Permission.correction_propose, methods=("GET", "POST"))
+def edited(letter_id: str) -> ResponseReturnValue:
+    """Offer to apply the saved changes as a correction, or continue to Review if they do not look like one.
+
+    With ``as=correction``, the offer is made for every change that may be a correction.
+    """
+    act = current_actor()
+    try:
+        edit = db.read(edits.find_edit, act, letter_id=letter_id)
+    except ValidationError:
+        return redirect(url_for("drafting.edit", letter_id=letter_id), 303)
+    if edit is None:
+        return _leave_without_edit(act, letter_id)
+    pending = db.read(corrections.get_pending_correction, act, round_id=edit.round.id)
+    if pending is not None and pending.digest == edit.document.digest:
+        return redirect(url_for("signoffs.correction", round_id=edit.round.id), 303)
+    is_wanted = request.method == "POST" or request.args.get("as") == "correction"
+    if act.may(Permission.round_open) and not (is_wanted or edit.looks_like_typo):
+        return redirect(url_for("sending.review", letter_id=letter_id), 303)
+    form = _EditForm(reason=msg("Typos corrected.").render(current_language()))
+    confirms = not needs_colleague(edit.round, Permission.correction_confirm)
+    problems: tuple[FieldError, ...] = ()
+    if form.validate_on_submit():
+        try:
+            return _submit_edit(act, edit.round.id, form, confirms=confirms)
+        except PortalError as error:
+            problems = to_form_errors(error)
+    digest = edit.document.digest
+    stale = refresh_digest_fields(form, {"shown": digest}, {"shown": corrections.STALE_EDIT_MESSAGE})
+    page = render_template(
+        "signoffs/edited.html",
+        one=edit,
+        form=form.binds(edit.round.id, digest),
+        problems=merge_form_errors(stale, problems),
+        confirms=confirms,
+        pending=pending,
+        **_describe_change(act, edit.round, edit),
+    )
+    return page, 422 if problems or form.errors else 200
+
+
+def _leave_without_edit(act: Actor, letter_id: str) -> ResponseReturnValue:
+    if view := db.read(edits.find_open_round, act, letter_id=letter_id):
+        return flash_and_redirect(msg("There are no changes to send."), "signoffs.show", round_id=view.id)
+    endpoint = "sending.review" if act.may(Permission.round_open) else "drafting.letter"
+    return redirect(url_for(endpoint, letter_id=letter_id), 303)
+
+
+def _submit_edit(act: Actor, round_id: str, form: _EditForm, *, confirms: bool) -> ResponseReturnValue:
+    confirmation = corrections.Confirmation(
+        form.accepted.data or (), _get_objection_period(), form.extend.data
+    )
+    shown = form.shown.data or ""
+    is_applied = db.run(
+        corrections.submit_working_copy,
+        form.binds(round_id, shown).prove() if confirms else act,
+        round_id=round_id,
+        shown=shown,
+        reason=form.reason.data or "",
+        confirmation=confirmation if confirms else None,
+    )
+    message = _CORRECTED_MESSAGE if is_applied else _PROPOSED_MESSAGE
+    return flash_and_redirect(message, "signoffs.show", round_id=round_id)
+
+
+@route(bp, "/rounds/<round_id>/edits/discard", Permission.text_edit, methods=("POST",))
+def discard_edits(round_id: str) -> ResponseReturnValue:
+    """Discard the changes that were saved during the vote but never sent."""
+    act = current_actor()
+    view = db.read(service.get_round, act, round_id=round_id)
+    try:
+        db.run(edits.discard_edit, act, letter_id=view.letter_id, shown=request.form.get("shown", ""))
+    except PortalError as error:
+        return render_round_page(act, round_id, to_form_errors(error))
+    return flash_and_redirect(msg("Changes discarded."), "signoffs.show", round_id=round_id)
+
+
+def _get_objection_period() -> timedelta:
+    settings: Settings = current_app.extensions["rensho-settings"]
+    return timedelta(hours=settings.correction_hours)
+
+
+def _describe_change(
+    act: Actor, view: service.RoundView, change: edits.LetterEdit | corrections.CorrectionView | None
+) -> dict[str, Any]:
+    """Return the template context that shows a change and what confirming it would do."""
+    lines = change.lines if change else {}
+    answers = db.read(
+        lambda session, _act: service.current_signoffs(session, view.id, view.displayed_at(act.at)), act
+    )
+    allowed = [answer.consents.corrections for answer in answers.values() if answer.consents]
+    return {
+        "round": view,
+        "is_open": view.takes_acts(act.at),
+        "stretches": {code: group_redline_rows(rows) for code, rows in lines.items()},
+        "codes": order_languages(tuple(lines), current_language()),
+        "outlook": {
+            "kept": sum(allowed),
+            "lost": allowed.count(False),
+            "until": act.at + _get_objection_period(),
+        },
+    }
+
+
 @route(bp, "/rounds/<round_id>/correct", Permission.correction_propose, methods=("GET", "POST"))
 def correct(round_id: str) -> ResponseReturnValue:
-    """Propose a correction."""
+    """Propose a correction in an editor of its own. No page links here: see `edited`."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     texts = db.read(
@@ -117,8 +251,7 @@ def correct(round_id: str) -> ResponseReturnValue:
                 texts={code: form[f"text_{code}"].data for code in texts},
                 reason=form.reason.data or "",
             )
-            sentence = msg("Correction proposed. It will take effect once confirmed.")
-            return flash_and_redirect(sentence, "signoffs.correction", round_id=round_id)
+            return flash_and_redirect(_PROPOSED_MESSAGE, "signoffs.correction", round_id=round_id)
         except NotFound:
             raise
         except PortalError as error:
@@ -150,7 +283,6 @@ def correction(round_id: str) -> ResponseReturnValue:
 def confirm_correction(round_id: str) -> ResponseReturnValue:
     """Confirm the pending correction as the second person."""
     form = ConfirmCorrectionForm()
-    settings: Settings = current_app.extensions["rensho-settings"]
     try:
         db.run(
             corrections.confirm_correction,
@@ -159,15 +291,14 @@ def confirm_correction(round_id: str) -> ResponseReturnValue:
             correction_id=form.correction.data or "",
             shown=form.shown.data or "",
             accepted=form.accepted.data or (),
-            window=timedelta(hours=settings.correction_hours),
+            window=_get_objection_period(),
+            extend=form.extend.data,
         )
     except NotFound:
         raise
     except PortalError as error:
         return _render_pending_correction(current_actor(), round_id, form, to_form_errors(error))
-    return flash_and_redirect(
-        msg("Text corrected. All eligible members will be notified."), "signoffs.show", round_id=round_id
-    )
+    return flash_and_redirect(_CORRECTED_MESSAGE, "signoffs.show", round_id=round_id)
 
 
 @route(bp, "/rounds/<round_id>/correction/end", Permission.correction_propose, methods=("POST",))
@@ -204,17 +335,11 @@ def _render_pending_correction(
         )
     page = render_template(
         "signoffs/correction.html",
-        round=view,
         one=pending,
         form=form,
         problems=problems,
-        told=corrections.CHANGE_CATEGORY_LABELS,
         mine=pending is not None and is_same_person(act, pending.proposed_by, pending.proposed_by_name),
-        stretches={code: group_redline_rows(lines) for code, lines in pending.lines.items()}
-        if pending
-        else {},
-        codes=order_languages(pending.document.languages, current_language()) if pending else (),
-        hours=current_app.extensions["rensho-settings"].correction_hours,
+        **_describe_change(act, view, pending),
     )
     return page, 422 if problems else 200
 

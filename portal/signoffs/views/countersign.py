@@ -16,6 +16,7 @@ from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
 from portal.signoffs import service, tally
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
+from portal.signoffs.corrections.edits import get_unapplied_changes
 from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
@@ -120,6 +121,7 @@ def render_countersign_page(
         lines=roll,
         approving=[line for line in roll if line.member_id in approving],
         stand=signoffs,
+        unapplied=db.read(get_unapplied_changes, act, view=view),
         revision=revision,
         codes=order_languages(revision.document.languages, current_language()),
         headings=get_section_headings(act, view.revision_id),

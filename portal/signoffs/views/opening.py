@@ -16,7 +16,7 @@ from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
-from portal.signoffs import service
+from portal.signoffs import service, tally
 from portal.signoffs.forms.opening import (
     CONDITION_KIND_LABELS,
     DEFAULT_ROUND_DURATION,
@@ -47,9 +47,7 @@ def rounds(letter_id: str) -> ResponseReturnValue:
     letter = db.read(drafting.get_letter, act, letter_id=letter_id)
     views = db.read(lambda session, _act: service.list_letter_rounds(session, letter_id), act)
     verdicts = db.read(
-        lambda session, _act: {
-            view.id: service.get_verdict(session, view.id, view.counted_at(act.at)) for view in views
-        },
+        lambda session, _act: {view.id: tally.get_displayed_verdict(session, view, act.at) for view in views},
         act,
     )
     return render_template("signoffs/rounds.html", letter=letter, rounds=views, verdicts=verdicts)

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 from flask import redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
+from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.signoffs import service
+from portal.signoffs import service, tally
+from portal.signoffs.corrections.edits import get_unapplied_changes
 from portal.signoffs.disclosure.notices import list_unconsented_mentions
 from portal.signoffs.forms.answers import CancelRoundForm, ReservationAnswerForm
 from portal.signoffs.requests import service as requests
@@ -44,7 +48,7 @@ def render_round_page(act: Actor, round_id: str, problems: tuple[FieldError, ...
     at = view.counted_at(act.at)
     verdict, lines, signoffs, waiting, reminded = db.read(
         lambda session, _act: (
-            service.get_verdict(session, round_id, at),
+            tally.get_displayed_verdict(session, view, act.at),
             service.get_roll(session, round_id),
             service.current_signoffs(session, round_id, at),
             service.get_pending_approvals(session, round_id, at),
@@ -61,9 +65,11 @@ def render_round_page(act: Actor, round_id: str, problems: tuple[FieldError, ...
         act,
     )
     open_ = view.takes_acts(act.at)
-    answers = signoffs.values() if view.leads_to_letter and view.frozen_at is None else ()
+    objections_until, awaits_objections_only = db.read(_get_objection_period, act, view)
+    answered = {**signoffs, **waiting}
+    answers = answered.values() if view.leads_to_letter and view.frozen_at is None else ()
     number, pages, first = get_page_bounds(len(lines), get_int_parameter("page", 1), _PAGE_SIZE)
-    roll = sorted(lines, key=lambda line: (line.member_id in signoffs, line.reading))
+    roll = sorted(lines, key=lambda line: (line.member_id in answered, line.reading))
     page = render_template(
         "signoffs/show.html",
         round=view,
@@ -81,6 +87,9 @@ def render_round_page(act: Actor, round_id: str, problems: tuple[FieldError, ...
         stand=signoffs,
         unsigned_lists=db.read(lambda session, _act: find_unsigned_lists(session, view, answers), act),
         waiting=waiting,
+        objections_until=objections_until,
+        awaits_objections_only=awaits_objections_only,
+        unapplied=db.read(get_unapplied_changes, act, view=view),
         headings=get_section_headings(act, view.revision_id),
         problems=problems,
         now=act.at,
@@ -89,6 +98,14 @@ def render_round_page(act: Actor, round_id: str, problems: tuple[FieldError, ...
         upcoming=db.read(reminders.get_next_reminder_time, act, round_id=round_id) if open_ else None,
     )
     return page, 409 if problems else 200
+
+
+def _get_objection_period(
+    session: Session, act: Actor, view: service.RoundView
+) -> tuple[datetime | None, bool]:
+    """Return the end of a running objection period, and whether the vote needs nothing else to pass."""
+    until = tally.get_objection_deadline(session, view, act.at)
+    return until, until is not None and progress.is_quorum_certain(session, view.id, until)
 
 
 @route(bp, "/rounds/<round_id>/close", Permission.round_close, methods=("POST",))

@@ -446,6 +446,8 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.close": {},
     "signoffs.confirm_correction": _waiting_correction,
     "signoffs.correct": _correct,
+    "signoffs.discard_edits": lambda world: {"shown": _round(world).revision_digest},
+    "signoffs.edited": lambda world: {"shown": _round(world).revision_digest, "reason": "A comma."},
     "signoffs.countersign": _countersign,
     "letters.countersign_and_issue": _countersign,
     "signoffs.request_signer": {"name": "New Signer", "email": "new.signer@example.example"},

@@ -186,11 +186,13 @@ def test_a_count_that_pages_remember_moves_with_the_time_although_nothing_is_wri
             )
         return (
             board.verdict.tally.approved,
+            board.objections_until,
             board.sums.progress[MemberProgress.approved],
             board.approvals[-1][1],
         )
 
-    assert [seen(at) for at in (AT, OVER - TICK, OVER, AT)] == [(0, 0, 0), (0, 0, 0), (1, 1, 1), (0, 0, 0)]
+    during, after = (1, OVER, 0, 0), (1, None, 1, 1)
+    assert [seen(at) for at in (AT, OVER - TICK, OVER, AT)] == [during, during, after, during]
 
 
 def test_it_takes_two_people_with_a_fresh_proof(lite):

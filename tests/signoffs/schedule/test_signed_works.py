@@ -21,6 +21,7 @@ from tests.application.html_checks import ValidatingClient
 from tests.faults.clients import hidden_fields
 from tests.identity.pages import small_app
 from tests.letters.world import open_test_installation
+from tests.signoffs.corrections.test_service import amend, second
 from tests.signoffs.rounds.test_progress import OUTSIDER, list_mail, run_worker, send
 from tests.signoffs.stage import build_scenario
 from tests.signoffs.views.test_voting import Site
@@ -155,6 +156,15 @@ def test_the_member_is_asked_to_confirm_and_the_vote_waits_for_it(site, stage):
     assert "Signed: submission 1. Not signed: submission 2." in site.get(stage.staff, path)
     stage.sign(2)
     assert run_worker(stage) == "carried"
+
+
+def test_changed_list_warning_stays_during_an_objection_period(site, stage):
+    submit(stage, 2, OLD, SECRET)
+    send(stage)
+    stage.sign(2)
+    submit(stage, 2, OLD)
+    amend(stage, act=second(stage, stage.staff.at))
+    assert "List changed after signing" in site.get(stage.staff, f"/rounds/{stage.round.id}")
 
 
 def test_an_identical_list_needs_no_confirmation(stage):

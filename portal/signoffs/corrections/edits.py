@@ -1,0 +1,118 @@
+"""Compare a letter's working copy with the text being signed, to decide how an edit reaches the signers."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from difflib import SequenceMatcher
+from typing import Final
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import StaleDataError, ValidationError
+from portal.core.permissions import Permission
+from portal.drafting import corrections as draft_corrections
+from portal.drafting import service as drafting
+from portal.drafting.text import redline
+from portal.drafting.text.document import Document
+from portal.signoffs import tally
+from portal.signoffs.corrections import service as corrections
+from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
+from portal.signoffs.corrections.pending import find_pending_correction
+from portal.signoffs.dto import RoundView
+
+_MIN_TYPO_SIMILARITY: Final = 0.7
+"""The `SequenceMatcher.ratio` from which a replaced word looks like a misspelling of its replacement."""
+
+
+@dataclass(frozen=True)
+class LetterEdit:
+    """A saved change to a letter whose vote is open. The other fields are as in `CorrectionView`."""
+
+    round: RoundView
+    document: Document
+    findings: tuple[FlaggedChange, ...]
+    slips: int
+    lines: Mapping[str, tuple[redline.RedlineRow, ...]]
+
+    @property
+    def is_material(self) -> bool:
+        """Whether the change cannot be applied as a correction, so that everyone must sign again."""
+        return any(finding.refused for finding in self.findings)
+
+    @property
+    def looks_like_typo(self) -> bool:
+        """Whether to offer a correction first. Staff must still confirm each of the findings."""
+        return not self.is_material and all(
+            finding.carries is ChangeCategory.marks
+            or SequenceMatcher(None, finding.before.lower(), finding.after.lower()).ratio()
+            >= _MIN_TYPO_SIMILARITY
+            for finding in self.findings
+        )
+
+
+@dataclass(frozen=True)
+class UnappliedChanges:
+    """What staff have changed in a round's text without it reaching the signers.
+
+    ``correction_id`` is the unconfirmed correction. ``has_edits`` means that the working copy has other
+    changes, which `discard_edit` can undo if there is an ``edit_digest``.
+    """
+
+    is_editable: bool = False
+    correction_id: str | None = None
+    has_edits: bool = False
+    edit_digest: str | None = None
+
+
+def find_open_round(session: Session, act: Actor, *, letter_id: str) -> RoundView | None:
+    """Return the letter's round that accepts answers, if any. Raises `NotFound`."""
+    require_permission(act, Permission.correction_propose)
+    drafting.load_letter(session, letter_id)
+    return next(
+        (view for view in tally.list_letter_rounds(session, letter_id) if view.takes_acts(act.at)), None
+    )
+
+
+def find_edit(session: Session, act: Actor, *, letter_id: str) -> LetterEdit | None:
+    """Classify the working copy's changes. Return None if there are none, or if no vote is open.
+
+    Raises `ValidationError` if the working copy is invalid.
+    """
+    view = find_open_round(session, act, letter_id=letter_id)
+    if view is None or drafting.load_letter(session, letter_id).supplements:
+        return None
+    document = drafting.parse_working_copy(session, act, letter_id=letter_id)
+    if document.digest == view.revision_digest:
+        return None
+    return LetterEdit(view, document, *corrections.compare_texts(session, view, view.revision_id, document))
+
+
+def get_unapplied_changes(session: Session, act: Actor, *, view: RoundView) -> UnappliedChanges:
+    """Return the changes that a letter issued from this round now would lack."""
+    require_permission(act, Permission.round_read)
+    if not act.is_staff or not view.leads_to_letter or view.frozen_at:
+        return UnappliedChanges()
+    pending = find_pending_correction(session, view.id)
+    correction_id = pending.id if pending else None
+    if not act.may(Permission.text_edit) or drafting.load_letter(session, view.letter_id).supplements:
+        return UnappliedChanges(correction_id=correction_id)
+    try:
+        document = drafting.parse_working_copy(session, act, letter_id=view.letter_id)
+    except ValidationError:
+        return UnappliedChanges(True, correction_id, has_edits=True)
+    if document.digest in {view.revision_digest, pending and pending.digest}:
+        return UnappliedChanges(True, correction_id)
+    has_same_languages = set(document.languages) == set(view.subject)
+    return UnappliedChanges(True, correction_id, True, document.digest if has_same_languages else None)
+
+
+def discard_edit(session: Session, act: Actor, *, letter_id: str, shown: str) -> None:
+    """Reset the working copy to the latest revision. Raises `StaleDataError` unless its digest is *shown*."""
+    require_permission(act, Permission.text_edit)
+    drafting.lock_letter(session, letter_id)
+    document = drafting.parse_working_copy(session, act, letter_id=letter_id)
+    if document.digest != shown:
+        raise StaleDataError(corrections.STALE_EDIT_MESSAGE)
+    draft_corrections.revert_working_copy(session, act, letter_id=letter_id, unwanted=document)

@@ -1,0 +1,18 @@
+"""Find a round's unconfirmed correction. Separate from the service, which depends on closing rounds."""
+
+from __future__ import annotations
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.signoffs.models import Amendment, Correction
+
+
+def find_pending_correction(session: Session, round_id: str) -> Correction | None:
+    """Return the proposed correction that has been neither confirmed nor discarded, if any."""
+    return session.scalars(
+        sa.select(Correction)
+        .outerjoin(Amendment, Amendment.correction_id == Correction.id)
+        .where(Correction.round_id == round_id, Correction.ended_at.is_(None), Amendment.id.is_(None))
+        .order_by(Correction.id)
+    ).first()

@@ -1,0 +1,180 @@
+"""Editing a letter during its vote: a correction keeps the signatures, and anything else goes to Review."""
+
+import html
+import json
+import re
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.errors import StepUpRequiredError
+from portal.core.permissions import Role
+from portal.drafting import service as drafting
+from portal.identity import service as identity
+from portal.members import service as members
+from portal.signoffs import service as signoffs
+from portal.signoffs.corrections import service as corrections
+from portal.signoffs.rounds import progress
+from tests.conftest import make_act
+from tests.sending.test_pages import site  # noqa: F401 - a fixture
+
+
+class Vote:
+    """An open vote of two companies on a letter that has a typo."""
+
+    def __init__(self, site, days=7, **terms):  # noqa: F811
+        self.site, self.office, self.staff = site, site.stage, site.stage.staff
+        self.office.edit("fees as they are", "feees as they are for 14 days")
+        self.id = self.office.send(deadline=self.staff.at + timedelta(days=days), **terms).id
+        self.path, self.draft = f"/rounds/{self.id}", f"/drafts/{self.office.letter.id}"
+
+    def read(self, query, *arguments):
+        return db.read(lambda session, _act: query(session, *arguments), self.staff)
+
+    @property
+    def round(self):
+        return db.read(signoffs.get_round, self.staff, round_id=self.id)
+
+    def add_user(self, member_id, role):
+        def add(session, act):
+            email = f"{member_id or 'colleague'}@users.example"
+            person = identity.create_person(session, act, email=email, name="Kim Roe", language="en")
+            members.add_seat(
+                session, act, person_id=person.id, member_id=member_id, roles=[role], authority="CEO"
+            )
+            return make_act(
+                role, person_id=person.id, member_id=member_id, at=act.at, person_name=person.name
+            )
+
+        return db.run(add, system_actor(self.staff.at))
+
+    def sign(self, index):
+        act = self.add_user(self.read(signoffs.get_roll, self.id)[index].member_id, Role.signatory)
+        page = f"{self.path}/sign"
+        self.site.post(act, page, decision="approve", text="y", mandate="y", naming="public", corrections="y")
+
+    def edit(self, old, new, act=None):
+        """Save a change in the editor, and return the response of the page that follows."""
+        act = act or self.staff
+        source = re.search(
+            r'name="text_en"[^>]*>(.*?)</textarea>', self.get(f"{self.draft}/edit"), re.DOTALL
+        )[1]
+        data = {"text_en": source.replace(old, new), "began_en": "", "continue": "yes"}
+        saved = self.site.post(act, f"{self.draft}/edit", **data)
+        return self.site.client(act).get(saved.location, follow_redirects=True)
+
+    def submit(self, status=303, **fields):
+        page = f"{self.draft}/edited?as=correction"
+        accepted = re.findall(r'name="accepted" value="(\w+)"', self.get(page))
+        fields = {"reason": "A typo.", "accepted": accepted, **fields}
+        return self.site.post(self.staff, f"{self.draft}/edited", status, page=page, **fields)
+
+    def get(self, path=None):
+        return html.unescape(self.site.get(self.staff, path or self.path))
+
+
+@pytest.fixture
+def vote(site):  # noqa: F811
+    return Vote(site, rule="unanimity")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "page", "offers_correction"),
+    [("feees", "fees", "edited", True), ("keep", "abolish", "review", True), ("14", "21", "review", False)],
+)
+def test_saved_change_leads_to_the_page_for_its_kind(vote, old, new, page, offers_correction):
+    response = vote.edit(old, new)
+    assert response.request.path == f"{vote.draft}/{page}"
+    assert f'{old}</del> → <ins lang="en">{new}' in response.text
+    assert (f"{vote.draft}/edited" in response.text.partition("<main")[2]) is offers_correction
+    assert f"{vote.draft}/review" in response.text
+
+
+def test_sole_staff_user_applies_a_correction_once_and_signatures_stay_displayed(vote):
+    vote.sign(0)
+    assert "1 signature will be kept" in vote.edit("feees", "fees").text
+    vote.submit()
+    status = vote.get()
+    assert all(text in status for text in ("1 / 2", "Waiting for 1 company", "Objections possible until"))
+    assert "have not been sent" not in status
+    assert all(text in vote.get("/") for text in ("1 (2 required)", "Objections possible until"))
+    assert "signoffs/correction" not in vote.office.column("SELECT template FROM message")
+    context = vote.office.column("SELECT context FROM message WHERE template = 'signoffs/corrected'")[0]
+    assert json.loads(context)["changes"] == [
+        [f"Please keep the {word} as they are for 14 days." for word in ("feees", "fees")]
+    ]
+
+    vote.sign(1)
+    assert "Waiting for the objection period to end" in vote.get()
+    assert "Quorum provisionally met" in vote.get()
+    until = vote.round.amendments[0].object_until
+    assert not vote.read(progress.is_finished, vote.round, until - timedelta(seconds=1))
+    assert vote.read(progress.is_finished, vote.round, until)
+
+
+def test_correction_is_rejected_unless_confirmed_as_displayed(vote):
+    vote.edit("feees", "fees")
+    assert "A typo." in vote.submit(422, accepted=[]).text
+    assert "The draft has changed" in vote.submit(422, shown="sha256:earlier").text
+    shown = db.read(drafting.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
+    with pytest.raises(StepUpRequiredError):
+        db.run(
+            corrections.submit_working_copy, replace(vote.staff, proof=None), round_id=vote.id, shown=shown,
+            reason="A typo.", confirmation=corrections.Confirmation((), timedelta(hours=1)),
+        )  # fmt: skip
+    vote.edit("14", "21")
+    assert "Ask everyone to sign again" in vote.submit(422, shown=shown).text
+    assert vote.office.column("SELECT id FROM correction") == []
+
+
+def test_deadline_is_extended_to_cover_the_objection_period(site):  # noqa: F811
+    vote = Vote(site, days=1)
+    assert "The deadline will be extended" in vote.edit("feees", "fees").text
+    vote.submit(422, extend="")
+    vote.submit()
+    assert vote.round.deadline == vote.round.amendments[0].object_until
+
+
+def test_colleague_must_confirm_even_if_a_confirmation_is_passed(vote):
+    vote.add_user(None, Role.case_manager)
+    vote.office.edit("feees", "fees")
+    shown = db.read(drafting.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
+    confirmation = corrections.Confirmation((), timedelta(hours=1))
+    arguments = {"round_id": vote.id, "shown": shown, "reason": "A typo.", "confirmation": confirmation}
+    assert not db.run(corrections.submit_working_copy, vote.staff, **arguments)
+    assert vote.round.amendments == ()
+
+
+def test_unconfirmed_correction_holds_the_vote_open_and_is_raised_once_it_has_closed(vote):
+    vote.add_user(None, Role.case_manager)
+    assert "Propose correction" in vote.edit("feees", "fees").text
+    vote.submit()
+    vote.sign(0)
+    vote.sign(1)
+    assert not vote.read(progress.is_finished, vote.round, vote.staff.at + timedelta(minutes=5))
+    assert "A correction is awaiting confirmation." in vote.get()
+
+    vote.site.post(vote.staff, f"{vote.path}/close", page=vote.path)
+    for page in (vote.path, f"{vote.path}/countersign"):
+        assert "A correction was not confirmed" in vote.get(page)
+    assert "/correction/confirm" not in vote.get(f"{vote.path}/correction")
+    vote.site.post(vote.staff, f"{vote.path}/correction/end", page=f"{vote.path}/correction")
+    assert not re.search("A correction was not confirmed|have not been sent", vote.get())
+
+
+def test_unsent_edit_is_shown_on_status_and_can_be_discarded(vote):
+    assert "have not been sent" not in vote.get()
+    vote.edit("14", "21")
+    assert "have not been sent" in vote.get()
+    vote.site.post(vote.staff, f"{vote.path}/edits/discard", 409, page=vote.path, shown="sha256:earlier")
+    vote.site.post(vote.staff, f"{vote.path}/edits/discard", page=vote.path)
+    assert "have not been sent" not in vote.get()
+    assert "14 days" in vote.get(f"{vote.draft}/edit")
+
+
+def test_counsel_is_told_who_can_send_a_material_change(vote):
+    response = vote.edit("14", "21", vote.add_user(None, Role.counsel))
+    assert "Ask a campaign manager to send the letter again" in response.text
