@@ -44,7 +44,7 @@ def circulate_on_terms(
     session: Session, act: Actor, /, *, review: Review, terms: Terms, **arguments: Any
 ) -> None:
     """Call `service.circulate_letter` with *arguments*, and remember *terms* for the vote that follows."""
-    service.circulate_letter(session, act, **arguments)
+    service.circulate_letter(session, act, message=terms.message, deadline=terms.vote.deadline, **arguments)
     # The rule names new companies by `Match.key`. They have just become members.
     matches = match_signers(session, act, review.letter, [match.signer for match in review.matches])
     ids = {line.member_id: line.member_id for line in review.others}

@@ -130,12 +130,7 @@ def _read_rule(form: ReviewForm, current: service.Review) -> RuleEditorState:
 
 
 def _needs_step_up(act: Actor, form: ReviewForm, current: service.Review) -> bool:
-    """Return True if sending at Strict assurance would have to invite someone."""
-    campaign_id = current.letter.campaign_id
-    is_strict = form.strict.data or db.read(
-        lambda session, _act: requests.needs_step_up(session, campaign_id), act
-    )
-    return bool(is_strict and current.matches)
+    return db.read(service.needs_invitations, act, review=current, strict=bool(form.strict.data))
 
 
 def _submit(
@@ -154,13 +149,15 @@ def _submit(
         "letter_options": form.get_letter_options(),
         "order_rule": form.order_rule.data,
     }
+    if _needs_step_up(act, form, current):
+        act = form.prove()
     if "circulate" in request.form:
-        db.run(circulate_on_terms, form.prove(), review=current, **arguments)
+        db.run(circulate_on_terms, act, review=current, **arguments)
         sentence = msg("Draft circulated for comments.")
         return flash_and_redirect(sentence, "drafting.letter", letter_id=current.letter.id)
     view = db.run(
         send_on_terms,
-        form.prove() if _needs_step_up(act, form, current) else act,
+        act,
         seal=get_hooks().describe_seal(act.at),
         **arguments,
     )
