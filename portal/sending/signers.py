@@ -80,8 +80,8 @@ def read_signer_table(source: bytes | str, choices: ImportChoices | None = None)
         raise ReadError(msg("The file is larger than %(most)s MB.", most=SIGNERS_SCHEMA.max_bytes >> 20))
     try:
         table = read_contacts(source, SIGNERS_SCHEMA, choices)
-    except TooManyRowsError as error:
-        raise ReadError(TOO_MANY_SIGNERS) from error
+    except TooManyRowsError as cause:
+        raise ReadError(TOO_MANY_SIGNERS) from cause
     if table.problems:
         return ParsedSigners((), table.problems, table.report, table.text)
     signers, errors = [], []

@@ -12,14 +12,14 @@ from portal.core.permissions import Role
 from portal.dashboard.signers import list_signers
 from portal.db import Base
 from portal.identity import service as identity
-from portal.privacy import erasure
+from portal.privacy import data_export, erasure
 from portal.sending import service as sending
 from portal.sending.signers import Signer
 from portal.signoffs.requests import links
 from portal.signoffs.requests import service as requests
 from tests.application.small_app import client_of, submit
 from tests.conftest import make_act
-from tests.signoffs.requests.helpers import EMAIL, ask, enter, open_vote, visitor
+from tests.signoffs.requests.helpers import EMAIL, ask, configure, enter, latest_token, open_vote, visitor
 
 
 @pytest.fixture
@@ -77,6 +77,19 @@ def test_signer_of_an_unsent_letter_is_found_and_erased(app, stage_of):
     db.run(sending.save_signers, draft.staff, letter_id=draft.letter_id, signers=signers)
     staff = client_of(app, draft.staff)
     erase(staff, *find_links(staff, "/search?q=kana+mori", "Kana Mori"))
+    assert list_tables_with(EMAIL, "Kana Mori") == set()
+
+
+def test_request_for_comments_is_exported_and_erased(app, stage_of):
+    draft = stage_of(2, at=visitor().at)
+    configure(assurance="standard")
+    signers = [Signer("Tsubaki Films", "Kana Mori", EMAIL)]
+    db.run(sending.circulate_letter, draft.staff, letter_id=draft.letter_id, signers=signers)
+    enter(latest_token())
+    person = db.read(lambda session, _act: identity.find_person(session, EMAIL), draft.staff)
+    exported = db.read(data_export.export_personal_data, make_act(Role.signatory, person_id=person.id))
+    assert [request["name"] for request in exported["signature_requests"]] == ["Kana Mori"]
+    erase(client_of(app, draft.staff), f"/people/{person.id}/erase")
     assert list_tables_with(EMAIL, "Kana Mori") == set()
 
 

@@ -40,7 +40,9 @@ def list_requested_people(
     """Return an entry for each request, revoked or not, newest first. The caller must check permissions."""
     row = SignatureRequest
     query = sa.select(row.id, row.name, row.email, row.member_id, row.sent_at, row.for_works)
-    query = query.where(~row.email_key.endswith(f"@{ERASED_DOMAIN}")).order_by(row.id.desc())
+    query = query.where(~row.email_key.endswith(f"@{ERASED_DOMAIN}")).order_by(
+        row.sent_at.desc(), row.id.desc()
+    )
     if member_ids is not None:
         query = query.where(row.member_id.in_(member_ids))
     return [RequestedPerson(**values) for values in session.execute(query).mappings()]
