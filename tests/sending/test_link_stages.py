@@ -260,8 +260,8 @@ def test_simple_letter_sends_only_request_code_and_receipt_before_issue(app, let
 def test_replaced_signer_loses_links_and_session_at_every_stage(app, letter, stage, address):
     jane = go_to_stage(app, letter, stage)
     manage(letter, requests.request_signature, name="Noah Kim", email=address)
-    assert jane.open(f"/drafts/{letter.letter.id}/current").path == "/sign-in"
-    assert jane.open(jane.link).status == 404
+    jane.open(f"/drafts/{letter.letter.id}/current")  # A session that has ended leads back to its link.
+    assert (jane.path, jane.status) == (jane.link, 404)
     assert "Email me a new link" not in jane.text
     assert Visitor(app, address).start_session().status == 200
 

@@ -42,8 +42,8 @@ def list_account_rules(session: Session, assurance: Assurance) -> list[LazyMessa
 
 def invite_as_needed(
     session: Session, act: Actor, rows: Sequence[SignatureRequest], stage: Stage, about: str | None
-) -> None:
-    """Give each request an invitation if its recipient could not otherwise answer.
+) -> set[str]:
+    """Give each request an invitation if it needs one, and return the ids of those that cannot use a code.
 
     Under the two-person rule, the signer of a company in which nobody can prepare an answer is invited as a
     manager, in order to invite a colleague. That, and any invitation at Strict, needs a step-up proof
@@ -65,6 +65,7 @@ def invite_as_needed(
                     msg("This person needs an account first. Ask the association to send the request.")
                 )
             row.invitation_id = signers.invite_viewer(session, act, invitee)
+    return signing_in
 
 
 def invite_if_stranded(session: Session, act: Actor, row: SignatureRequest, stage: Stage) -> None:

@@ -85,9 +85,9 @@ def send_requests(
             for column in _SENDING_COLUMNS.split():
                 setattr(old, column, getattr(row, column))
     for purpose, rows in by_purpose.items():
-        accounts.invite_as_needed(session, act, rows, stage, mailing.about)
+        signing_in = accounts.invite_as_needed(session, act, rows, stage, mailing.about)
         _store(session, act, rows)
-        email_requests(session, act, rows, stage, purpose)
+        links.queue_request_emails(session, act, rows, stage, signing_in=signing_in, purpose=purpose)
 
 
 def _can_continue(old: SignatureRequest, row: SignatureRequest) -> bool:
