@@ -128,14 +128,19 @@ class Mailboxes:
     folder: Path
     _read: set[Path] = field(default_factory=set)
 
-    def take(self, address: str, pattern: str) -> tuple[str, EmailMessage]:
-        """Wait for an unread mail to *address* whose text matches *pattern*. Return the match and the mail."""
+    def take(self, address: str, pattern: str, *, subject: str = "") -> tuple[str, EmailMessage]:
+        """Wait for an unread mail to *address* whose text matches *pattern*. Return the match and the mail.
+
+        Mail whose subject does not contain *subject* is left unread.
+        """
         until = time.monotonic() + MAIL_TIMEOUT
         while time.monotonic() < until:
             for path in sorted(set(self.folder.glob("*.eml")) - self._read):
                 mail = message_from_bytes(path.read_bytes(), policy=policy.default)
-                if address in mail["To"] and (
-                    match := re.search(pattern, mail.get_body(("plain",)).get_content())
+                if (
+                    address in mail["To"]
+                    and subject in mail["Subject"]
+                    and (match := re.search(pattern, mail.get_body(("plain",)).get_content()))
                 ):
                     self._read.add(path)
                     return match[0].strip(), mail

@@ -126,8 +126,8 @@ def three_join(all_: Coalition, letter: str) -> list[str]:
     staff.opens(letter)
     staff.clicks("Supplements")
     staff.clicks("Create supplement for these members")
-    staff.sees("3 members are eligible", "least 1 member approves")
-    staff.clicks("Open vote")
+    staff.sees("3 companies", "least 1 member approves")
+    staff.clicks("Send for signature")
     vote, joiners = staff.page.url, [all_.signatory(act) for act in all_.late]
     for one in joiners:
         one.opens(f"{vote}/sign")

@@ -49,14 +49,13 @@ class Journey:
         self.mail, self.users = Mailboxes(portal.data / "outbox"), []
         self.axe = "" if plain else (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
 
-    def add_user(self, email, *, checked=True, **options):
+    def add_user(self, email, *, checked=True, language=None, **options):
+        language = language or self.language
         context = self.browser.new_context(
-            locale=self.language, java_script_enabled=not self.plain, reduced_motion="reduce", **options
+            locale=language, java_script_enabled=not self.plain, reduced_motion="reduce", **options
         )
         context.set_default_timeout(15_000)
-        self.users.append(
-            CountingUser(context.new_page(), email, self.language, self.plain, self.axe * checked)
-        )
+        self.users.append(CountingUser(context.new_page(), email, language, self.plain, self.axe * checked))
         return self.users[-1]
 
     def set_up(self, *, officer=None):

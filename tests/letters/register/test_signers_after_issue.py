@@ -1,0 +1,177 @@
+"""What a signer without an account is told, and can still do, once the letter has been issued."""
+
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+
+import lxml.html
+import pytest
+from flask import Flask
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, NotFound
+from portal.letters import embargo, supplements
+from portal.letters import service as letters
+from portal.letters.issuance import service as issuance
+from portal.letters.issuance.download_links import build_download_context, resolve_download
+from portal.signoffs import service as signoffs
+from tests.application.small_app import client_of, submit
+from tests.signoffs.requests.helpers import EMAIL, ask, client_with, enter, open_vote, visitor
+from tests.signoffs.rounds.test_progress import list_mail
+from tests.signoffs.stage import CONSENTS, SignoffScenario
+
+SILENT = "silent@company.example"
+REASON = "The dispute was settled."
+
+
+@dataclass
+class Issued:
+    """A letter that members 0 and 1 signed. ``EMAIL`` was asked for member 0, and ``SILENT`` for member 2."""
+
+    app: Flask
+    stage: SignoffScenario
+    issue: letters.IssueView
+    token: str
+    silent_token: str
+
+    def run(self, function, **arguments):
+        return db.run(function, self.stage.staff, issue_id=self.issue.id, **arguments)
+
+    def open_link(self, token, client=None):
+        """Return the text of the link's page in English, by default in a new browser."""
+        client = client or self.app.test_client()
+        with client.session_transaction() as cookie:
+            cookie["language"] = "en"
+        return client.get(f"/sign/{token}", follow_redirects=True).text
+
+    def send_supplement(self):
+        stage = self.stage
+        stage.letter_id = self.run(supplements.start_supplement)
+        stage.open("1", deadline=stage.staff.at + timedelta(days=3))
+        return ask(stage, SILENT, 2)
+
+
+def issue_letter(app, stage, **later):
+    open_vote(stage)
+    tokens = ask(stage), ask(stage, SILENT, 2)
+    for member in (0, 1):
+        stage.sign(member, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
+    stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
+    stage.countersign()
+    staff, house = stage.at(stage.staff, stage.staff.at + timedelta(**later)), app.extensions["rensho-house"]
+    issue = db.run(issuance.reserve_issue, staff, letter_id=stage.letter_id, house=house, accept_overdue=True)
+    issuance.seal_issue(staff, issue_id=issue.id, house=house)
+    return Issued(app, stage, issue, *tokens)
+
+
+@pytest.fixture
+def issued(app, stage_of):
+    return issue_letter(app, stage_of(at=datetime.now(UTC)))
+
+
+def find_panel(html):
+    return lxml.html.fromstring(html).get_element_by_id("issued")
+
+
+def opens(client, path):
+    response = client.get(path, follow_redirects=True)
+    return response.status_code == 200 and response.request.path != "/sign-in"
+
+
+def list_recipients(template):
+    return sorted(recipient for recipient, _ in list_mail(template))
+
+
+def test_link_without_code_shows_only_what_is_public(issued):
+    signed, silent = (find_panel(issued.open_link(token)) for token in (issued.token, issued.silent_token))
+    assert issued.issue.reference in signed.text_content()
+    assert signed.text_content() == silent.text_content()
+    assert signed.xpath(".//a") == []
+    issued.run(letters.withdraw_issue, reason=REASON)
+    page = issued.open_link(issued.token)
+    assert "The association withdrew letter" in page
+    assert REASON not in page
+    member = client_with(issued.app, enter(issued.token))
+    assert REASON in issued.open_link(issued.token, member)
+
+
+def test_every_page_offered_after_issue_opens_with_a_code(issued):
+    issued.run(letters.publish_issue)
+    member, here = client_with(issued.app, enter(issued.token)), f"/issues/{issued.issue.id}"
+    letter_page = f"/rounds/{issued.issue.round_id}/sign"
+    panel = find_panel(member.get(letter_page).text)
+    offered = panel.xpath(".//a/@href")
+    assert {f"{here}/public/letter.pdf", f"{here}/name", f"/rounds/{issued.issue.round_id}/withdraw"} < set(
+        offered
+    )
+    for path in offered:
+        response = member.get(path)
+        assert response.status_code == 200, path
+        if response.mimetype == "text/html" and not path.startswith("/letters/"):
+            onward = set(lxml.html.fromstring(response.text).xpath("//main//a/@href | //nav//a/@href"))
+            assert letter_page in onward, path
+            assert [link for link in onward if not opens(member, link)] == []
+    assert submit(member, f"{here}/bundle", on=here).location.startswith("/errands/")
+
+    public_page = f"/letters/{issued.issue.reference}"
+    assert "Company 0" in member.get(public_page).text
+    assert submit(member, f"{here}/name").location == letter_page
+    assert "Company 0" not in issued.app.test_client().get(public_page).text
+    assert f"{here}/name" not in member.get(letter_page).text
+
+
+def test_issued_email_thanks_only_companies_that_signed(issued):
+    mail = dict(list_mail("letters/issued"))
+    assert (mail[EMAIL]["has_signed"], mail[SILENT]["has_signed"]) == (True, False)
+
+
+def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app, stage_of):
+    stage, house = stage_of(at=datetime.now(UTC)), app.extensions["rensho-house"]
+    issue_letter(app, stage, days=90)
+    path = build_download_context(house, dict(list_mail("letters/issued"))[EMAIL])["download_path"]
+    arguments = {"token": path.removeprefix("/download/"), "house": house}
+    assert db.read(resolve_download, visitor(days=91), **arguments)[0].endswith(".public.pdf")
+    ask(stage, "successor@company.example")
+    with pytest.raises(NotFound):
+        db.read(resolve_download, visitor(days=91), **arguments)
+
+
+def test_end_of_embargo_and_withdrawal_are_each_emailed_once(issued):
+    issued.run(embargo.set_embargo, until=issued.stage.staff.at + timedelta(hours=1))
+    assert list_mail("letters/published") == []
+    for _ in range(2):
+        embargo.run_publish_job(system_actor(visitor(hours=2).at), {"issue_id": issued.issue.id})
+    issued.run(letters.withdraw_issue, reason=REASON)
+    with pytest.raises(Conflict):
+        issued.run(letters.withdraw_issue, reason=REASON)
+    told = list_recipients("letters/issued")
+    assert list_recipients("letters/published") == list_recipients("letters/withdrawn") == told
+    assert {EMAIL, SILENT} < set(told)
+
+
+@pytest.mark.parametrize("is_carried", [False, True])
+def test_withdrawal_ends_the_vote_on_a_supplement(issued, is_carried):
+    stage, token = issued.stage, issued.send_supplement()
+    if is_carried:
+        stage.carry(2)
+    issued.run(letters.withdraw_issue, reason=REASON)
+
+    assert not stage.now().leads_to_letter
+    assert list_mail("signoffs/cancelled") == []
+    assert [context["has_supplement"] for to, context in list_mail("letters/withdrawn") if to == SILENT] == [
+        True
+    ]
+    officer = client_of(issued.app, stage.officers[0])
+    for page in (issued.open_link(token), officer.get(f"/rounds/{stage.round.id}").text):
+        assert "The vote on its supplement has ended" in page
+        assert "newer revision" not in page
+    assert "countersign" not in officer.get("/").text.lower()
+
+
+def test_supplement_asks_the_known_signer_of_a_company_that_never_answered(issued):
+    staff, here = client_of(issued.app, issued.stage.staff), f"/issues/{issued.issue.id}"
+    review = submit(staff, f"{here}/joining", on=f"{here}/supplements").location
+    form = next(form for form in lxml.html.fromstring(staff.get(review).text).forms if "seen" in form.inputs)
+    before = list_recipients("signoffs/request")
+    assert staff.post(review, data={**dict(form.form_values()), "send": "1"}).status_code == 303
+    assert list_recipients("signoffs/request") == sorted([*before, SILENT])
