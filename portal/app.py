@@ -212,8 +212,9 @@ def _init_request_handling(app: Flask) -> None:
     login = LoginManager(app)
     login.session_protection = None  # The session table decides which sessions are valid.
     login.user_loader(hooks.load_user)
-    for check in (link_auth.activate_stored_session, resume.offer_new_code, access.check_access):
-        app.before_request(check)
+    app.before_request(link_auth.activate_stored_session)
+    app.before_request(resume.offer_new_code)
+    app.before_request(access.check_access)
     submissions.init(app)
     app.teardown_request(lambda _error: release_large_fonts())  # Few requests draw a PDF.
 

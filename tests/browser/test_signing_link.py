@@ -4,7 +4,7 @@ import threading
 from collections.abc import Iterator
 
 import pytest
-from playwright.sync_api import Browser, Page
+from playwright.sync_api import Browser, Page, expect
 from werkzeug.serving import make_server
 
 from tests.browser import pages
@@ -40,13 +40,34 @@ def test_the_button_is_in_view_and_signs_without_javascript(browser: Browser, li
         button = page.get_by_role("button", name="Approve and sign")
         box = button.bounding_box()
         assert 0 < box["y"] < PHONE["height"] - box["height"]
-        assert 0 < page.get_by_label("Your job title").bounding_box()["y"] < box["y"]
+        assert page.get_by_role("button", name="Decline").bounding_box()["y"] == box["y"]
+        assert page.locator(".signing-action").bounding_box()["height"] < 1.5 * box["height"]
+        button.click()
+        expect(page.get_by_label("Your job title")).to_be_focused()
+        expect(page.get_by_label("Your job title")).to_be_in_viewport()
         page.get_by_label("Name us publicly").focus()
         field, bar = page.locator("#naming-0").bounding_box(), page.locator(".signing-action").bounding_box()
         assert field["y"] + field["height"] <= bar["y"], "the focused field is covered"
         page.get_by_label("Your job title").fill("General Counsel")
         button.click()
         enter_code(page, "Confirm and sign")
+        page.get_by_text("This is your receipt.").wait_for()
+
+
+@pytest.mark.parametrize("has_script", [True, False])
+def test_decline_leads_to_the_reason_and_needs_no_job_title(
+    browser: Browser, link_url: str, has_script: bool
+) -> None:
+    with browser.new_context(
+        viewport=PHONE, java_script_enabled=has_script, reduced_motion="reduce"
+    ) as context:
+        page = context.new_page()
+        page.goto(link_url)
+        page.get_by_role("button", name="Decline").click()
+        expect(page.get_by_label("Reason for declining")).to_be_focused()
+        page.keyboard.insert_text("Not this year.")
+        page.get_by_role("button", name="Send answer").click()
+        enter_code(page, "Confirm and send")
         page.get_by_text("This is your receipt.").wait_for()
 
 

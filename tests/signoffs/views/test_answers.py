@@ -66,20 +66,20 @@ def test_it_shows_the_own_line_and_nobody_elses(site):
 def test_what_is_new_is_told_from_what_was_read_and_then_from_what_was_signed(site):
     first, member = open_vote(site), site.member(0)
     path = f"/rounds/{first}/sign"
-    assert "<h2>Changes</h2>" not in site.get(member, path)
+    assert "The letter has been revised" not in site.get(member, path)
     known = db.read(drafting.get_letter, site.stage.staff, letter_id=site.stage.letter_id).revisions[-1].id
     site.post(member, f"/revisions/{known}/read", page=f"/revisions/{known}")
-    assert "<h2>Changes</h2>" not in site.get(member, path)
+    assert "The letter has been revised" not in site.get(member, path)
     site.post(site.member(1), path, **SIGN)
     db.run(signoffs.cancel_round, site.stage.staff, round_id=first, reason="A clearer text.")
     site.stage.publish(change=lambda code, text: text.replace("Service", "Newcomer"))
     path = f"/rounds/{open_vote(site)}/sign"
     page = site.get(member, path)
-    assert "<h2>Changes</h2>" in page
+    assert "The letter has been revised" in page
     assert "since you read revision 1" in page
     assert "<ins>Newcomer</ins>" in page
     assert "since your company approved revision 1" in site.get(site.member(1), path)
-    assert "<h2>Changes</h2>" not in site.get(site.member(2), path)
+    assert "since you were asked to sign revision 1" in site.get(site.member(2), path)
 
 
 def test_a_colleague_prepares_and_the_signatory_confirms(site):

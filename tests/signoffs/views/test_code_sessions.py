@@ -135,6 +135,13 @@ def test_stale_token_is_accepted_only_from_the_portals_own_form(site, round_id, 
     assert not read_secrets("signoffs/code")
 
 
+def test_stale_token_needs_a_named_source_over_https(site, round_id):
+    signer, data = ask(site, round_id), {"csrf_token": "stale", "task": "view"}
+    url, headers = f"https://localhost{signer.path}", {"Origin": "https://localhost"}
+    assert signer.client.post(url, data=data).status_code == 400
+    assert signer.client.post(url, data=data, headers=headers).status_code == 200
+
+
 def test_ended_session_signs_with_a_new_code_and_what_was_typed(site, round_id):
     ask(site, round_id)
     page = enter(link := open_link(site))

@@ -7,6 +7,7 @@ import pytest
 
 from portal import db
 from portal.signoffs import service as signoffs
+from portal.signoffs.voiding.service import void_approval
 from tests.signoffs.views import test_links
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.signoffs.views.test_links import ask, read_secrets
@@ -25,7 +26,7 @@ def submit_list(site, round_id):
 
 def revise(site, round_id):
     db.run(signoffs.cancel_round, site.stage.staff, round_id=round_id, reason="A clearer text.")
-    site.stage.publish(change=lambda _code, text: text.replace("Service", "Newcomer"))
+    site.stage.publish("A new name.", change=lambda _code, text: text.replace("Service", "Newcomer"))
     return open_vote(site)
 
 
@@ -65,7 +66,10 @@ def test_revision_keeps_choices_and_job_title_and_widening_is_explicit(site, rou
     sign(open_link(site), naming="unnamed")
     round_id = revise(site, round_id)
     page = open_link(site)
-    assert page.text.index("has been revised") < page.text.index("Newcomer") < page.text.index("Deadline")
+    places = [
+        page.text.index(text) for text in ("revised", "A new name.", "Newcomer", "works list", "Deadline")
+    ]
+    assert places == sorted(places)
     page = sign(page, title="")
     assert (page.value("naming"), page.value("title")) == ("unnamed", "General Counsel")
     page.press("Confirm and sign", naming="public")
@@ -90,6 +94,15 @@ def test_open_form_does_not_undo_a_colleagues_narrower_choice(site, round_id):
     page.press("Approve and sign").press("Confirm and sign")
     answer = get_answer(site, round_id)
     assert (answer.sequence, answer.consents.naming) == (2, "unnamed")
+
+
+def test_voided_approval_does_not_widen_the_choice_before_it(site, round_id):
+    for naming in ("unnamed", "public"):
+        site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN | {"naming": naming})
+    target = {"round_id": round_id, "signoff_id": get_answer(site, round_id).id}
+    db.run(void_approval, site.stage.staff, **target, reason="Signed without authority.")
+    ask(site, round_id)
+    assert sign(open_link(site)).value("naming") == "unnamed"
 
 
 def test_decline_leads_to_the_reason_and_needs_neither_job_title_nor_list(site, round_id):
