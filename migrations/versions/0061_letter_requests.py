@@ -18,6 +18,7 @@ def upgrade() -> None:
     with op.batch_alter_table("signature_request", table_kwargs=_STRICT) as table:
         table.alter_column("round_id", nullable=True, comment="null while comments are requested")
         table.add_column(sa.Column("letter_id", Id, comment="null if only the round names the letter"))
+        table.add_column(sa.Column("draft_id", Id, comment="the revision that was last sent for comments"))
         table.add_column(sa.Column("comments_due", Instant()))
         table.add_column(sa.Column("link_id", Id, comment="the link in the email that last made the request"))
         table.create_foreign_key(op.f("fk_signature_request_letter_id"), "letter", ["letter_id"], ["id"])
@@ -41,6 +42,6 @@ def downgrade() -> None:
     op.drop_index("uq_signature_request_letter", "signature_request")
     with op.batch_alter_table("signature_request", table_kwargs=_STRICT) as table:
         table.drop_constraint(op.f("fk_signature_request_letter_id"), type_="foreignkey")
-        for column in ("link_id", "comments_due", "letter_id"):
+        for column in ("link_id", "comments_due", "draft_id", "letter_id"):
             table.drop_column(column)
         table.alter_column("round_id", nullable=False, comment=None)

@@ -79,10 +79,12 @@ def notify_staff(
     roles: tuple[Role, ...],
     about: str = "",
     context: Mapping[str, Any] | None = None,
+    with_actor: bool = True,
 ) -> None:
     """Queue an email to each staff user with one of *roles*. *about* distinguishes repeated events."""
     for seat in members.list_active_seats(session, None, *roles):
-        _queue(session, act, f"{template}:{round_.id}:{about}:{seat.id}", seat, round_, context or {})
+        if with_actor or seat.person_id != act.person_id:
+            _queue(session, act, f"{template}:{round_.id}:{about}:{seat.id}", seat, round_, context or {})
 
 
 def notify_answer_prepared(

@@ -21,7 +21,7 @@ _View = TypeVar("_View", bound=Callable[..., object])
 
 
 def needs_emailed_code(view: _View) -> _View:
-    """Declare that a public view does nothing for an anonymous user except email and check a code."""
+    """Declare that a public view does nothing for an anonymous user but email or check a code or link."""
     view.needs_emailed_code = True  # type: ignore[attr-defined]  # read by _leads_to_code
     return view
 

@@ -230,6 +230,25 @@ def test_revision_sends_each_company_one_email_with_the_reason(letter):
     assert "The board asked for more." in email
 
 
+def test_first_vote_shows_what_has_changed_since_the_draft_and_why(app, letter):
+    circulate(letter)
+    revise(letter)
+    email = read_mail(JANE)[-1]
+    assert email.startswith("Please review and sign")
+    assert "The board asked for more." in email
+    assert "asked to comment on revision 1. Changes and reasonsThe board asked for more." in Visitor(app).text
+
+
+def test_answer_sent_after_the_letter_went_back_out_for_comments_is_shown_again(app, letter):
+    letter.send()
+    jane = Visitor(app)
+    letter.edit("keep the fees", "cut the fees")
+    circulate(letter, note="The board asked for more.")
+    jane.press("Approve and sign", title="Head of Licensing")
+    assert "the letter has been revised" in jane.text
+    assert "Head of Licensing" in jane.text
+
+
 def test_link_stored_by_version_0_2_opens_the_latest_round(app, letter):
     letter.send()
     execute(sa.update(SignatureRequest).values(letter_id=None, link_id=None))
@@ -375,12 +394,15 @@ def test_inviting_a_manager_for_the_two_person_rule_needs_step_up(letter):
         letter.send(act=replace(letter.staff, proof=None))
 
 
-@pytest.mark.parametrize("by_staff", [True, False])
-def test_signer_gets_an_invitation_once_two_step_verification_is_required(app, letter, by_staff):
-    circulate(letter)
+@pytest.mark.parametrize(
+    ("stage", "by_staff"), [("vote", True), ("comments", False), ("vote", False), ("carried", False)]
+)
+def test_signer_gets_an_invitation_once_two_step_verification_is_required(app, letter, stage, by_staff):
+    go_to_stage(app, letter, stage)
     configure(second_factor_for_all=True)
     if by_staff:
         manage(letter, requests.resend_request)
     else:
         Visitor(app).press("Email me a new link")
-    assert Visitor(app).follow("Set up your account").status == 200
+    invitation = Visitor(app).page.xpath("//main//a[starts-with(@href, '/invitation/')]/@href")[0]
+    assert Visitor(app).open(invitation).status == 200

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
@@ -24,6 +24,8 @@ from portal.signoffs.answers.preparation import (
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round
 from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.requests.dispatch import select_current
+from portal.signoffs.requests.models import SignatureRequest
 
 
 @dataclass(frozen=True)
@@ -31,7 +33,8 @@ class UnseenChanges:
     """The changes since revision ``number``, by language, and the ``notes`` that give their reasons.
 
     That revision is the last one that the member approved (``was_approved``), or else the last one that the
-    user read (at ``read_at``), or else the last one that the member was asked about.
+    user read (at ``read_at``), or else the last one that the member was asked to sign or to comment
+    on (``was_draft``).
     """
 
     number: int
@@ -40,6 +43,7 @@ class UnseenChanges:
     changes: Mapping[str, Sequence[redline.RedlineGroup]]
     notes: tuple[str, ...] = ()
     was_approved: bool = False
+    was_draft: bool = False
 
 
 @dataclass(frozen=True)
@@ -104,7 +108,7 @@ def build_signoff_page_context(
 
 
 def get_changes_since_last_round(session: Session, view: RoundView, member_id: str) -> UnseenChanges | None:
-    """Return the changes since the last round in which the member was asked, whatever it answered.
+    """Return the changes since the member was last asked to sign or to comment, whatever it answered.
 
     This is for personal links, which must not reveal the member's answers. The caller must check access.
     """
@@ -117,7 +121,12 @@ def get_changes_since_last_round(session: Session, view: RoundView, member_id: s
         .order_by(Round.number.desc())
         .limit(1)
     )
-    return _compare(session, view, earlier_id or view.opened_revision_id)
+    if earlier_id or view.revision_number == 1:
+        return _compare(session, view, earlier_id or view.opened_revision_id)
+    drafts = select_current(view.letter_id, [member_id]).with_only_columns(SignatureRequest.draft_id)
+    draft_id = session.scalar(drafts.where(~SignatureRequest.for_works))
+    changes = _compare(session, view, draft_id or view.opened_revision_id)
+    return changes and replace(changes, was_draft=draft_id not in {None, view.opened_revision_id})
 
 
 def _get_unseen_changes(

@@ -71,7 +71,7 @@ class SigningPage:
     @property
     def is_title_optional(self) -> bool:
         """Whether a link may leave the job title empty, because the company may have given one before."""
-        return self.own is None and (self.round.number > 1 or self.since is not None)
+        return self.own is None and (self.round.number > 1 or bool(self.round.amendments))
 
 
 def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -> SigningPage:

@@ -189,6 +189,7 @@ def _store_proposal(
             roles=(Role.case_manager, Role.counsel),
             about=new.id,
             context={"person": act.person_name, "reason": new.reason},
+            with_actor=False,
         )
     return new
 

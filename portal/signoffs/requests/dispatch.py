@@ -16,13 +16,12 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LANGUAGES, msg
 from portal.core.ids import new_id
-from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.members import service as members
 from portal.members.invitations import signers
 from portal.members.invitations.service import get_invitee_name_error
-from portal.signoffs import tally
+from portal.signoffs.models import Round
 from portal.signoffs.requests import accounts, links
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.grants import MAX_TITLE
@@ -67,21 +66,15 @@ def send_requests(
     earlier = defaultdict(list)
     for current in lock_current(session, stage.letter_id, [invitee.member_id for invitee in invitees]):
         earlier[current.member_id].append(current)
-    published_at = drafting.load_revision(session, stage.revision_id).published_at
-    revised = {
-        row.id
-        for row in tally.list_round_rows(session, stage.letter_id)
-        if row.revision_id != stage.revision_id
-    }
     by_purpose = defaultdict(list)
     for row in _build_requests(session, act, invitees, mailing):
         old = next((old for old in reversed(earlier[row.member_id]) if not old.for_works), None)
         if old is None or not _can_continue(old, row):
             _revoke_replaced(session, act, earlier[row.member_id], row)
             by_purpose[Purpose.ask].append(row)
-        elif stage.round or old.sent_at < published_at or not _is_same_comment_request(old, row):
-            is_revised = old.round_id in revised if stage.round else old.sent_at < published_at
-            by_purpose[Purpose.revised if is_revised else Purpose.ask].append(old)
+        elif not _is_same_comment_request(old, row):
+            by_purpose[_compare_stages(session, old, stage)].append(old)
+            old.draft_id = row.draft_id or old.draft_id
             for column in _SENDING_COLUMNS.split():
                 setattr(old, column, getattr(row, column))
     for purpose, rows in by_purpose.items():
@@ -102,7 +95,16 @@ def is_same_person(first: SignatureRequest, second: SignatureRequest) -> bool:
 
 
 def _is_same_comment_request(old: SignatureRequest, row: SignatureRequest) -> bool:
-    return (old.round_id, old.message, old.comments_due) == (None, row.message, row.comments_due)
+    compared = ("round_id", "draft_id", "message", "comments_due")
+    return all(getattr(old, column) == getattr(row, column) for column in compared)
+
+
+def _compare_stages(session: Session, old: SignatureRequest, stage: Stage) -> Purpose:
+    """Return how to ask someone again, given the text that they were last asked about."""
+    asked_id = session.get_one(Round, old.round_id).revision_id if old.round_id else old.draft_id
+    if asked_id == stage.revision_id:
+        return Purpose.ask
+    return Purpose.sign_again if stage.round and old.round_id else Purpose.revised
 
 
 def replace_request(
@@ -124,6 +126,7 @@ def reissue_request(session: Session, act: Actor, old: SignatureRequest, stage: 
     """Replace a signer's request with a copy, which ends its links, codes and sessions."""
     copied = "member_id name email email_key language message title declared_at comments_due invitation_id"
     row = _new_request(act, stage, for_works=False, **{name: getattr(old, name) for name in copied.split()})
+    row.draft_id = row.draft_id or old.draft_id
     old.invitation_id = None  # The invitation moves to the new request instead of being revoked.
     _revoke_replaced(session, act, lock_current(session, stage.letter_id, [row.member_id]), row)
     accounts.invite_if_stranded(session, act, row, stage)
@@ -209,6 +212,7 @@ def _new_request(act: Actor, stage: Stage, **columns: object) -> SignatureReques
         id=new_id(),
         letter_id=stage.letter_id,
         round_id=stage.round_id,
+        draft_id=None if stage.round else stage.revision_id,
         sent_at=act.at,
         sent_by=act.person_id,
         sent_by_staff=act.is_staff,

@@ -40,7 +40,9 @@ class Purpose(Enum):
     ask = auto()
     remind = auto()
     revised = auto()
-    """The same person is asked again, because the text has changed."""
+    """Like ``ask``, with the reason that the text has changed since the person was last asked."""
+    sign_again = auto()
+    """Like ``revised``, for someone who was asked to sign the earlier text."""
     link = auto()
     """Nothing is asked: the company has answered, or the vote is over."""
 
@@ -258,7 +260,7 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
     else:
         association = members.get_association(session).names
         addressee = campaigns.load_campaign(session, stage.campaign_id).addressee
-    is_revised = purpose is Purpose.revised
+    is_revised = purpose in {Purpose.revised, Purpose.sign_again}
     return {
         "association": dict(association),
         "addressees": emails.list_recipients(addressee),
@@ -266,7 +268,7 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
         "collects_works": stage.collects_works,
         "for_comments": stage.round is None,
         "reminder": purpose is Purpose.remind,
-        "revised": is_revised,
+        "revised": purpose is Purpose.sign_again,
         "link_only": purpose is Purpose.link,
         "note": drafting.load_revision(session, stage.revision_id).note if is_revised else "",
     }

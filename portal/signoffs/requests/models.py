@@ -43,6 +43,7 @@ class SignatureRequest(Base):
     code_hash: Mapped[str | None] = mapped_column(sa.String(64), comment="HMAC of the unused code")
     code_sent_at: Mapped[datetime | None] = mapped_column(Instant)
     wrong_codes: Mapped[int] = mapped_column(comment="wrong guesses since the last correct code")
+    draft_id: Mapped[str | None] = mapped_column(Id, comment="the revision that was last sent for comments")
     comments_due: Mapped[datetime | None] = mapped_column(Instant)
     link_id: Mapped[str | None] = mapped_column(
         Id, comment="the link in the email that last made the request"

@@ -13,9 +13,11 @@ from portal.signoffs.requests import renewal
 from portal.signoffs.views.base import bp, to_form_errors
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
+from portal.web.csrf import needs_emailed_code
 
 
 @public(bp, "/sign/<token>/renew", ("POST",), most_bytes=10_000)
+@needs_emailed_code
 def link_renew(token: str) -> ResponseReturnValue:
     """Email a new link to the address on record."""
     try:
