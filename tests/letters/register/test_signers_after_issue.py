@@ -8,6 +8,7 @@ import pytest
 from flask import Flask
 
 from portal import db
+from portal.audit import log
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.letters import embargo, supplements
@@ -61,6 +62,7 @@ def issue_letter(app, stage, **later):
     staff, house = stage.at(stage.staff, stage.staff.at + timedelta(**later)), app.extensions["rensho-house"]
     issue = db.run(issuance.reserve_issue, staff, letter_id=stage.letter_id, house=house, accept_overdue=True)
     issuance.seal_issue(staff, issue_id=issue.id, house=house)
+    db.run(log.sign_checkpoint, staff, key=house.log_key)
     return Issued(app, stage, issue, *tokens)
 
 
@@ -111,7 +113,7 @@ def test_every_page_offered_after_issue_opens_with_a_code(issued):
             onward = set(lxml.html.fromstring(response.text).xpath("//main//a/@href | //nav//a/@href"))
             assert letter_page in onward, path
             assert [link for link in onward if not opens(member, link)] == []
-    assert submit(member, f"{here}/bundle", on=here).location.startswith("/errands/")
+    assert opens(member, submit(member, f"{here}/bundle", on=here).location)
 
     public_page = f"/letters/{issued.issue.reference}"
     assert "Company 0" in member.get(public_page).text
