@@ -1,0 +1,322 @@
+"""A letter that is commented on, corrected, changed and published, without a single member account.
+
+Every link in an email is opened in a new browser, as it would be on another day or another device.
+"""
+
+import csv
+import io
+import re
+from dataclasses import dataclass, field
+
+import pytest
+from playwright.sync_api import expect
+
+from portal.core.i18n.messages import msg
+from tests.journeys.counting import Counts
+from tests.journeys.test_main_path import CODE, PHONE, SIGN_LINK, start
+from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+
+__all__ = ["start"]
+
+pytestmark = pytest.mark.browser
+
+FIRST_COMMENT = Counts(4, 3, 1)
+LETTER = """\
+**Re: Use of our members' works**
+
+Dear Commissioner,
+
+Our members' works have been copied without their permision.
+
+We ask you to publish your findings.
+
+We can meet in January.
+
+Yours sincerely,
+"""
+PROPOSED = "We ask you to publish your findings in full."
+REASON = "The meeting cannot take place before March."
+SHARED_WORK = "Lanterns over the Estuary"
+PLEASE_COMMENT = "Please comment by %(date)s: %(subject)s"
+PLEASE_SIGN = "Please review and sign: %(subject)s"
+SIGN_AGAIN = "The letter has changed: please sign again (%(subject)s)"
+
+
+@dataclass
+class Company:
+    name: str
+    signer: str
+    email: str
+    language: str = "en"
+    works: list[dict[str, str]] = field(default_factory=list)
+
+    @property
+    def titles(self):
+        return {work["title"] for work in self.works}
+
+
+def build_companies(catalogue):
+    """Return six companies with their lists. Only `SHARED_WORK` is on two lists, the third and the fourth."""
+    companies = [
+        Company("Harbour Pictures Ltd", "Aiko Mori", "aiko@harbour.example"),
+        Company("Northgate Animation Ltd", "Sam Okafor", "sam@northgate.example"),
+        Company("株式会社青葉映像", "水城 彩", "aya@aoba.example", "ja"),
+        Company("Films du Phare SARL", "Hélène Marchand", "helene@phare.example"),
+        Company("Kumo Studio Inc.", "Ren Aoki", "ren@kumo.example"),
+        Company("Delta Toons LLC", "Dana Reyes", "dana@delta.example"),
+    ]
+    files = sorted(catalogue.glob("*.csv"), key=lambda path: path.stat().st_size)
+    for number, company in enumerate(companies):
+        if files:
+            rows = csv.DictReader(io.StringIO(files[number].read_text("utf-8-sig")))
+            company.works = [row for row in rows if "|" not in row["studios"]]  # Without co-productions.
+        else:
+            theme = ("Comet", "Orchard", "Glacier", "Carnival", "Monsoon", "Quarry")[number]
+            company.works = [{"title": f"{theme} {noun}"} for noun in ("Diaries", "Patrol", "Academy")]
+    for company in companies[2:4]:
+        company.works.append({"title": SHARED_WORK})
+    return companies
+
+
+def open_email(journey, company, subject):
+    """Open the personal link of the company's email with this subject, on a phone that has no cookies."""
+    wording = msg(subject, subject="|", date="|", reference="|").render(company.language)
+    link, _ = journey.mail.take(company.email, SIGN_LINK, subject=max(wording.split("|"), key=len))
+    user = journey.add_user(company.email, checked=False, language=company.language, viewport=PHONE)
+    user.open(link)
+    return user
+
+
+def enter_code(journey, user, button="Continue"):
+    user.enter_credential("Six-digit code", journey.mail.take(user.email, CODE)[0])
+    user.press(button)
+
+
+def expand(user, label):
+    user.activate(user.page.locator("summary", has_text=user.translate(label)).first)
+
+
+def upload_list(journey, user, company):
+    path = journey.folder / "works.csv"
+    with path.open("w", encoding="utf-8", newline="") as file:
+        writer = csv.DictWriter(file, company.works[0])
+        writer.writeheader()
+        writer.writerows(company.works)
+    user.find_field("Works list").set_input_files(path)
+    user.press("Upload")
+    user.press("Submit this list")
+
+
+def submit_list(journey, user, company):
+    user.press("Upload your works list")
+    enter_code(journey, user)
+    upload_list(journey, user, company)
+
+
+def sign(journey, user, *, naming=None, has_code=False):
+    """Sign with the defaults, apart from *naming*. After a code, the page first shows the company's list."""
+    user.fill("Your job title", "General Counsel")
+    if naming:
+        user.tick(naming)
+    user.press("Approve and sign")
+    if not has_code:
+        enter_code(journey, user, "Confirm and sign")
+        user.see("Your company has submitted a works list, which your signature will cover.")
+        user.press("Confirm and sign")
+    user.see("Your answer has been recorded. This is your receipt.")
+
+
+def declare_joint_ownership(user):
+    user.press("Back to letter")
+    user.press("View list")
+    user.activate(user.page.locator("main a[href*='/claims']").first)
+    user.press("Select all on this page")
+    user.press("Mark as jointly owned")
+
+
+def rewrite(user, label, old, new):
+    """Replace the paragraph that contains *old* in the rich-text editor."""
+    editor = user.page.get_by_role("textbox", name=label)
+    editor.locator("p", has_text=old).click(click_count=3)
+    user.page.keyboard.insert_text(new)
+    expect(editor).to_contain_text(new)
+
+
+def circulate(secretary, companies):
+    secretary.press("New letter")
+    secretary.fill("Recipient", "Copyright Commission")
+    letter = {"name": "letter.md", "mimeType": "text/markdown", "buffer": LETTER.encode()}
+    secretary.find_field("Or upload a file").set_input_files(letter)
+    secretary.tick("Collect works lists")
+    secretary.press("Continue")
+    lines = (f"{company.name}, {company.signer}, {company.email}" for company in companies)
+    secretary.fill("Signers, one per line", "\n".join(lines))
+    secretary.press("Continue")
+    secretary.fill("Personal message (optional)", "Please reply this week.")
+    expand(secretary, "Request comments first")
+    secretary.press("Circulate for comments")
+
+
+def comment_and_propose(journey, company):
+    user = open_email(journey, company, PLEASE_COMMENT)
+    user.see("Please reply this week.")
+    with user.page.expect_navigation():
+        user.activate(user.page.locator("p", has_text="publish your findings").get_by_role("link"))
+    user.fill("Your comment", "Could we ask for all of them?")
+    user.press("Add comment")
+    enter_code(journey, user, "Confirm and send")
+    user.see("Could we ask for all of them?")
+    counts = user.take_counts()
+    assert counts.is_within(FIRST_COMMENT), f"First comment: {counts}"
+    expand(user, "Propose a change")
+    rewrite(user, "Proposed wording", "publish your findings", PROPOSED)
+    user.press("Submit proposal")
+
+
+def accept_and_send(secretary):
+    letter_page = secretary.page.url
+    secretary.press("View comments and proposals")
+    secretary.see("Could we ask for all of them?")
+    secretary.press("Accept proposal")
+    secretary.open(letter_page)
+    secretary.press("Review and send")
+    secretary.fill("Changes and reasons", "We now ask for the findings in full.")
+    secretary.press("Send for signature")
+    return secretary.page.url
+
+
+def delegate_list(journey, company):
+    user = open_email(journey, company, PLEASE_SIGN)
+    user.press("Upload your works list")
+    enter_code(journey, user)
+    user.press("Ask a colleague to upload the list")
+    colleague = Company(company.name, "Noor Haddad", "noor@northgate.example")
+    user.fill("Their full name", colleague.signer)
+    user.fill("Their email address", colleague.email)
+    user.press("Send request")
+    user = open_email(journey, colleague, "Please submit your works list: %(subject)s")
+    submit_list(journey, user, company)
+    user.see("Thank you, you have finished")
+
+
+def correct_typo(secretary, status):
+    secretary.open(status)
+    secretary.press("Edit letter")
+    rewrite(
+        secretary,
+        "Text in English",
+        "permision",
+        "Our members' works have been copied without their permission.",
+    )
+    secretary.press("Save and continue")
+    for box in secretary.page.get_by_role("checkbox").all():
+        box.check()
+    secretary.press("Apply correction")
+    secretary.see("Objections possible until")
+
+
+def change_sentence(secretary):
+    secretary.press("Edit letter")
+    rewrite(secretary, "Text in English", "January", "We can meet in March.")
+    secretary.press("Save and continue")
+    secretary.fill("Changes and reasons", REASON)
+    secretary.press("Send for signature")
+    return secretary.page.url
+
+
+def replace_signer(journey, secretary, company):
+    former = open_email(journey, company, SIGN_AGAIN)
+    company.signer, company.email = "Luc Perrin", "luc@phare.example"
+    secretary.press(f"Change signer ({company.name})")
+    secretary.fill("Name", company.signer)
+    secretary.fill("Email address", company.email)
+    secretary.press("Send request")
+    former.open(former.page.url)
+    assert former.problems.pop().startswith("404 ")
+
+
+def decline(journey, company):
+    user = open_email(journey, company, SIGN_AGAIN)
+    user.activate(user.find_control("Decline"))
+    user.fill("Reason for declining", "March is too late.")
+    user.press("Send answer")
+    enter_code(journey, user, "Confirm and send")
+    user.see("Your answer has been recorded. This is your receipt.")
+
+
+def check_edition(journey, secretary, edition, companies, named):
+    """Verify the sealed PDF as a stranger, and compare its companies and works with those of *named*."""
+    files = {
+        kind: secretary.page.request.get(f"{secretary.page.url}/{edition}/{kind}").body()
+        for kind in ("letter.pdf", "schedule.csv")
+    }
+    stranger = journey.add_user("", checked=False)
+    stranger.open(f"{journey.portal.url}/verify")
+    upload = {"name": "letter.pdf", "mimeType": "application/pdf", "buffer": files["letter.pdf"]}
+    stranger.find_field("Letter PDF").set_input_files(upload)
+    stranger.press("Verify file")
+    stranger.see("This file is genuine. It is identical to a letter issued by the association.")
+
+    text = strip_whitespace(extract_pdf_text(files["letter.pdf"]))
+    assert [company for company in companies if strip_whitespace(company.name) in text] == named
+    for sentence in ("without their permission.", PROPOSED, "We can meet in March."):
+        assert strip_whitespace(sentence) in text
+    listed = set().union(*(company.titles for company in named))
+    rows = list(csv.DictReader(io.StringIO(files["schedule.csv"].decode("utf-8-sig"))))
+    assert sorted(row["title"] for row in rows) == sorted(listed)
+    every_title = set().union(*(company.titles for company in companies))
+    assert {title for title in every_title if strip_whitespace(title) in text} == listed
+
+
+def test_six_companies_take_a_letter_from_comments_to_publication(start, shared_data):
+    companies = build_companies(shared_data / "catalogue" / "works")
+    harbour, northgate, aoba, phare, kumo, delta = companies
+    journey = start()
+    secretary = journey.set_up()
+    secretary.axe = ""
+
+    circulate(secretary, companies)
+    comment_and_propose(journey, harbour)
+    for company in (aoba, delta):
+        submit_list(journey, open_email(journey, company, PLEASE_COMMENT), company)
+    status = accept_and_send(secretary)
+
+    delegate_list(journey, northgate)
+    for company, naming in ((harbour, None), (kumo, "Do not name us"), (phare, None)):
+        user = open_email(journey, company, PLEASE_SIGN)
+        submit_list(journey, user, company)
+        sign(journey, user, naming=naming, has_code=True)
+    declare_joint_ownership(user)
+    correct_typo(secretary, status)
+    secretary.see("3 / 6")
+
+    status = change_sentence(secretary)
+    replace_signer(journey, secretary, phare)
+    sign(journey, open_email(journey, phare, PLEASE_SIGN))
+    for company, naming in (
+        (harbour, None),
+        (kumo, None),
+        (northgate, "Name us to the recipients only"),
+        (aoba, None),
+    ):
+        user = open_email(journey, company, SIGN_AGAIN)
+        user.see(REASON)
+        sign(journey, user, naming=naming)
+    declare_joint_ownership(user)
+    decline(journey, delta)
+
+    journey.countersign(secretary)
+    check_edition(journey, secretary, "addressee", companies, [harbour, northgate, aoba, phare])
+    check_edition(journey, secretary, "public", companies, [harbour, aoba, phare])
+    expand(secretary, "Publish letter")
+    secretary.press("Publish letter")
+
+    user = open_email(journey, harbour, "Published: %(subject)s (%(reference)s)")
+    user.press("Email me a code")
+    enter_code(journey, user)
+    user.press("Remove our name from the public page")
+    user.press("Remove name")
+    user.press("Public page")
+    user.see("5 members approved this letter.")
+    shown = user.page.locator("main").inner_text()
+    assert [company for company in companies if company.name in shown] == [aoba, phare]
