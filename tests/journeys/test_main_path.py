@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 
 import pytest
 
+from portal.core.i18n.messages import msg
 from portal.identity.mfa import totp
 from tests.drafting.letters import ENGLISH, JAPANESE
 from tests.journeys.counting import CountingUser, Counts, Mailboxes
@@ -93,7 +94,8 @@ class Journey:
 
     def sign(self, email, *, works=False, checked=False):
         member = self.add_user(email, checked=checked, viewport=PHONE)
-        member.open(self.mail.take(email, SIGN_LINK)[0])
+        subject = msg("Please review and sign: %(subject)s", subject="").render(self.language)
+        member.open(self.mail.take(email, SIGN_LINK, subject=subject.strip())[0])
         box = member.find_control("Approve and sign").bounding_box()
         assert 0 <= box["y"] <= PHONE["height"] - box["height"], "the button needs scrolling"
         if works:

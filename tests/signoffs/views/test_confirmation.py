@@ -4,10 +4,15 @@ import io
 import re
 
 import pytest
+import sqlalchemy as sa
 
 from portal import db
+from portal.core.permissions import Role
+from portal.identity.models import Person
+from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.voiding.service import void_approval
+from tests.signoffs.requests.helpers import configure, enter, latest_token
 from tests.signoffs.views import test_links
 from tests.signoffs.views.browsing import Page, open_link, sign
 from tests.signoffs.views.test_links import ask, read_secrets
@@ -116,6 +121,22 @@ def test_decline_leads_to_the_reason_and_needs_neither_job_title_nor_list(site, 
     evidence = answer.act["evidence"]
     assert (answer.decision, answer.act["shown"]["submission"]) == ("decline", None)
     assert (evidence["authority"], evidence["signature_request"]["declared_at"]) == ("", None)
+
+
+def test_lone_signer_is_told_that_a_colleague_must_prepare_the_answer(site, round_id):
+    ask(site, round_id)
+    configure(two_people=True)
+    explanation = "A colleague must prepare the answer before you can sign it."
+    page = open_link(site).press("View your company’s answer").enter_code("Continue")
+    assert explanation not in page.text  # The company's seated signatory can prepare it.
+    disable = (
+        sa.update(Person).where(Person.id == site.member(0).person_id).values(disabled_at=site.stage.staff.at)
+    )
+    db.run(lambda session, _act: session.execute(disable).close(), site.stage.staff)
+    assert f"{explanation} To add a colleague, contact the association" in page.open(page.path).text
+    manager = {"person_id": enter(latest_token()).person_id, "roles": [Role.manager]}
+    db.run(members.add_seat, site.stage.staff, member_id=site.stage.member_ids[0], **manager)
+    assert f"{explanation} Invite a colleague" in page.open(page.path).text
 
 
 def test_link_looks_the_same_whatever_the_company_has_done(site, round_id):
