@@ -5,7 +5,6 @@ Every link in an email is opened in a new browser, as it would be on another day
 
 import csv
 import io
-import re
 from dataclasses import dataclass, field
 
 import pytest

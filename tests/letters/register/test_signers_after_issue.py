@@ -15,6 +15,8 @@ from portal.letters import embargo, supplements
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.download_links import build_download_context, resolve_download
+from portal.notifications.content.rendering import render_email
+from portal.notifications.mailer import get_mailer
 from portal.signoffs import service as signoffs
 from tests.application.small_app import client_of, submit
 from tests.signoffs.requests.helpers import EMAIL, ask, client_with, enter, open_vote, visitor
@@ -121,6 +123,11 @@ def test_every_page_offered_after_issue_opens_with_a_code(issued):
     assert "Company 0" not in issued.app.test_client().get(public_page).text
     assert f"{here}/name" not in member.get(letter_page).text
 
+    withdrawal = f"/rounds/{issued.issue.round_id}/withdraw"
+    form = lxml.html.fromstring(member.get(withdrawal).text).xpath("//main//form")[0]
+    assert opens(member, member.post(withdrawal, data=dict(form.form_values())).location)
+    assert issued.run(letters.get_addenda, name="public").gone == 1
+
 
 def test_issued_email_thanks_only_companies_that_signed(issued):
     mail = dict(list_mail("letters/issued"))
@@ -149,6 +156,10 @@ def test_end_of_embargo_and_withdrawal_are_each_emailed_once(issued):
     told = list_recipients("letters/issued")
     assert list_recipients("letters/published") == list_recipients("letters/withdrawn") == told
     assert {EMAIL, SILENT} < set(told)
+    context = dict(list_mail("letters/withdrawn"))[EMAIL]
+    subject, body = render_email("letters/withdrawn", "en", context, get_mailer())
+    assert issued.issue.reference in subject
+    assert REASON in body
 
 
 @pytest.mark.parametrize("is_carried", [False, True])
