@@ -16,7 +16,10 @@ EXCEPTIONS = {
 """Endpoints that may have several primary buttons, with the reason."""
 
 _PRIMARY = re.compile(r'<(a|button)\b[^>]* class="btn"[^>]*>(.*?)</\1>', re.DOTALL)
-_COLLAPSED = re.compile(r"<details\b(?![^>]* open)[^>]*>.*?</details>", re.DOTALL)
+_COLLAPSED = re.compile(
+    r"<details\b(?![^>]* open)[^>]*>.*?</details>|<span class=.if-other-answer.>.*?</span>", re.DOTALL
+)
+"""Closed sections, and the button that replaces "Approve and sign" when another answer is selected."""
 
 
 def list_primary_actions(html: str) -> list[str]:

@@ -36,6 +36,8 @@ NO_PAGE = {
     "identity.oidc_start": "leads away to a company's provider at once",
     "works.remarks": "the file that somebody gave, with remarks",
     "works.submitted_changes": "a file for spreadsheets",
+    "signoffs.edited": "needs an edit during a vote; journeys/test_realistic_letter.py uses it",
+    "signoffs.letter": "a redirect, or a page for a code session; journeys/test_realistic_letter.py uses it",
     "sending.preview": "a draft PDF, always a download",
     "signoffs.heard_file": "what shows an answer that staff recorded, always a download",
     "letters.signer_preview": "a PDF of the letter's text",

@@ -90,6 +90,7 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
     "notifications.mail": "In demo mode or without a mail server, for direct loopback requests; otherwise 404",
     "signoffs.link": "A personal link (256 bits) shows the letter; answering needs an emailed code or a sign-in",
     "signoffs.link_logo": "The member's own logo on the page of a personal link, if the letter prints logos",
+    "signoffs.link_resume": "Code entry for a code session that has timed out; rate-limited",
     "signoffs.link_renew": "Emails a new link to the address on record, if its holder is still the signer; rate-limited",
     "signoffs.link_code": "Code entry for a personal link; rate-limited",
     "shell.switch": "Changes the interface language",

@@ -33,6 +33,7 @@ from portal.signoffs.answers.entry import (
 )
 from portal.signoffs.answers.service import RESERVATION_CHANGED_MESSAGE
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
+from portal.signoffs.consents import describe_listing
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.forms.answers import LiftReservationForm, SignoffForm, WithdrawSignoffForm
 from portal.signoffs.models import Decision
@@ -57,6 +58,7 @@ from portal.web.submissions.guard import has_own_key
 _SENT_AGAIN_MESSAGE = msg("The letter has been sent again since you opened it. Check it before answering.")
 
 bp.add_app_template_global(list_printed_names, "printed_names")
+bp.add_app_template_global(describe_listing)
 
 
 @route(bp, "/rounds/<round_id>/sign", Permission.round_read, methods=("GET", "POST"))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from flask import flash, redirect, render_template, request, url_for
+from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -17,7 +17,7 @@ from portal.signoffs.requests.stage import Stage
 from portal.signoffs.schedule.changes import LetterChanges, get_letter_changes
 from portal.signoffs.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_actor, current_language
+from portal.web.context import current_actor
 from portal.web.imports import has_changed_settings
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
@@ -100,9 +100,7 @@ def upload_works(round_id: str | None = None, letter_id: str | None = None) -> R
 
 
 def _explain_closed(stage: Stage) -> ResponseReturnValue:
-    message = msg("%(reason)s The works list was not changed.", reason=stage.closed_message)
-    flash(message.render(current_language()), "warning")
-    return redirect(url_for("signoffs.letter", letter_id=stage.letter_id), 303)
+    return render_template("signoffs/sign_works.html", stage=stage, form=None), Conflict.status
 
 
 @route(bp, "/drafts/<letter_id>/works/confirm", Permission.works_submit, methods=("POST",))

@@ -163,7 +163,7 @@ def test_a_signer_passes_the_list_and_the_signature_on(site, round_id):
     signer.send(page, f"{vote}/works/request", name="Mori Yui", email="rights@company.example")
     clerk = Signer(site, "rights@company.example")
     assert "Approve and sign" not in clerk.client.get(clerk.path).text
-    assert "cannot sign" in clerk.start(422)
+    assert "cannot sign" in clerk.start(422, decision="approve")
     assert "Works list" in clerk.confirm(clerk.start(task="works")).text
     assert (
         "Request sent"
