@@ -126,7 +126,7 @@ def three_join(all_: Coalition, letter: str) -> list[str]:
     staff.opens(letter)
     staff.clicks("Supplements")
     staff.clicks("Create supplement for these members")
-    staff.sees("3 companies", "least 1 member approves")
+    staff.sees("4 companies", "least 1 member approves")  # One was invited and never answered.
     staff.clicks("Send for signature")
     vote, joiners = staff.page.url, [all_.signatory(act) for act in all_.late]
     for one in joiners:
@@ -185,7 +185,9 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
         a_partial_response_leads_to_a_follow_up(all_)
         follow_up = portal.path("/drafts/*")
         joined = three_join(all_, letter)
+        supplement_status = all_.staff.page.url
         gone = one_withdraws(all_, letter)
+        all_.staff.opens(supplement_status)
         _page, second, second_pdf = publishes(all_)
 
         said = (
