@@ -43,7 +43,7 @@ class FuzzContext:
     only: str = ""
     """Regular expression that selects the endpoints to fuzz."""
     table: Mapping[tuple[str, str], walk.MatrixRow] = field(
-        default_factory=lambda: {row.key: row for row in walk.read_matrix()}
+        default_factory=lambda: {(row.endpoint, row.method): row for row in walk.read_matrix()}
     )
     _bodies: dict[str, Fields] = field(default_factory=dict)
 

@@ -47,7 +47,7 @@ def found(
     from tests.fuzz.fixtures import FuzzContext
 
     ground = FuzzContext.__new__(FuzzContext)
-    ground.table = {one.key: one for one in runner.walk.read_matrix()}
+    ground.table = {(row.endpoint, row.method): row for row in runner.walk.read_matrix()}
     ground.tokens, ground.secrets = ["good"], frozenset({"a" * 32})
     ground.match = lambda _target, _method: (endpoint, {})
     wrote = more.pop("wrote", True)

@@ -165,8 +165,8 @@ def test_every_count_has_a_name_of_its_own_and_parts_that_are_known():
 
 
 OF_WHO_IS_SIGNED_IN = {"settings-test", "email"}
-OF_A_SIGNATURE_REQUEST = {"code-email", "code-guess", "delegation"}
-"""These need a personal link. They are tested in tests/signoffs/requests."""
+OF_A_SIGNATURE_REQUEST = {"code-email", "code-guess", "delegation", "link-email"}
+"""These need a personal link. They are tested in tests/signoffs/requests and tests/sending."""
 
 
 @pytest.mark.asvs("6.3.1")

@@ -7,7 +7,11 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal.core.actor import system_actor
 from portal.core.errors import PortalError
+from portal.core.permissions import Role
+from portal.identity import service as identity
+from portal.members import service as members
 from portal.notifications import delivery
 from portal.signoffs import service as signoffs
 from tests.signoffs.corrections.test_service import amend, objects
@@ -18,6 +22,13 @@ ALL = {
     "opened", "receipt", "reserved", "answered", "carried", "countersign", "complete", "quorum_lost", "cancelled",
     "lapsed", "lapsed_staff", "refused", "sent_back", "correction", "corrected", "objected",
 }  # fmt: skip
+
+
+def add_administrator(session, act):
+    person = identity.create_person(
+        session, act, email="admin@association.example", name="Ren Oda", language="en"
+    )
+    members.add_seat(session, act, person_id=person.id, member_id=None, roles=[Role.administrator])
 
 
 def play_everything(stage):
@@ -32,6 +43,7 @@ def play_everything(stage):
         reservation_id=one.signoff.reservation.id,
         answer="It is soft.",
     )
+    db.run(add_administrator, system_actor(stage.staff.at))  # Only a colleague is asked to confirm.
     amend(stage)
     objects(stage, 0)
     stage.sign(0)

@@ -22,7 +22,7 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, Forbidden, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
-from portal.core.permissions import Permission, Role
+from portal.core.permissions import POLICY, Permission
 from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
 from portal.drafting.text import redline
@@ -186,7 +186,7 @@ def _store_proposal(
             act,
             template="signoffs/correction",
             round_=view,
-            roles=(Role.case_manager, Role.counsel),
+            roles=tuple(POLICY[Permission.correction_confirm].roles),
             about=new.id,
             context={"person": act.person_name, "reason": new.reason},
             with_actor=False,
