@@ -184,10 +184,8 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
         delivers(all_, "Registered post")
         a_partial_response_leads_to_a_follow_up(all_)
         follow_up = portal.path("/drafts/*")
-        joined = three_join(all_, letter)
-        supplement_status = all_.staff.page.url
         gone = one_withdraws(all_, letter)
-        all_.staff.opens(supplement_status)
+        joined = three_join(all_, letter)
         _page, second, second_pdf = publishes(all_)
 
         said = (
