@@ -79,7 +79,7 @@ def test_what_is_new_is_told_from_what_was_read_and_then_from_what_was_signed(si
     assert "since you read revision 1" in page
     assert "<ins>Newcomer</ins>" in page
     assert "since your company approved revision 1" in site.get(site.member(1), path)
-    assert "since you were asked to sign revision 1" in site.get(site.member(2), path)
+    assert "since your company was asked to sign revision 1" in site.get(site.member(2), path)
 
 
 def test_a_colleague_prepares_and_the_signatory_confirms(site):
