@@ -1,0 +1,254 @@
+"""Staff, signers and their colleagues, who take turns to visit the portal."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime, timedelta
+from random import Random
+
+from tests.walk import goals
+from tests.walk.browser import Browser, Offer, Page
+from tests.walk.filling import Entry, Filler
+from tests.walk.goals import Goal
+from tests.walk.installation import Installation, Mail
+from tests.walk.people import Cast, Person, Role
+
+_STEP = timedelta(seconds=7)
+_BETWEEN_VISITS = timedelta(minutes=1)
+_PAUSES = (
+    timedelta(minutes=40),
+    timedelta(days=3),
+    timedelta(days=3),
+    timedelta(days=16),
+    timedelta(days=50),
+)
+_MAX_STEPS_PER_VISIT = 10
+_NEW_BROWSER_RATE = 0.6
+_OLD_EMAIL_RATE = 0.25
+_OLD_TAB_RATE = 0.12
+_INTERRUPTION_RATE = 0.05
+_SECOND_TAB_RATE = 0.15
+_VISITS_AFTER_WITHDRAWAL = 6
+
+
+@dataclass(frozen=True)
+class Tab:
+    """An open page, and what was entered on the way to it but has not taken effect yet."""
+
+    person: Person
+    browser: Browser
+    goal: Goal
+    mail: Mail | None = None
+    """The email through which the person came."""
+    page: Page | None = None
+    typed: dict[str, str] = field(default_factory=dict)
+    chosen: dict[str, list[str]] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Step:
+    """One thing that happened. While everyone waits, only ``mails`` is set."""
+
+    description: str
+    mails: list[Mail]
+    tab: Tab | None = None
+    """The tab before the step, with the entry added."""
+    offer: Offer | None = None
+    entry: Entry = field(default_factory=Entry)
+    result: Page | None = None
+
+
+class Actors:
+    def __init__(self, installation: Installation, seed: int) -> None:
+        self.installation, self.random, self.cast = installation, Random(seed), Cast()
+        self._filler = Filler(self.random, self.cast, installation.wait)
+        self._stage, self._tabs = "draft", []
+        self._signed: set[str] = set()
+        self._attempts: Counter[Goal] = Counter()
+        self._visits: Counter[str] = Counter()
+        self._home: Offer | None = None
+
+    def act(self) -> Iterator[Step]:
+        """Set up the portal, then take one letter through its life. This may never end."""
+        yield from self._set_up()
+        visits_left = _VISITS_AFTER_WITHDRAWAL
+        while visits_left:
+            visits_left -= self._stage == "withdrawn"
+            self.installation.wait(_BETWEEN_VISITS)
+            goal = self._choose_goal()
+            if self._tabs and self.random.random() < _OLD_TAB_RATE:
+                yield from self._visit(self._tabs.pop(self.random.randrange(len(self._tabs))), is_old=True)
+            elif goal is goals.WAIT:
+                yield self._pause()
+            elif person := self._choose_person(goal):
+                yield from self._arrive(person, goal)
+
+    def _set_up(self) -> Iterator[Step]:
+        secretary = self.cast.add(Role.secretary)
+        secretary.browser = Browser(self.installation.app)
+        for step in self._visit(
+            Tab(secretary, secretary.browser, goals.SET_UP), self.installation.print_setup_link()
+        ):
+            yield step
+        self._home = step.result.find_link("//header//a[@class='brand']")
+        if self.random.random() < 0.4:
+            settings = step.result.find_link("//nav//a[.='Settings']")
+            yield from self._visit(Tab(secretary, secretary.browser, goals.INVITE_OFFICER), settings)
+            officer = self.cast[-1]
+            officer.browser = Browser(self.installation.app)
+            yield from self._visit(Tab(officer, officer.browser, goals.SET_UP), officer.inbox[-1].links[0])
+        yield from self._visit(Tab(secretary, secretary.browser, goals.START), self._home)
+
+    def _pause(self) -> Step:
+        pause = self.random.choices(_PAUSES, (4, 4, 4, 1, 0.5))[0]
+        self.installation.wait(pause)
+        if pause > timedelta(hours=12):  # Nobody fills in a page that has been open for days.
+            self._tabs.clear()
+        mails = self._deliver_mail()
+        self._stage = goals.infer_stage(self._stage, [mail.subject for mail in mails])
+        return Step(f"Everyone waits for {pause}", mails)
+
+    def _choose_goal(self) -> Goal:
+        asked = {person.company for person in self.cast if _list_mails(person)} - {None}
+        is_answered = self._stage == "out for signature" and asked <= self._signed
+        weights: dict[Goal, float] = dict(goals.WEIGHTS["answered" if is_answered else self._stage])
+        self._visits[self._stage] += 1
+        weights[next(iter(weights))] *= 1 + self._visits[self._stage] / 15
+        for goal in goals.DISRUPTIVE & weights.keys():
+            weights[goal] *= (len(self._signed) + 0.1) / 6 ** self._attempts[goal]
+        (goal,) = self.random.choices(list(weights), list(weights.values()))
+        self._attempts[goal] += 1
+        return goal
+
+    def _choose_person(self, goal: Goal) -> Person | None:
+        people = [
+            person
+            for person in self.cast
+            if person.role in goal.roles and (person.is_staff or _list_mails(person))
+        ]
+        weights = [self._get_eagerness(person, goal) for person in people]
+        return self.random.choices(people, weights)[0] if people else None
+
+    def _get_eagerness(self, person: Person, goal: Goal) -> float:
+        if person.is_staff:
+            return 1
+        if person.has_lost(_list_mails(person)[-1]):
+            return 0.05
+        return 0.2 if goal is goals.SIGN and person.company in self._signed else 1
+
+    def _arrive(self, person: Person, goal: Goal) -> Iterator[Step]:
+        """Start a visit from an email or, for staff, usually from the home page."""
+        if person.browser is None or self.random.random() < (0.03 if person.is_staff else _NEW_BROWSER_RATE):
+            person.browser = Browser(self.installation.app)
+        mails = _list_mails(person)
+        if goal.labels and not person.is_staff:
+            mails = [mail for mail in mails if mail.links[0].path.startswith("/sign/")] or mails
+        if person.is_staff and not (mails and goal is goals.LOOK_AROUND and self.random.random() < 0.5):
+            yield from self._visit(Tab(person, person.browser, goal), self._home)
+            return
+        mail = self.random.choice(mails) if self.random.random() < _OLD_EMAIL_RATE else mails[-1]
+        link = self.random.choice(mail.links) if goal in {goals.READ, goals.LOOK_AROUND} else mail.links[0]
+        yield from self._visit(Tab(person, person.browser, goal, mail), link)
+
+    def _visit(self, tab: Tab, link: Offer | None = None, *, is_old: bool = False) -> Iterator[Step]:
+        """Pursue the tab's goal, from *link* or else from the page that it shows."""
+        taken: Counter[str] = Counter()
+        steps_left = _MAX_STEPS_PER_VISIT if tab.goal.labels else 5
+        while steps_left > 0:
+            goal = goals.SIGN_IN if tab.page and tab.page.is_interruption else tab.goal
+            offer = link or goals.choose_offer(self.random, tab.page, goal, taken)
+            if offer is None:
+                return
+            may_linger = goal is not goals.SIGN_IN and self._stage != "draft"
+            if offer.is_post and may_linger and self.random.random() < _INTERRUPTION_RATE:
+                self._tabs.append(tab)
+                return
+            step = self._take(tab, goal, offer, "returns to an old tab and " * is_old)
+            yield step
+            result, is_old = step.result, False
+            if result.is_error or (result.is_sign_in and not tab.person.is_staff):
+                return
+            if goal is tab.goal and goal.is_met_by(offer) and result.is_completion:
+                return
+            if offer.is_post and result.alerts and result.alerts == tab.page.alerts:  # Refused twice.
+                return
+            if result.is_download and tab.page is None:
+                return
+            if (
+                may_linger
+                and offer.form is None
+                and goal.is_offered_by(result)
+                and self.random.random() < _SECOND_TAB_RATE
+            ):
+                twin = self._take(tab, goal, offer, "opens a second tab and ")
+                yield twin
+                self._tabs.append(_advance(twin))
+            if goal is not goals.SIGN_IN:
+                steps_left -= 1 if link or goal.wants(offer) or not goal.labels else 4
+            is_signed_out = tab.person.is_staff and link is self._home is not None and not result.is_sign_in
+            link = result.find_link("//header//a[.='Sign in']") if is_signed_out else None
+            tab = tab if result.is_download else _advance(step)
+
+    def _take(self, tab: Tab, goal: Goal, offer: Offer, preamble: str) -> Step:
+        self.installation.wait(_STEP)
+        if offer.form is None:
+            entry, tab = Entry(), replace(tab, typed={}, chosen={})
+            result = tab.browser.follow(offer)
+        else:
+            entry = self._filler.fill(tab.person, goal, tab.page, offer)
+            held = " ".join(
+                value for each in offer.fields for value in entry.values.get(each.name, each.default)
+            )
+            kept = {
+                name: text
+                for name, text in tab.typed.items()
+                if (text in held and name not in entry.abandoned)
+                or any(each.name == "kept" for each in offer.fields)
+            }
+            tab = replace(tab, typed=kept | entry.typed, chosen=tab.chosen | entry.values)
+            result = tab.browser.submit(offer, entry.values, entry.files)
+        sent_at = datetime.now(UTC)
+        mails = self._deliver_mail() if offer.is_post else []
+        if entry.addressee or re.match("Resend|Send (request|reminder)", offer.label):
+            self._end_links(mails, sent_at, offer)
+        if result.is_completion and goals.SIGN.is_met_by(offer):
+            self._signed.add(tab.person.company)
+        elif result.is_completion and (goals.DECLINE.is_met_by(offer) or goals.RETRACT.is_met_by(offer)):
+            self._signed.discard(tab.person.company)
+        if offer.is_post and self._stage != "withdrawn":
+            stage = goals.infer_stage(self._stage, [*result.notices, *(mail.subject for mail in mails)])
+            if stage != self._stage or any("sign again" in mail.subject for mail in mails):
+                self._signed.clear()
+            self._stage = stage
+        description = f"{tab.person} {preamble}{offer}{f' with {entry}' if str(entry) else ''} → {result}"
+        return Step(description, mails, tab, offer, entry, result)
+
+    def _deliver_mail(self) -> list[Mail]:
+        mails = self.installation.run_worker()
+        for mail in mails:
+            if person := self.cast.find(mail.to):
+                person.inbox.append(mail)
+        return mails
+
+    def _end_links(self, mails: list[Mail], at: datetime, offer: Offer) -> None:
+        """Note that a request to a new person, or a resent one, ends the earlier links of that company."""
+        for mail in mails:
+            asked = self.cast.find(mail.to)
+            if asked and not asked.is_staff and (len(asked.inbox) == 1 or offer.label.startswith("Resend")):
+                for person in self.cast:
+                    if person.company == asked.company and asked.role in {Role.signer, person.role}:
+                        person.links_ended_at = at
+
+
+def _list_mails(person: Person) -> list[Mail]:
+    return [mail for mail in person.inbox if mail.links and "invit" not in mail.links[0].path]
+
+
+def _advance(step: Step) -> Tab:
+    """Return the tab after a step. What was entered stays pending until an action is completed."""
+    if step.result.is_completion:
+        return replace(step.tab, page=step.result, typed={}, chosen={})
+    return replace(step.tab, page=step.result)

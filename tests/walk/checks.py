@@ -1,0 +1,166 @@
+"""What must hold after every step. Each check yields a sentence for each fault that it finds."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+from tests.walk.actors import Step
+from tests.walk.browser import get_text
+from tests.walk.people import Cast, get_work_title
+from tests.walk.records import Records
+
+_MIN_LINK_LIFETIME = timedelta(days=30)
+
+
+def check_page(step: Step) -> Iterator[str]:
+    """No offer ends on an error page, or asks for a password from someone who has none."""
+    if step.result is None:
+        return
+    person, mail, page = step.tab.person, step.tab.mail, step.result
+    is_ended = mail is not None and person.has_lost(mail)
+    is_old = mail is not None and datetime.now(UTC) - mail.at > _MIN_LINK_LIFETIME
+    is_link_refused = page.status == 404 and (
+        "signoffs/sign_expired.html" in page.templates or step.offer.path.startswith("/download/")
+    )
+    if (is_link_refused and (is_ended or is_old)) or (is_ended and page.is_sign_in):
+        return
+    if page.is_error:
+        yield f"Error page: {page}"
+    elif page.is_sign_in and not person.is_staff:
+        yield "A person without an account was sent to the sign-in page"
+
+
+def check_input(step: Step, records: Records) -> Iterator[str]:
+    """Typed text is still in a form, or has been stored. A personal message is in the emails too."""
+    if step.result is None or not step.offer.is_post or step.result.is_error or step.result.is_download:
+        return
+    if step.result.tree.xpath("//input[@name='kept'][@value != '']"):
+        return  # Encoded here, and checked when the form is resubmitted.
+    for name, text in step.tab.typed.items():
+        if text in step.result.form_content or text in step.result.recovered_input:
+            continue
+        if not records.contains(text):
+            yield f"Lost input: {name} is neither in the form nor stored"
+        elif name == "message" and step.mails and not any(text in mail.text for mail in step.mails):
+            yield "Lost input: the message is in none of the emails"
+
+
+def check_worker(records: Records) -> Iterator[str]:
+    """No background job or email fails."""
+    for table in ("job", "message"):
+        for error in records.take_new_errors(table):
+            yield f"A {table} failed: {error}"
+
+
+_CLAIM = re.compile(
+    r"(?i)\b(will be|ha(s|ve) been|w(as|ere)) (notified|emailed|told)|\bwe (will |have )?(email|notif|sent|asked)"
+    r"|\b(request|reminders?|invitation|link|code|letter|reason)( has been| will be)? sent (to|for)|will receive"
+    r"|^Draft circulated"
+)
+_NOT_NOW = re.compile(r"(?i)\b(when|once|if|until|already|not|no)\b|\b0 ")
+_ABOUT_COMPANIES = re.compile(r"(?i)member|compan|signer|signature|everyone|circulated")
+
+
+def check_notifications(step: Step, cast: Cast) -> Iterator[str]:
+    """If the confirmation of an action, or its form, says that someone is emailed, then they are."""
+    if step.result is None or not step.offer.is_post or step.result.alerts or step.result.is_error:
+        return
+    texts = [notice for notice in step.result.notices if notice not in step.tab.page.notices]
+    if step.result.is_completion:
+        texts = step.result.find_texts("//main/*[@role='status']")
+        texts += map(get_text, step.offer.form.xpath("preceding-sibling::p[ancestor::details]"))
+    recipients = {mail.to for mail in step.mails}
+    companies = {person.email for person in cast if not person.is_staff}
+    for sentence in (sentence for text in texts for sentence in re.split(r"(?<=\.) ", text)):
+        if not _CLAIM.search(sentence) or _NOT_NOW.search(sentence):
+            continue
+        named = {person.email for person in cast if person.email in sentence or person.name in sentence}
+        expected = named or (companies if _ABOUT_COMPANIES.search(sentence) else recipients)
+        if not expected & recipients:
+            yield f"No such email was sent: “{sentence}”"
+
+
+_WIDTH = {"unnamed": 0, "withheld": 0, "addressee": 1, "public": 2, False: 0, True: 1}
+
+
+class ConsentCheck:
+    """No approval or edition goes beyond what the company last chose. Leaving a default is not choosing."""
+
+    def __init__(self, records: Records) -> None:
+        self._records = records
+        self._chosen: dict[str, dict[str, Any]] = defaultdict(dict)
+
+    def __call__(self, step: Step) -> Iterator[str]:
+        for signoff in self._records.take_new_rows("signoff"):
+            if signoff.consents:
+                yield from self._check_approval(step, signoff)
+        for edition in self._records.take_new_rows("letter_edition"):
+            yield from self._check_edition(edition)
+
+    def _check_approval(self, step: Step, signoff: Any) -> Iterator[str]:
+        company = self._records.get_company(signoff.member_id)
+        chosen = self._chosen[company]
+        for name in ("naming", "listing", "corrections"):
+            if (values := step.tab.chosen.get(name)) is not None:
+                chosen[name] = bool(values) if name == "corrections" else values[0]
+        limits = {name: value for name, value in chosen.items() if value != "same"}
+        for name, limit in limits.items():
+            if _WIDTH[signoff.consents.get(name, limit)] > _WIDTH[limit]:
+                yield f"Wider consent: {name} is {signoff.consents[name]}, but {company} last chose {limit}"
+
+    def _check_edition(self, edition: Any) -> Iterator[str]:
+        content, width = self._records.read_edition(edition), _WIDTH[edition.edition]
+        for company, chosen in self._chosen.items():
+            naming = _WIDTH[chosen.get("naming", "public")]
+            if naming < width and company in content:
+                yield f"Wider consent: the {edition.edition} edition names {company}"
+            if (
+                min(naming, _WIDTH.get(chosen.get("listing"), naming)) < width
+                and get_work_title(company) in content
+            ):
+                yield f"Wider consent: the {edition.edition} edition lists works of {company}"
+
+
+def _get_terms(round_: Any) -> dict[str, Any]:
+    """Return a round's terms, each under a pattern for the fields and buttons that edit it."""
+    presentation = round_.frame.get("presentation", {})
+    return {
+        "threshold|rule.*|customize|do": round_.rule["condition"],
+        "abstentions": round_.rule["abstentions"],
+        "reservations": round_.rule["reservations"],
+        "officers_needed": round_.officers_needed,
+        "visibility": round_.visibility.value,
+        "strict": round_.frame.get("assurance"),
+        "numbered": presentation.get("numbered"),
+        "signatory_style": presentation.get("signatories"),
+        "contact_.*": round_.frame.get("contact"),
+        "order_rule": round_.frame["order"],
+        "collects_works": round_.frame.get("schedule"),
+    }
+
+
+class TermsCheck:
+    """A new round has the terms of the letter's previous round, except those that staff have edited since."""
+
+    def __init__(self, records: Records) -> None:
+        self._records = records
+        self._edited: set[str] = set()
+
+    def __call__(self, step: Step) -> Iterator[str]:
+        if step.tab and step.tab.person.is_staff and step.offer.is_post:
+            self._edited |= {*step.tab.chosen, step.offer.element.get("name", "")}
+        for new in self._records.take_new_rows("round"):
+            rounds = self._records.list_rows("round")
+            for old in rounds:
+                if (old.letter_id, old.number) == (new.letter_id, new.number - 1):
+                    yield from self._compare(_get_terms(old), _get_terms(new))
+            self._edited.clear()
+
+    def _compare(self, old: dict[str, Any], new: dict[str, Any]) -> Iterator[str]:
+        for fields, value in new.items():
+            if value != old[fields] and not any(re.fullmatch(fields, name) for name in self._edited):
+                yield f"Unedited term: {fields.split('|')[0]} changed from {old[fields]} to {value}"

@@ -1,0 +1,247 @@
+"""Fill in any form with valid values, going by the type, name and label of each field."""
+
+from __future__ import annotations
+
+import itertools
+import re
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from random import Random
+from zoneinfo import ZoneInfo
+
+from portal.identity.mfa import totp
+from tests.walk import goals
+from tests.walk.browser import Field, Offer, Page, Upload, Values
+from tests.walk.people import COMPANIES, PASSWORD, Cast, Person, Role, find_company, get_work_title
+
+_LETTER = """\
+# Request for a meeting about the licensing of our members' works
+
+Dear Commissioner,
+
+Our members beleive that the goverment should hold a seperate hearing on this matter.
+
+We would be glad to recieve your answer, and can accomodate a meeting at short notice.
+
+Yours faithfully,
+"""
+_FIXED_TEXTS = {
+    "Association name": "Fictional Publishers Guild",
+    "Countersigner’s job title": "Secretary General",
+    "Paste your letter": _LETTER,
+}
+_TYPOS = {
+    "beleive": "believe",
+    "goverment": "government",
+    "seperate": "separate",
+    "recieve": "receive",
+    "accomodate": "accommodate",
+}
+_FREE_TEXT = re.compile(
+    r"message|note|reason|reservation|title$|comment|^text$|body|answer|reply|contact_name$"
+)
+_NEVER_CHANGED = re.compile(
+    r"strict|language|translation|prevails|timezone|countersigner|^rule|^column|remove-file"
+)
+"""These would leave Standard assurance or English, or need more than a valid value to make sense."""
+_CHANGE_RATES = {
+    "naming": 0.5, "listing": 0.25, "corrections": 0.15, "collects_works": 0.85, "threshold": 0.5, "decision": 0.15,
+    "abstentions": 0.3, "reservations": 0.2, "visibility": 0.3, "officers_needed": 0.4,
+    "numbered": 0.2, "signatory_style": 0.2, "order_rule": 0.2,
+}  # fmt: skip
+_DEFAULT_CHANGE_RATE = 0.05
+
+
+@dataclass
+class Entry:
+    """What a person entered in a form. Fields that were left at their defaults do not appear."""
+
+    values: Values = field(default_factory=dict)
+    files: dict[str, Upload] = field(default_factory=dict)
+    typed: dict[str, str] = field(default_factory=dict)
+    """By field, a piece of the typed text that occurs nowhere else."""
+    abandoned: set[str] = field(default_factory=set)
+    """The fields that belong to another answer than the one being given."""
+    addressee: Person | None = None
+    """The person whose address was entered."""
+
+    def __str__(self) -> str:
+        shown = {name: self.typed.get(name) or " ".join(values)[:40] for name, values in self.values.items()}
+        shown |= {name: filename for name, (filename, _content) in self.files.items()}
+        return ", ".join(
+            f"{name}={'…' if re.search('code|password', name) else text!r}" for name, text in shown.items()
+        )
+
+
+@dataclass
+class Filler:
+    random: Random
+    cast: Cast
+    wait: Callable[[timedelta], None]
+    numbers: itertools.count = field(default_factory=lambda: itertools.count(1001))
+
+    def fill(self, person: Person, goal: goals.Goal, page: Page, button: Offer) -> Entry:
+        """Return what *person* enters before pressing *button*."""
+        return _Filling(self, person, goal, page, button).run()
+
+
+class _Filling:
+    def __init__(self, filler: Filler, person: Person, goal: goals.Goal, page: Page, button: Offer) -> None:
+        self.filler, self.random, self.cast = filler, filler.random, filler.cast
+        self.person, self.goal, self.page, self.button = person, goal, page, button
+        self.fields = {each.name: each for each in button.fields if each.type != "hidden"}
+        self.entry = Entry()
+
+    def run(self) -> Entry:
+        for each in self.fields.values():
+            if each.type in {"radio", "select", "checkbox"}:
+                if (options := self._choose(each)) is not None:
+                    self.entry.values[each.name] = options
+            elif each.type == "file":
+                self._attach(each)
+            elif (text := self._write(each)) is not None:
+                self.entry.values[each.name] = [text]
+        self.entry.abandoned = {name for name, each in self.fields.items() if not self._applies(each)}
+        return self.entry
+
+    def _is_changed(self, each: Field) -> bool:
+        return self.random.random() < _CHANGE_RATES.get(each.name, _DEFAULT_CHANGE_RATE)
+
+    def _choose(self, each: Field) -> list[str] | None:
+        options = [option for option in each.options if option not in {"", "custom"}]
+        if each.name == "decision" and (shown_for := self._list_decisions_of_button()):
+            if each.default[0] not in shown_for:
+                return [self.random.choice(shown_for)]
+            options = shown_for
+        if each.name == "roles":
+            return ["officer"]
+        if _NEVER_CHANGED.search(each.name) or not options:
+            return None
+        if each.type != "checkbox":
+            is_needed = not any(each.default) and (each.type == "radio" or each.is_required)
+            if not is_needed and not self._is_changed(each):
+                return None
+            return [
+                self.random.choice([option for option in options if option not in each.default] or options)
+            ]
+        if each.is_required:
+            return options
+        if not self._is_changed(each):
+            return None
+        toggled = self.random.choice(options)
+        return [option for option in options if (option in each.default) != (option == toggled)]
+
+    def _list_decisions_of_button(self) -> list[str]:
+        """Return the decisions for which the style sheet shows the button, if it depends on the decision."""
+        classes = " ".join(self.button.element.xpath("ancestor::*/@class")).split()
+        if "if-other-answer" in classes:
+            return ["decline", "abstain"]
+        if "only-approval" in classes:
+            return ["approve"] if self.button.label == "Decline" else ["approve", "approve_with_reservation"]
+        return []
+
+    def _attach(self, each: Field) -> None:
+        if self.person.company and re.search(r"csv", each.get("accept") or ""):
+            title = get_work_title(self.person.company)
+            rows = [
+                f"{title} {next(self.filler.numbers)},anime,2014\n" for _ in range(self.random.randint(1, 3))
+            ]
+            self.entry.files[each.name] = "works.csv", "".join(["Title,Type,Year\n", *rows]).encode()
+        elif each.is_required:
+            self.entry.files[each.name] = "note.txt", b"Sent by courier.\n"
+
+    def _write(self, each: Field) -> str | None:
+        name, (current, *_) = each.name, each.default
+        if each.type == "password":
+            return PASSWORD
+        if each.get("autocomplete") == "one-time-code":
+            return self._get_code(each)
+        if name.startswith("text_") or (each.type == "textarea" and each.label == "Proposed wording"):
+            return self._edit_letter(name, current)
+        if name == "officers_needed":
+            officers = sum(person.is_staff and bool(person.authenticator) for person in self.cast)
+            return str(self.random.randint(1, officers)) if self._is_changed(each) else None
+        if current:
+            return None
+        if each.type in {"date", "datetime-local"}:
+            return self._write_date(each) if each.is_required else None
+        if name in {"name", "email", "company"} and "email" in self.fields:
+            return getattr(self._get_addressee(), name)
+        if name == "lines":
+            signers = (
+                self.cast.add(Role.signer, company) for company in self.cast.list_unasked_companies()[:4]
+            )
+            return "\n".join(f"{signer.company}, {signer.name}, {signer.email}" for signer in signers)
+        if each.label in _FIXED_TEXTS:
+            return _FIXED_TEXTS[each.label]
+        return self._write_free_text(each)
+
+    def _write_free_text(self, each: Field) -> str | None:
+        is_wanted = self.page.alerts or self.random.random() < (0.7 if each.type == "textarea" else 0.3)
+        if not each.is_required and not (_FREE_TEXT.search(each.name) and is_wanted and self._applies(each)):
+            return None
+        if each.type == "number":
+            return each.get("min") or "1"
+        if each.type == "email" or each.get("inputmode") == "email":
+            return "office@commission.example"
+        if each.type == "url":
+            return "https://commission.example/notice"
+        return self._mark(each.name)
+
+    def _applies(self, each: Field) -> bool:
+        """Return False for a field that belongs to another answer than the one being given."""
+        if "decision" not in self.fields or each.name not in {"reason", "reservation"}:
+            return True
+        decision = self.entry.values.get("decision", self.fields["decision"].default)
+        return decision == ["decline" if each.name == "reason" else "approve_with_reservation"]
+
+    def _mark(self, name: str) -> str:
+        self.entry.typed[name] = f"Wording {next(self.filler.numbers)}"
+        return self.entry.typed[name]
+
+    def _edit_letter(self, name: str, text: str) -> str | None:
+        typos = [typo for typo in _TYPOS if typo in text]
+        if self.goal is goals.CORRECT:
+            return text.replace(typos[0], _TYPOS[typos[0]]) if typos and not self.page.alerts else None
+        if self.goal is goals.SEND:
+            return None
+        end = re.search(r"(?<=[a-z])\.(\s|$)|$", text).start()
+        return f"{text[:end]}, as {self._mark(name)} shows{text[end:]}"
+
+    def _write_date(self, each: Field) -> str:
+        is_future = re.search("deadline|until|due", each.name)
+        moment = datetime.now(ZoneInfo("Asia/Tokyo")) + timedelta(days=20 if is_future else 0)
+        return moment.strftime("%Y-%m-%d" if each.type == "date" else "%Y-%m-%dT%H:%M")
+
+    def _get_addressee(self) -> Person:
+        if self.goal in {goals.SET_UP, goals.SIGN_IN}:
+            return self.person
+        if self.entry.addressee is None:
+            self.entry.addressee = self._add_person()
+        return self.entry.addressee
+
+    def _add_person(self) -> Person:
+        if self.goal is goals.INVITE_OFFICER:
+            return self.cast.add(Role.officer)
+        if "company" in self.fields:
+            return self.cast.add(Role.signer, (self.cast.list_unasked_companies() or COMPANIES)[0])
+        role = Role.uploader if "upload" in self.page.heading else Role.signer
+        return self.cast.add(role, self.person.company or find_company(self.button))
+
+    def _get_code(self, each: Field) -> str | None:
+        if not self.person.is_staff:
+            return self._read_emailed_code(each)
+        if "password" in self.fields:
+            return None
+        for secret in self.page.find_texts("//code[contains(@class, 'secret')]"):
+            self.person.authenticator = re.sub(r"\W", "", secret)
+        self.filler.wait(timedelta(seconds=totp.STEP))  # Each code works once.
+        return totp.generate_code(self.person.authenticator, totp.get_time_step(datetime.now(UTC)))
+
+    def _read_emailed_code(self, each: Field) -> str | None:
+        mail = next((mail for mail in reversed(self.person.inbox) if mail.code), None)
+        if mail is None or (mail is self.person.used_code and not each.is_required):
+            return None
+        self.person.used_code = mail
+        return mail.code

@@ -1,0 +1,172 @@
+"""What people set out to do, and how they choose among what a page offers.
+
+A goal is only a preference for some labels. Every choice may fall on any other link or button instead, so a new
+one is tried without a change here. If a label is reworded so that a stage is no longer reached, the test fails.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from dataclasses import dataclass
+from random import Random
+
+from tests.walk.browser import Offer, Page
+from tests.walk.people import Role
+
+
+@dataclass(frozen=True)
+class Goal:
+    """``labels`` are patterns, the most wanted first. The goal is met when the first one is completed."""
+
+    name: str
+    roles: tuple[Role, ...]
+    labels: tuple[str, ...] = ()
+
+    def wants(self, offer: Offer) -> bool:
+        return any(re.search(pattern, offer.label) for pattern in self.labels)
+
+    def is_offered_by(self, page: Page) -> bool:
+        return any(offer.is_post and self.wants(offer) for offer in page.offers)
+
+    def is_met_by(self, offer: Offer) -> bool:
+        return bool(offer.is_post and self.labels and re.search(self.labels[0], offer.label))
+
+
+_SECRETARY, _OFFICER, _SIGNER = (Role.secretary,), (Role.officer,), (Role.signer,)
+_STAFF, _COMPANY = (Role.secretary, Role.officer), (Role.signer, Role.uploader)
+_TO_STATUS = ("^(View status|Status)$",)
+_TO_REVIEW = ("^Save and continue", "^Continue$", "^(Review and send|Send for signature)")
+_TO_EDITOR = ("^Edit (letter|draft)", "^View all revisions", *_TO_STATUS, "^Letter$")
+_TO_ISSUE = ("^View (issued )?letter", *_TO_STATUS)
+_SEND = "^Send for signature"
+_CODE = "^(Continue|Email me a (code|new link))$"
+
+SET_UP = Goal("set up", _STAFF, ("^Verify and continue", "^(Create portal|Accept invitation)"))
+INVITE_OFFICER = Goal(
+    "invite an officer",
+    _SECRETARY,
+    ("^Send invitation", "^Invite (an officer|user)", "(?i)officer|staff|users"),
+)
+SIGN_IN = Goal("sign in", tuple(Role), ("^(Sign in|Continue|Resubmit form)$", "^Send a new code"))
+START = Goal("start a letter", _SECRETARY, ("^Continue$", "^New letter"))
+
+SEND = Goal("send", _SECRETARY, (_SEND, *_TO_REVIEW, *_TO_EDITOR))
+CIRCULATE = Goal("circulate", _SECRETARY, ("^Circulate", *_TO_REVIEW))
+CHANGE = Goal(
+    "change a sentence",
+    _SECRETARY,
+    (_SEND, "^(Ask everyone to sign again|Review changes)", *_TO_REVIEW[:2], *_TO_EDITOR),
+)
+CORRECT = Goal(
+    "correct a typo", _SECRETARY,
+    ("^(Confirm|Apply).* correction", "^(Propose|Review) correction", "^Only fixing typos", "^Save and continue", *_TO_EDITOR),
+)  # fmt: skip
+CONFIRM = Goal("confirm a correction", _STAFF, ("^Confirm.* correction", "^Review correction", *_TO_STATUS))
+DECIDE = Goal(
+    "answer comments", _SECRETARY, ("^(Accept|Decline|Reply|Resolve)", "(?i)comment|proposal", "^Letter$")
+)
+CHANGE_SIGNER = Goal("change a signer", _SECRETARY, ("^Send request", "^Change signer\\b", *_TO_STATUS))
+RESEND = Goal("resend", _SECRETARY, ("^(Resend|Send (a )?reminder)", *_TO_STATUS))
+ADD_COMPANY = Goal("add a company", _SECRETARY, ("^Add company", *_TO_STATUS))
+CLOSE = Goal("close the vote", _SECRETARY, ("^Close vote", *_TO_STATUS))
+COUNTERSIGN = Goal("countersign", _STAFF, ("^Countersign", *_TO_STATUS))
+PUBLISH = Goal("publish", _STAFF, ("^Publish( letter| now)?$", *_TO_ISSUE))
+SUPPLEMENT = Goal(
+    "add signers", _SECRETARY, (f"{_SEND}|^Open vote", "(?i)supplement|^Add signers", _CODE, *_TO_ISSUE)
+)
+WITHDRAW_LETTER = Goal("withdraw the letter", _STAFF, ("^Withdraw letter", *_TO_ISSUE))
+LOOK_AROUND = Goal("look around", _STAFF)
+
+SIGN = Goal(
+    "sign", _SIGNER, ("^(Confirm and sign|Approve and sign|Sign\\b(?! in))", _CODE, "^Back to letter")
+)
+DECLINE = Goal("decline", _SIGNER, ("^(Confirm and send|Send answer)", "^Decline", _CODE))
+UPLOAD = Goal(
+    "upload a list", _COMPANY, ("^Submit (this )?list", "^Upload$", _CODE, "^(Upload|Replace).* list")
+)
+DELEGATE = Goal("pass the request on", _SIGNER, ("^Send request", _CODE, "^Ask someone else"))
+DELEGATE_LIST = Goal(
+    "pass the list on", _SIGNER, ("^Send request", _CODE, "^Ask a colleague", "^Upload.* list")
+)
+COMMENT = Goal(
+    "comment", _SIGNER, ("^(Add comment|Submit proposal|Confirm and send)", _CODE, "^(Comment|Propose)")
+)
+RETRACT = Goal("retract", _SIGNER, ("^(Withdraw|Remove|Object)", _CODE, "^View your"))
+READ = Goal("read", _COMPANY)
+
+WAIT = Goal("wait", ())
+"""Nobody does anything for a while."""
+
+_MANAGE = {CHANGE_SIGNER: 2, RESEND: 2, LOOK_AROUND: 3, READ: 3, WAIT: 1}
+WEIGHTS: dict[str, dict[Goal, int]] = {
+    "draft": {SEND: 5, CIRCULATE: 4, LOOK_AROUND: 1},
+    "out for comments": {SEND: 7, COMMENT: 8, UPLOAD: 4, DELEGATE_LIST: 1, DECIDE: 3, **_MANAGE},
+    "out for signature": {
+        SIGN: 24, DECLINE: 1, UPLOAD: 14, DELEGATE: 1, DELEGATE_LIST: 2, COMMENT: 1, RETRACT: 1,
+        CHANGE: 16, CORRECT: 7, CONFIRM: 1, ADD_COMPANY: 1, CLOSE: 3, **_MANAGE, WAIT: 3,
+    },
+    "answered": {CLOSE: 6, SIGN: 6, CHANGE: 4, CORRECT: 2, CONFIRM: 2, **_MANAGE, WAIT: 8},
+    "approved": {COUNTERSIGN: 20, RETRACT: 1, **_MANAGE},
+    "issued": {PUBLISH: 12, SUPPLEMENT: 2, SIGN: 2, RETRACT: 2, WITHDRAW_LETTER: 1, **_MANAGE},
+    "published": {WITHDRAW_LETTER: 5, SUPPLEMENT: 2, SIGN: 2, RETRACT: 5, **_MANAGE},
+    "withdrawn": {SIGN: 1, RETRACT: 1, **_MANAGE},
+}  # fmt: skip
+"""How often each goal is chosen, by the stage at which people believe the letter to be.
+
+The first goal leads to the next stage, and gains weight the longer the stage lasts.
+"""
+
+DISRUPTIVE = {CHANGE, CORRECT}
+"""These matter once someone has signed, and would keep the letter from being approved if they went on."""
+
+_STAGE_CUES = {
+    "draft": "^(Vote (cancelled|failed)|Letter (returned|sent back))",
+    "out for comments": "^Draft circulated",
+    "out for signature": "^(Letter sent for signature|Vote opened)|[Pp]lease sign again",
+    "approved": "(?i)^(please )?countersign|^Letter approved|^The vote passed",
+    "issued": "^(Letter issued|Issued)",
+    "published": "has been published|^Published",
+    "withdrawn": r"\d has been withdrawn|^Withdrawn",
+}
+
+
+def infer_stage(stage: str, news: list[str]) -> str:
+    """Return the latest stage that these notices and email subjects announce, or else *stage*."""
+    announced = [name for name, cue in _STAGE_CUES.items() if any(re.search(cue, text) for text in news)]
+    return announced[-1] if announced else stage
+
+
+_OUT_OF_SCOPE_PATHS = re.compile(
+    r"^/(account|api|association|settings|members|people|clauses|help|log|inbox|mail|verify|sign-in|campaigns/new)"
+    r"|^/(calendar|work/|work$|static)|/brief|/heard"
+)
+_OUT_OF_SCOPE_LABELS = re.compile(
+    r"^(New letter|Create letter on|Copy letter|Sign in|Upload edited Word|Export data)"
+)
+_FINAL_LABELS = re.compile(r"^(Abandon|Cancel|Withdraw|Leave|Void|Send back|Do not proceed)")
+_WITHOUT_DETOURS = {SET_UP, INVITE_OFFICER, SIGN_IN, START}
+_DETOUR_RATE = 0.07
+
+
+def choose_offer(random: Random, page: Page, goal: Goal, taken: Counter[str]) -> Offer | None:
+    """Choose a link or button. *taken* counts how often this visit has used each of the goal's patterns."""
+    if goal in _WITHOUT_DETOURS or random.random() > _DETOUR_RATE:
+        for pattern in goal.labels:
+            matches = [offer for offer in page.offers if re.search(pattern, offer.label)]
+            matches = [offer for offer in matches if offer.is_post] or matches
+            if matches and taken[pattern] < (4 if matches[0].is_post else 1):
+                taken[pattern] += 1
+                return random.choice(matches)
+    offers = [
+        offer
+        for offer in page.offers
+        if not _OUT_OF_SCOPE_PATHS.search(offer.path) and not _OUT_OF_SCOPE_LABELS.search(offer.label)
+    ]
+    return random.choices(offers, [_get_weight(offer) for offer in offers])[0] if offers else None
+
+
+def _get_weight(offer: Offer) -> float:
+    if _FINAL_LABELS.search(offer.label) or "." in offer.path:  # Files are slow to make, and lead nowhere.
+        return 0.2
+    return 2 if offer.is_post else 1

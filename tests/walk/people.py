@@ -1,0 +1,87 @@
+"""The people of a walk and what they know. Nobody here reads the database."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import datetime
+from enum import StrEnum
+
+from tests.walk.browser import Browser, Offer, get_text
+from tests.walk.installation import Mail
+
+COMPANIES = (
+    "Aoba Animation Ltd",
+    "Harbour Press Ltd",
+    "Kumo Books Inc.",
+    "Northgate Games Ltd",
+    "Tsubaki Films Ltd",
+    "Yuzu Music Ltd",
+)
+PASSWORD = "paper boats under the bridge"
+_GIVEN_NAMES = ("Aiko", "Ben", "Chie", "Dan", "Emi", "Finn", "Gina", "Hugo", "Iris", "Jun", "Kai")
+_FAMILY_NAMES = ("Mori", "Okafor", "Marchand", "Aoki", "Silva", "Novak", "Kita")
+
+
+class Role(StrEnum):
+    secretary = "secretary"
+    officer = "officer"
+    signer = "signer"
+    uploader = "uploader"
+
+
+@dataclass(eq=False)
+class Person:
+    """A member of staff, or someone who acts for a ``company`` without an account."""
+
+    name: str
+    email: str
+    role: Role
+    company: str | None
+    inbox: list[Mail] = field(default_factory=list)
+    browser: Browser | None = None
+    authenticator: str = ""
+    used_code: Mail | None = None
+    links_ended_at: datetime | None = None
+    """When the person was last replaced or their link was resent, which ends the links sent until then."""
+
+    @property
+    def is_staff(self) -> bool:
+        return self.company is None
+
+    def has_lost(self, mail: Mail) -> bool:
+        """Return whether the links in *mail* were ended on purpose."""
+        return self.links_ended_at is not None and mail.at < self.links_ended_at
+
+    def __str__(self) -> str:
+        return f"{self.name} ({self.role}{f' of {self.company}' if self.company else ''})"
+
+
+class Cast(list[Person]):
+    """Everyone whose address has been typed into a form."""
+
+    def add(self, role: Role, company: str | None = None) -> Person:
+        n = len(self)
+        given, family = _GIVEN_NAMES[n % len(_GIVEN_NAMES)], _FAMILY_NAMES[n % len(_FAMILY_NAMES)]
+        domain = (company or "Guild").split()[0]
+        self.append(Person(f"{given} {family}", f"{given}{n}@{domain}.example".lower(), role, company))
+        return self[-1]
+
+    def find(self, email: str) -> Person | None:
+        return next((person for person in self if person.email == email), None)
+
+    def list_unasked_companies(self) -> list[str]:
+        return [name for name in COMPANIES if all(person.company != name for person in self)]
+
+
+def find_company(offer: Offer) -> str | None:
+    """Return the company that is named nearest to a button."""
+    for ancestor in offer.element.iterancestors():
+        text = get_text(ancestor)
+        if named := [company for company in COMPANIES if company in text]:
+            return named[0]
+    return None
+
+
+def get_work_title(company: str) -> str:
+    """Return how the titles of a company's works begin."""
+    return f"Chronicle {COMPANIES.index(company)} volume"

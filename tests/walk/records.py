@@ -1,0 +1,79 @@
+"""What the installation has recorded. Only the checks read this."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import sqlalchemy as sa
+
+from portal import db
+from tests.walk.installation import Installation
+
+_STAGES = {
+    "draft": "letter",
+    "out for comments": "signature_request WHERE round_id IS NULL",
+    "commented": "letter_comment",
+    "list submitted": "works_submission",
+    "out for signature": "round",
+    "signed": "signoff WHERE decision = 'approve'",
+    "declined": "signoff WHERE decision = 'decline'",
+    "corrected": "amendment",
+    "changed": "round WHERE number > 1",
+    "approved": "round WHERE state = 'carried'",
+    "issued": "letter_issue WHERE sealed_at IS NOT NULL",
+    "published": "letter_issue WHERE published_at IS NOT NULL",
+    "withdrawn": "letter_issue WHERE state = 'withdrawn'",
+}
+STAGES = tuple(_STAGES)
+
+
+class Records:
+    def __init__(self, installation: Installation) -> None:
+        self._files = installation.app.extensions["rensho-house"].files
+        self._seen: set[tuple[str, str]] = set()
+
+    def select(self, statement: sa.Executable) -> list[sa.Row[Any]]:
+        with db.get_database().read.connect() as connection:
+            return list(connection.execute(statement))
+
+    def list_rows(self, table: str) -> list[sa.Row[Any]]:
+        model = db.Base.metadata.tables[table]
+        return self.select(sa.select(model).order_by(*model.primary_key))
+
+    def take_new_rows(self, table: str) -> list[sa.Row[Any]]:
+        """Return the rows that were added since the last call, oldest first."""
+        key = [column.name for column in db.Base.metadata.tables[table].primary_key]
+        rows = {(table, str([getattr(row, name) for name in key])): row for row in self.list_rows(table)}
+        new = [row for identity, row in rows.items() if identity not in self._seen]
+        self._seen.update(rows)
+        return new
+
+    def take_new_errors(self, table: str) -> list[str]:
+        """Return the errors of the jobs or messages that have failed since the last call."""
+        rows = self.select(sa.text(f"SELECT id, last_error FROM {table} WHERE last_error IS NOT NULL"))
+        new = [error for row_id, error in rows if (table, row_id) not in self._seen]
+        self._seen.update((table, row_id) for row_id, _error in rows)
+        return new
+
+    def contains(self, text: str) -> bool:
+        """Return whether any column of any table holds *text*."""
+        with db.get_database().read.connect() as connection:
+            return any(
+                text in str(tuple(row))
+                for table in db.Base.metadata.tables
+                for row in connection.exec_driver_sql(f'SELECT * FROM "{table}"').all()
+            )
+
+    def get_company(self, member_id: str) -> str:
+        return next(row.names["en"] for row in self.list_rows("member") if row.id == member_id)
+
+    def read_edition(self, edition: sa.Row[Any]) -> str:
+        """Return an edition's record and its schedule of works."""
+        return json.dumps(edition.projection) + self._files.get(edition.schedule_digest).decode()
+
+    def list_stages(self) -> list[str]:
+        """Return the stages that the letter has reached, except that being out for comments leaves no trace."""
+        return [
+            name for name, rows in _STAGES.items() if self.select(sa.text(f"SELECT 1 FROM {rows} LIMIT 1"))
+        ]
