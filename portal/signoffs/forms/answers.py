@@ -172,12 +172,17 @@ class SignoffForm(StepUpForm):
         self.listing.data = LIKE_NAMING if listing == consents["naming"] == "public" else listing
 
     def narrow(self, limit: Mapping[str, Any] | None) -> list[tuple[str, str]]:
-        """Select the choice in *limit* wherever it is narrower. Return each replaced label and choice."""
+        """Select the choice in *limit* wherever it is narrower. Return each replaced label and choice.
+
+        As in `fill_consents`, a restricted listing no longer follows the naming choice.
+        """
         entered, replaced = self.given(), []
         for name, choice in narrow_consents(entered, limit).items():
             if choice != entered[name]:
                 replaced.append(_describe_field(self[name]))
                 self[name].data = choice
+        if limit and limit.get("listing", "public") != "public":
+            self.listing.data = narrow_consents(entered, limit)["listing"]
         return replaced
 
     def answer(self) -> dict[str, Any]:

@@ -177,3 +177,12 @@ def test_stale_forms_show_the_current_stage_with_what_was_typed(site, round_id):
     assert "no longer accepting answers" in closed.text
     assert "Too late for us." in closed.text
     assert in_session.press("Comment on the letter").status == 200
+
+
+def test_withheld_list_does_not_follow_a_wider_name_on_the_confirmation_page(site, round_id):
+    ask(site, round_id)
+    submit_list(site, round_id)
+    sign(open_link(site), listing="withheld").press("Confirm and sign")
+    sign(open_link(site), naming="unnamed").press("Confirm and sign", naming="public")
+    consents = get_answer(site, round_id).consents
+    assert (consents.naming, consents.listing) == ("public", "withheld")
