@@ -11,6 +11,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.letters import service
 from portal.letters.issuance import service as issuance
+from portal.letters.models import IssueState
 from portal.letters.views.base import bp, current_installation
 from portal.signoffs.forms.answers import CountersignForm
 from portal.signoffs.views.base import to_form_errors
@@ -52,6 +53,9 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
         return render_countersign_page(act, round_id, form=form, problems=to_form_errors(error))
     if issue is None:
         return flash_and_redirect(msg("Letter countersigned."), "signoffs.countersign", round_id=round_id)
+    if issue.state != IssueState.reserved:
+        sentence = msg("This letter has already been issued.")
+        return flash_and_redirect(sentence, "letters.show", issue_id=issue.id)
     issuance.seal_if_quick(act, issue_id=issue.id, house=house)
     return flash_and_redirect(
         msg("Letter issued. It will be emailed to everyone who was asked to sign."),

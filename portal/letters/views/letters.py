@@ -16,6 +16,7 @@ from wtforms.validators import DataRequired, Length
 
 from portal import db
 from portal.core.errors import (
+    Conflict,
     FieldError,
     NotFound,
     PortalError,
@@ -24,7 +25,7 @@ from portal.core.errors import (
     StepUpRequiredError,
     ValidationError,
 )
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity.views.base import attach_field_errors
 from portal.identity.views.security import resolve_link_token
@@ -155,7 +156,12 @@ def show(issue_id: str) -> ResponseReturnValue:
     return _render_issue_page(issue_id, WithdrawForm().binds(issue_id))
 
 
-def _render_issue_page(issue_id: str, form: WithdrawForm, problems: tuple[FieldError, ...] = ()) -> str:
+def _render_issue_page(
+    issue_id: str,
+    form: WithdrawForm,
+    problems: tuple[FieldError, ...] = (),
+    refusal: LazyMessage | None = None,
+) -> str:
     act = current_actor()
     issue = db.read(service.get_issue, act, issue_id)
     editions = [
@@ -180,6 +186,7 @@ def _render_issue_page(issue_id: str, form: WithdrawForm, problems: tuple[FieldE
         editions=editions,
         withdraw=form,
         problems=problems,
+        refusal=refusal,
         gone=gone,
         holds=holds,
         **(_get_addenda_context(issue_id) if issue.editions else {}),
@@ -210,9 +217,12 @@ def _get_addenda_context(issue_id: str) -> dict[str, object]:
 @route(bp, "/issues/<issue_id>/publish", Permission.letter_publish, methods=("POST",))
 def publish(issue_id: str) -> ResponseReturnValue:
     """Publish the public edition."""
-    issue = db.run(
-        service.publish_issue, current_actor(), issue_id=issue_id, confirmed=bool(request.form.get("confirm"))
-    )
+    is_confirmed = bool(request.form.get("confirm"))
+    try:
+        issue = db.run(service.publish_issue, current_actor(), issue_id=issue_id, confirmed=is_confirmed)
+    except Conflict as error:
+        form = WithdrawForm(formdata=None).binds(issue_id)
+        return _render_issue_page(issue_id, form, refusal=error.sentence), error.status
     return flash_and_redirect(
         msg("%(reference)s has been published.", reference=issue.reference), "letters.show", issue_id=issue_id
     )
