@@ -201,7 +201,8 @@ def add_retry_after(answer: ResponseReturnValue, refusal: PortalError | None) ->
     return response
 
 
-def _handle_http_error(error: HTTPException) -> ResponseReturnValue:
+def handle_http_error(error: HTTPException) -> ResponseReturnValue:
+    """Handle an error raised by Flask or Werkzeug with an error page or a problem+json response."""
     if isinstance(error, CSRFError):
         sentence = msg("This form has expired. Go back, reload the page and try again.")
         return _build_error_response(400, "form-expired", sentence)
@@ -278,7 +279,7 @@ def init(app: Flask) -> None:
     """Register the error handlers and response hooks on *app*."""
     app.register_error_handler(PortalError, handle_portal_error)
     app.register_error_handler(StorageUnavailableError, _handle_storage_error)
-    app.register_error_handler(HTTPException, _handle_http_error)
+    app.register_error_handler(HTTPException, handle_http_error)
     app.register_error_handler(Exception, _handle_unexpected_error)
     app.after_request(_add_default_headers)
     app.after_request(_compress_response)

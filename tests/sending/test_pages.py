@@ -225,3 +225,30 @@ def test_a_changed_mapping_is_previewed_before_the_signers_are_saved(site, offic
     assert "The import settings have changed." in page
     site.post(office.staff, path, **read_preview_fields(page), **settings)
     assert "Yuhi, 佐藤, sato@yuhi.example" in site.get(office.staff, path)
+
+
+def test_text_typed_into_an_older_review_page_is_shown_after_the_letter_was_sent(site, office):
+    page = open_review(site)
+    press(site, page, 303, send="1")
+    refusal = press(site, page, 409, send="1", message="Please reply this week.")
+    assert "already been sent" in refusal
+    assert "Please reply this week." in refusal
+
+
+def test_circulating_the_same_draft_again_says_that_nobody_was_emailed(site, office):
+    review = f"/drafts/{office.letter.id}/review"
+    assert "Draft circulated" in site.get(office.staff, press(site, open_review(site), 303, circulate="1"))
+    again = press(site, site.get(office.staff, review), 303, circulate="1")
+    assert "no emails were sent" in site.get(office.staff, again)
+
+
+@pytest.mark.parametrize(("origin", "status"), [("http://localhost", 409), ("http://elsewhere.example", 400)])
+def test_form_older_than_the_session_can_be_resubmitted_only_from_the_portal(site, office, origin, status):
+    client, path = site.client(office.staff), f"/drafts/{office.letter.id}/review"
+    fields = {**sent(open_review(site)), "csrf_token": "stale", "send": "1"}
+    response = client.post(path, data=fields, headers={"Origin": origin})
+    assert (response.status_code, "Resubmit form" in response.text) == (status, status == 409)
+    assert office.column("SELECT id FROM round") == []
+    if status == 409:
+        press(site, response.text, 303)
+        assert len(office.column("SELECT id FROM round")) == 1

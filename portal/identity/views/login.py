@@ -18,10 +18,12 @@ from flask import (
 )
 from flask.typing import ResponseReturnValue
 from flask_login import current_user, login_user, logout_user
+from flask_wtf.csrf import CSRFError
 
 from portal import db
 from portal.core.actor import FactorKind, step_up_binding_with_input, system_actor
 from portal.core.errors import (
+    Conflict,
     FieldError,
     Forbidden,
     NotFound,
@@ -50,7 +52,13 @@ from portal.web.form_recovery import SavedForm, capture_form, get_return_path, l
 from portal.web.forms import SEAT_FIELD
 from portal.web.hooks import get_hooks
 from portal.web.parameters import validate_local_path
-from portal.web.responses import add_retry_after, flash_and_redirect, handle_portal_error, wants_json
+from portal.web.responses import (
+    add_retry_after,
+    flash_and_redirect,
+    handle_http_error,
+    handle_portal_error,
+    wants_json,
+)
 
 
 def start_browser_session(
@@ -280,6 +288,19 @@ def sign_in_needed(error: SignInRequiredError) -> ResponseReturnValue:
         place=identity.get_relying_party(),
     )
     return page, 401
+
+
+@bp.app_errorhandler(CSRFError)
+def offer_to_resubmit(error: CSRFError) -> ResponseReturnValue:
+    """Let a user resubmit the portal's own form from a tab that is older than their session.
+
+    Nothing is processed until they do. A form from another origin is rejected outright.
+    """
+    is_own_form = request.origin == request.host_url.rstrip("/") and request.form.get("csrf_token")
+    saved_form = capture_form() if is_own_form and current_user.is_authenticated else None
+    if wants_json() or saved_form is None:
+        return handle_http_error(error)
+    return render_saved_form(saved_form), Conflict.status
 
 
 def render_resubmit_page(again: SavedForm, entered: identity.SessionGrant) -> ResponseReturnValue:

@@ -51,7 +51,7 @@ def review(letter_id: str) -> ResponseReturnValue:
     except ValidationError:
         return _redirect_to_errors(act, letter_id)
     if (sent := current.sent_round or _find_carried_round(act, letter_id)) is not None:
-        return flash_and_redirect(service.ALREADY_SENT_MESSAGE, "signoffs.show", round_id=sent.id)
+        return _explain_already_sent(sent)
     if not current.lines:
         return redirect(url_for("sending.signers", letter_id=letter_id), 303)
     form = ReviewForm(deadline=get_default_deadline())
@@ -75,6 +75,14 @@ def review(letter_id: str) -> ResponseReturnValue:
         except PortalError as error:
             editor.problems, editor.status = to_form_errors(error), error.status
     return _render_review(act, form, current, editor)
+
+
+def _explain_already_sent(sent: signoffs.RoundView) -> ResponseReturnValue:
+    """Lead to the vote, but first show any text that was typed and would otherwise be lost."""
+    texts = (field for field in ReviewForm() if field.type in {"StringField", "TextAreaField"})
+    if typed := [field for field in texts if field.data]:
+        return render_template("sending/already_sent.html", round=sent, typed=typed), Conflict.status
+    return flash_and_redirect(service.ALREADY_SENT_MESSAGE, "signoffs.show", round_id=sent.id)
 
 
 def _save_options(act: Actor, form: ReviewForm, current: service.Review) -> service.Review:
@@ -154,6 +162,11 @@ def _submit(
     if "circulate" in request.form:
         db.run(circulate_on_terms, act, review=current, **arguments)
         sentence = msg("Draft circulated for comments.")
+        asked = db.read(requests.list_letter_requests, act, letter_id=current.letter.id).values()
+        if asked and not current.is_changed and all(each.sent_at < act.at for each in asked):
+            sentence = msg(
+                "Everyone has already been asked to comment on this draft, so no emails were sent."
+            )
         return flash_and_redirect(sentence, "drafting.letter", letter_id=current.letter.id)
     view = db.run(
         send_on_terms,
