@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
@@ -46,6 +45,8 @@ class Tab:
     page: Page | None = None
     typed: dict[str, str] = field(default_factory=dict)
     chosen: dict[str, list[str]] = field(default_factory=dict)
+    button: str = ""
+    """The label of the last button pressed, other than those of a sign-in."""
 
 
 @dataclass(frozen=True)
@@ -209,11 +210,12 @@ class Actors:
                 or any(each.name == "kept" for each in offer.fields)
             }
             tab = replace(tab, typed=kept | entry.typed, chosen=tab.chosen | entry.values)
+            tab = tab if goal is goals.SIGN_IN else replace(tab, button=offer.label)
             result = tab.browser.submit(offer, entry.values, entry.files)
         sent_at = datetime.now(UTC)
         mails = self._deliver_mail() if offer.is_post else []
-        if entry.addressee or re.match("Resend|Send (request|reminder)", offer.label):
-            self._end_links(mails, sent_at, offer)
+        if tab.button.startswith(("Resend", "Send request")):
+            self._end_links(mails, sent_at, is_resent=tab.button.startswith("Resend"))
         if result.is_completion and goals.SIGN.is_met_by(offer):
             self._signed.add(tab.person.company)
         elif result.is_completion and (goals.DECLINE.is_met_by(offer) or goals.RETRACT.is_met_by(offer)):
@@ -233,11 +235,11 @@ class Actors:
                 person.inbox.append(mail)
         return mails
 
-    def _end_links(self, mails: list[Mail], at: datetime, offer: Offer) -> None:
+    def _end_links(self, mails: list[Mail], at: datetime, *, is_resent: bool) -> None:
         """Note that a request to a new person, or a resent one, ends the earlier links of that company."""
         for mail in mails:
             asked = self.cast.find(mail.to)
-            if asked and not asked.is_staff and (len(asked.inbox) == 1 or offer.label.startswith("Resend")):
+            if asked and not asked.is_staff and (len(asked.inbox) == 1 or is_resent):
                 for person in self.cast:
                     if person.company == asked.company and asked.role in {Role.signer, person.role}:
                         person.links_ended_at = at

@@ -166,7 +166,7 @@ class _Filling:
             return None
         if each.type in {"date", "datetime-local"}:
             return self._write_date(each) if each.is_required else None
-        if name in {"name", "email", "company"} and "email" in self.fields:
+        if name in {"name", "email", "company"} and self._asks_for_person():
             return getattr(self._get_addressee(), name)
         if name == "lines":
             signers = (
@@ -213,6 +213,13 @@ class _Filling:
         is_future = re.search("deadline|until|due", each.name)
         moment = datetime.now(ZoneInfo("Asia/Tokyo")) + timedelta(days=20 if is_future else 0)
         return moment.strftime("%Y-%m-%d" if each.type == "date" else "%Y-%m-%dT%H:%M")
+
+    def _asks_for_person(self) -> bool:
+        """Return whether the form takes the address of someone who will use the portal."""
+        if self.goal in {goals.SET_UP, goals.SIGN_IN, goals.INVITE_OFFICER}:
+            return "email" in self.fields
+        is_for_company = "company" in self.fields or self.person.company or find_company(self.button)
+        return bool({"name", "email"} <= self.fields.keys() and is_for_company)
 
     def _get_addressee(self) -> Person:
         if self.goal in {goals.SET_UP, goals.SIGN_IN}:

@@ -104,7 +104,7 @@ WEIGHTS: dict[str, dict[Goal, int]] = {
     "out for comments": {SEND: 7, COMMENT: 8, UPLOAD: 4, DELEGATE_LIST: 1, DECIDE: 3, **_MANAGE},
     "out for signature": {
         SIGN: 24, DECLINE: 1, UPLOAD: 14, DELEGATE: 1, DELEGATE_LIST: 2, COMMENT: 1, RETRACT: 1,
-        CHANGE: 16, CORRECT: 7, CONFIRM: 1, ADD_COMPANY: 1, CLOSE: 3, **_MANAGE, WAIT: 3,
+        CHANGE: 16, CORRECT: 10, CONFIRM: 1, ADD_COMPANY: 1, CLOSE: 3, **_MANAGE, WAIT: 3,
     },
     "answered": {CLOSE: 6, SIGN: 6, CHANGE: 4, CORRECT: 2, CONFIRM: 2, **_MANAGE, WAIT: 8},
     "approved": {COUNTERSIGN: 20, RETRACT: 1, **_MANAGE},

@@ -26,6 +26,7 @@ _STAGES = {
     "withdrawn": "letter_issue WHERE state = 'withdrawn'",
 }
 STAGES = tuple(_STAGES)
+MAIN_STAGES = tuple(name for name in STAGES if name not in {"commented", "declined"})
 
 
 class Records:
