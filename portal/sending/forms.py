@@ -6,13 +6,16 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
+from urllib.parse import parse_qsl, urlencode
 
 from flask import request
 from flask_babel import lazy_gettext as _l
+from werkzeug.datastructures import MultiDict
 from wtforms import BooleanField, FileField, HiddenField, RadioField, SelectField, StringField, TextAreaField
 from wtforms.validators import DataRequired, Length
 
 from portal.campaigns.forms import ORDER_LABELS, LetterOptionsForm
+from portal.campaigns.letter_options import CONTACT_FIELDS
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
@@ -38,6 +41,10 @@ THRESHOLD_LABELS: Final = {
     CUSTOM_THRESHOLD: _l("Custom rule (set under “Advanced”)"),
 }
 """Labels for the names in `RULE_PRESETS`, and for the rule builder."""
+_TERM_FIELDS: Final = (
+    "threshold", "abstentions", "reservations", "visibility", "officers_needed", "order_rule", "numbered",
+    "signatory_style", *(f"contact_{key}" for key in CONTACT_FIELDS),
+)  # fmt: skip
 
 
 class LetterForm(NewLetterForm):
@@ -159,6 +166,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
     permission = Permission.invitation_send
 
     seen = HiddenField()
+    shown = HiddenField()
     threshold = RadioField(
         _l("Approvals required"), choices=list(THRESHOLD_LABELS.items()), default="two thirds"
     )
@@ -174,6 +182,19 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
         self.carry(terms.rule, terms.vote, now)
         presets = (name for name, condition in RULE_PRESETS.items() if condition == self.earlier_condition)
         self._fill(threshold=next(presets, CUSTOM_THRESHOLD), message=terms.message)
+
+    def encode_terms(self) -> str:
+        """Return the terms and options as a browser would submit them, for the ``shown`` field."""
+        values = {name: self[name].data for name in _TERM_FIELDS}
+        return urlencode({name: "y" if value is True else value or "" for name, value in values.items()})
+
+    def update_unedited(self, submitted: MultiDict[str, str]) -> MultiDict[str, str]:
+        """Return an older page's values, with this form's terms in the fields that its user left alone."""
+        updated, saved = MultiDict(submitted), dict(parse_qsl(self.encode_terms(), keep_blank_values=True))
+        for name, value in parse_qsl(submitted.get("shown", ""), keep_blank_values=True):
+            if name in saved and submitted.get(name, "") == value != saved[name]:
+                updated[name] = saved[name]
+        return updated
 
 
 class AddSignerForm(StepUpForm):

@@ -1,5 +1,6 @@
 """Review starts from the terms with which a letter was last sent or circulated."""
 
+import html
 from datetime import timedelta
 
 import pytest
@@ -77,3 +78,15 @@ def test_open_a_vote_page_starts_from_the_earlier_terms(site, office):  # noqa: 
     db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="Too early.")
     fields = sent(site.get(office.staff, f"/drafts/{office.letter.id}/rounds/new"))
     assert (fields["rule.1.at_least"], fields["visibility"]) == (["1"], ["counts"])
+
+
+def test_older_page_does_not_undo_terms_that_were_chosen_since(site, office):  # noqa: F811
+    older = open_review(site)
+    press(site, older, 303, send="1", threshold="unanimity", numbered="y", **TERMS)
+    office.edit("keep", "never raise")
+    shown = html.unescape(sent(older)["shown"][0])
+    refusal = press(site, older, 409, send="1", shown=shown, visibility="counts")
+    press(site, refusal, 303, send="1", note="Stronger.")
+    second, first = list_rounds(office)
+    assert (second.rule, second.frame["presentation"]) == (first.rule, first.frame["presentation"])
+    assert second.visibility == "counts"

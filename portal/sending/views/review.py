@@ -7,6 +7,7 @@ from typing import Any
 
 from flask import redirect, render_template, request, send_file, url_for
 from flask.typing import ResponseReturnValue
+from werkzeug.datastructures import MultiDict
 
 from portal import db
 from portal.campaigns import service as campaigns
@@ -54,15 +55,11 @@ def review(letter_id: str) -> ResponseReturnValue:
         return _explain_already_sent(sent)
     if not current.lines:
         return redirect(url_for("sending.signers", letter_id=letter_id), 303)
-    form = ReviewForm(deadline=get_default_deadline())
-    if earlier := db.read(find_terms, act, letter_id=letter_id):
-        form.carry_terms(earlier, act.at)
-    elif request.method == "GET" and current.letter.supplements:
-        form.threshold.data = CUSTOM_THRESHOLD
-    campaign = db.read(campaigns.get_campaign, act, current.letter.campaign_id)
-    form.show_letter_options(campaign.letter_options)
-    form.order_rule.data = form.order_rule.data or campaign.order_rule
-    form.strict.data = form.strict.data or campaign.strict
+    form = saved = _build_form(act, current, None)
+    if request.method == "POST":
+        is_stale = request.form.get("seen") != current.digest
+        form = _build_form(act, current, saved.update_unedited(request.form) if is_stale else request.form)
+    form.shown.data = saved.encode_terms()
     editor = _read_rule(form, current)
     if editor.complete and "save_options" in request.form:
         try:
@@ -75,6 +72,20 @@ def review(letter_id: str) -> ResponseReturnValue:
         except PortalError as error:
             editor.problems, editor.status = to_form_errors(error), error.status
     return _render_review(act, form, current, editor)
+
+
+def _build_form(act: Actor, current: service.Review, submitted: MultiDict[str, str] | None) -> ReviewForm:
+    """Return the form with the *submitted* values, and otherwise the letter's saved terms and options."""
+    form = ReviewForm(formdata=submitted, deadline=get_default_deadline())
+    if earlier := db.read(find_terms, act, letter_id=current.letter.id):
+        form.carry_terms(earlier, act.at)
+    elif submitted is None and current.letter.supplements:
+        form.threshold.data = CUSTOM_THRESHOLD
+    campaign = db.read(campaigns.get_campaign, act, current.letter.campaign_id)
+    form.show_letter_options(campaign.letter_options)
+    form.order_rule.data = form.order_rule.data or campaign.order_rule
+    form.strict.data = form.strict.data or campaign.strict
+    return form
 
 
 def _explain_already_sent(sent: signoffs.RoundView) -> ResponseReturnValue:
