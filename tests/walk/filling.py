@@ -46,7 +46,7 @@ _NEVER_CHANGED = re.compile(
 )
 """These would leave Standard assurance or English, or need more than a valid value to make sense."""
 _CHANGE_RATES = {
-    "naming": 0.5, "listing": 0.25, "corrections": 0.15, "collects_works": 0.85, "threshold": 0.5, "decision": 0.15,
+    "naming": 0.5, "listing": 0.25, "corrections": 0.15, "collects_works": 0.9, "threshold": 0.5, "decision": 0.15,
     "abstentions": 0.3, "reservations": 0.2, "visibility": 0.3, "officers_needed": 0.4,
     "numbered": 0.2, "signatory_style": 0.2, "order_rule": 0.2,
 }  # fmt: skip

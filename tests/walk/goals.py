@@ -100,10 +100,10 @@ WAIT = Goal("wait", ())
 
 _MANAGE = {CHANGE_SIGNER: 2, RESEND: 2, LOOK_AROUND: 3, READ: 3, WAIT: 1}
 WEIGHTS: dict[str, dict[Goal, int]] = {
-    "draft": {SEND: 5, CIRCULATE: 4, LOOK_AROUND: 1},
-    "out for comments": {SEND: 7, COMMENT: 8, UPLOAD: 4, DELEGATE_LIST: 1, DECIDE: 3, **_MANAGE},
+    "draft": {SEND: 4, CIRCULATE: 5, LOOK_AROUND: 1},
+    "out for comments": {SEND: 7, COMMENT: 8, UPLOAD: 7, DELEGATE_LIST: 1, DECIDE: 3, **_MANAGE},
     "out for signature": {
-        SIGN: 24, DECLINE: 1, UPLOAD: 14, DELEGATE: 1, DELEGATE_LIST: 2, COMMENT: 1, RETRACT: 1,
+        SIGN: 24, DECLINE: 1, UPLOAD: 22, DELEGATE: 1, DELEGATE_LIST: 2, COMMENT: 1, RETRACT: 1,
         CHANGE: 16, CORRECT: 10, CONFIRM: 1, ADD_COMPANY: 1, CLOSE: 3, **_MANAGE, WAIT: 3,
     },
     "answered": {CLOSE: 6, SIGN: 6, CHANGE: 4, CORRECT: 2, CONFIRM: 2, **_MANAGE, WAIT: 8},
