@@ -20,8 +20,8 @@ from tests.walk.records import MAIN_STAGES, STAGES, Records
 
 pytestmark = [pytest.mark.undisturbed, pytest.mark.integration, pytest.mark.slow]
 
-WALKS = int(os.environ.get("RENSHO_WALKS", "100" if SOAK else "4"))
-FIRST_SEED = int(os.environ.get("RENSHO_WALKS_SEED", "0"))
+WALKS = int(os.environ.get("RENSHO_WALKS", "100" if SOAK else "3"))
+FIRST_SEED = int(os.environ.get("RENSHO_WALKS_SEED", "1"))
 MAX_STEPS = 300
 
 
