@@ -17,7 +17,7 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.signoffs import tally
-from portal.signoffs.answers.history import get_last_consents
+from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
 from portal.signoffs.consents import narrow_consents
 from portal.signoffs.dto import ReceiptView, RoundView
@@ -66,7 +66,7 @@ def submit_answer(
 def _needs_confirmation(
     session: Session, view: RoundView, member_id: str, title: str, earlier: str, answer: Mapping[str, Any]
 ) -> bool:
-    last = get_last_consents(session, view.letter_id, member_id)
+    last = get_earlier_consents(session, view, member_id)
     if earlier != digest_earlier(last) and narrow_consents(answer["consents"], last) != answer["consents"]:
         return True
     if earlier != UNSEEN:

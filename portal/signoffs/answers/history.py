@@ -12,6 +12,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.drafting import service as drafting
 from portal.signoffs import tally
 from portal.signoffs.consents import narrow_consents
 from portal.signoffs.dto import RoundView, SignoffView
@@ -63,3 +64,13 @@ def get_last_consents(session: Session, letter_id: str, member_id: str) -> Mappi
             if row.id not in voided:
                 break
     return last
+
+
+def get_earlier_consents(session: Session, view: RoundView, member_id: str) -> Mapping[str, Any] | None:
+    """Return `get_last_consents` for a round's letter, or else for the letter that it supplements."""
+    last = get_last_consents(session, view.letter_id, member_id)
+    if last is not None or "supplements" not in view.frame:
+        return last
+    original = drafting.load_letter(session, view.letter_id).supplements
+    assert original is not None
+    return get_last_consents(session, session.get_one(Round, original.round_id).letter_id, member_id)

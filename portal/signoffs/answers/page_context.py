@@ -15,7 +15,7 @@ from portal.core.permissions import POLICY, Permission, Role
 from portal.drafting import service as drafting
 from portal.drafting.text import redline
 from portal.members import service as members
-from portal.signoffs.answers.history import get_last_consents
+from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.answers.preparation import (
     PreparedAnswerView,
     get_latest_prepared_answer,
@@ -103,7 +103,7 @@ def build_signoff_page_context(
         places=may_sign and (by_another or not needs_two_people),
         reviews=may_sign and by_another,
         colleagues=_list_colleagues(session, act, member_id),
-        last_consents=get_last_consents(session, view.letter_id, member_id),
+        last_consents=get_earlier_consents(session, view, member_id),
     )
 
 

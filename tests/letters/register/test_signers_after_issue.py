@@ -56,6 +56,10 @@ class Issued:
 
 def issue_letter(app, stage, **later):
     open_vote(stage)
+    return issue_open_vote(app, stage, **later)
+
+
+def issue_open_vote(app, stage, **later):
     tokens = ask(stage), ask(stage, SILENT, 2)
     for member in (0, 1):
         stage.sign(member, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
@@ -188,3 +192,14 @@ def test_supplement_asks_the_known_signer_of_a_company_that_never_answered(issue
     before = list_recipients("signoffs/request")
     assert staff.post(review, data={**dict(form.form_values()), "send": "1"}).status_code == 303
     assert list_recipients("signoffs/request") == sorted([*before, SILENT])
+
+
+def test_supplement_offers_the_naming_choice_made_for_the_letter(app, stage_of):
+    stage = stage_of(at=datetime.now(UTC))
+    open_vote(stage)
+    stage.sign(2, consents={**CONSENTS, "naming": "unnamed", "listing": "withheld"})
+    stage.withdraw(2)
+    issued = issue_open_vote(app, stage)
+    token = issued.send_supplement()
+    page = lxml.html.fromstring(issued.open_link(token, client_with(app, enter(token))))
+    assert page.xpath("//input[@name='naming'][@checked]/@value") == ["unnamed"]
