@@ -123,7 +123,7 @@ def test_no_vote_opens_on_a_supplement_to_a_withdrawn_letter(portal):
     stage.letter_id = db.run(supplements.start_supplement, stage.staff, issue_id=issue.id)
     assert "no longer in effect" not in portal.get(stage.staff, f"/drafts/{stage.letter_id}/rounds/new")
     db.run(letters.withdraw_issue, stage.staff, issue_id=issue.id, reason="Settled.")
-    with pytest.raises(Conflict, match="no longer in effect"):
+    with pytest.raises(Conflict, match="was discarded"):  # The withdrawal ends its supplement.
         portal.open("1")
 
 
