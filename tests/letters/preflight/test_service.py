@@ -118,12 +118,13 @@ def test_the_pages_offer_to_issue_an_overdue_letter(portal, by_officer):
     assert count_issues(portal) == 1
 
 
-def test_no_vote_opens_on_a_supplement_to_a_withdrawn_letter(portal):
+def test_no_vote_opens_on_a_supplement_to_a_withdrawn_letter(portal, monkeypatch):
+    monkeypatch.setattr(letters, "_end_supplements", lambda *_: [])  # Version 0.2 left the supplement open.
     stage, issue = portal.stage, portal.issue()
     stage.letter_id = db.run(supplements.start_supplement, stage.staff, issue_id=issue.id)
     assert "no longer in effect" not in portal.get(stage.staff, f"/drafts/{stage.letter_id}/rounds/new")
     db.run(letters.withdraw_issue, stage.staff, issue_id=issue.id, reason="Settled.")
-    with pytest.raises(Conflict, match="was discarded"):  # The withdrawal ends its supplement.
+    with pytest.raises(Conflict, match="no longer in effect"):
         portal.open("1")
 
 
