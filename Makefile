@@ -89,7 +89,7 @@ check: $(VENV)/.dev $(CATALOGUES) ## lint, types, import contracts, templates an
 	@$(BIN)/mypy
 	@$(BIN)/lint-imports --no-cache
 	@$(BIN)/djlint templates --lint --quiet
-	@$(BIN)/python -m tests.devtools.translations
+	@$(BIN)/python -m tools.translations
 
 .PHONY: format
 format: $(VENV)/.dev ## apply safe lint fixes and format the code
@@ -97,11 +97,11 @@ format: $(VENV)/.dev ## apply safe lint fixes and format the code
 
 .PHONY: strings
 strings: $(VENV)/.dev ## update the translation catalogues and list untranslated messages [NEW=fr]
-	@$(BIN)/python -m tests.devtools.translations --collect $(NEW)
+	@$(BIN)/python -m tools.translations --collect $(NEW)
 
 .PHONY: pictures
 pictures: $(VENV)/.dev $(CATALOGUES) ## take the screenshots in docs/ from a running demo
-	@$(BIN)/python -m tests.devtools.screenshots
+	@$(BIN)/python -m tools.screenshots
 
 EDITOR_TOOLS := editor/node_modules/.package-lock.json
 $(EDITOR_TOOLS): editor/package-lock.json
@@ -128,7 +128,7 @@ browser-tools: $(NPM) $(OIDC) ## install the npm test tools: axe-core, Lighthous
 
 .PHONY: lighthouse
 lighthouse: $(VENV)/.dev $(CATALOGUES) $(NPM) ## score the ten main pages on a slow phone
-	@$(BIN)/python -m tests.devtools.lighthouse
+	@$(BIN)/python -m tools.lighthouse
 
 .PHONY: guides
 guides: $(VENV)/.run ## build the printable guides in static/guides
@@ -140,7 +140,7 @@ examples: $(VENV)/.run $(CATALOGUES) ## build the example letters in docs/exampl
 
 .PHONY: access
 access: $(VENV)/.dev $(CATALOGUES) ## generate docs/reference/permissions.md from the policy and the routes
-	@$(BIN)/python -m tests.devtools.access_docs
+	@$(BIN)/python -m tools.access_docs
 
 .PHONY: bench
 bench: $(VENV)/.dev $(CATALOGUES) ## measure the performance goals and update docs/performance.md [ARGS="pages votes"]
@@ -152,11 +152,11 @@ measure-works: $(VENV)/.dev $(CATALOGUES) ## time each step of importing 100,000
 
 .PHONY: identifiers
 identifiers: $(VENV)/.run $(CATALOGUES) ## measure which typos check digits catch, for docs/reference/identifiers.md
-	@$(BIN)/python -m tests.devtools.identifier_report
+	@$(BIN)/python -m tools.identifier_report
 
 .PHONY: licences
 licences: $(VENV)/.dev ## generate docs/reference/licences.md from the runtime dependencies
-	@$(BIN)/python -m tests.devtools.licences
+	@$(BIN)/python -m tools.licences
 
 $(VENV)/.audit: BIN := $(VENV)/audit/bin
 $(VENV)/.audit: requirements-audit.txt | $(VENV)/bin/python
@@ -174,7 +174,7 @@ audit: $(VENV)/.audit ## check the pinned packages for vulnerabilities (queries 
 ASVS ?= ../shared/data/asvs/asvs-5.0.0-en.csv
 .PHONY: asvs
 asvs: $(VENV)/.dev ## report coverage of OWASP ASVS 5.0 levels 1 and 2 [ASVS=…csv]
-	@$(BIN)/python -m tests.devtools.asvs "$(ASVS)"
+	@$(BIN)/python -m tools.asvs "$(ASVS)"
 
 .PHONY: faults
 faults: $(VENV)/.dev $(CATALOGUES) ## fail every statement of every use case once, on both databases: half an hour

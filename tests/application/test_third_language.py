@@ -16,7 +16,7 @@ from babel.messages.pofile import read_po, write_po
 
 from portal.config import ROOT
 from tests.application.html_checks import page
-from tests.devtools import translations
+from tools import translations
 
 pytestmark = pytest.mark.integration
 

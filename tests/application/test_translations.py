@@ -8,7 +8,7 @@ from babel.messages.catalog import Catalog
 from babel.messages.pofile import read_po
 
 from portal.config import ROOT
-from tests.devtools import translations
+from tools import translations
 
 
 def test_every_text_is_translated(capsys: pytest.CaptureFixture[str]) -> None:

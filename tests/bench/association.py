@@ -17,10 +17,10 @@ from portal.core.actor import system_actor
 from portal.rehearsal import scenario
 from portal.works.claims.open_count import refresh_claim_counts
 from tests.bench.query_counter import QueryCounts, commit_unrelated_write, count_queries
-from tests.devtools.lighthouse import ten_pages
 from tests.faults.coalition import Coalition, SeatedUser, acting, build_coalition, open_portal
 from tests.support.sessions import client_for
 from tests.works.measure import KANJI
+from tools.lighthouse import ten_pages
 
 PUBLISHERS: Final = 10
 """Number of large members, such as publishers, that own nine tenths of all works."""

@@ -7,9 +7,9 @@ from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from tests.bench.association import Size, count_page_queries, open_installation, pages_of
 from tests.bench.query_counter import QueryCounts, count_queries
-from tests.devtools.lighthouse import ten_pages
 from tests.faults.coalition import acting
 from tests.support.sessions import client_for
+from tools.lighthouse import ten_pages
 
 FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""

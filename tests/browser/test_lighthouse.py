@@ -6,8 +6,8 @@ import pytest
 
 from tests.browser.site import site
 from tests.browser.walk import SOAK
-from tests.devtools import lighthouse
 from tests.support.programs import npm_packages
+from tools import lighthouse
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(900)]
 HEAVIEST = ("board", "sign-off")

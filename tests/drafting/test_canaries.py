@@ -23,10 +23,10 @@ from portal.drafting.visibility import Audience, SharingMode
 from tests.application.rows import insert
 from tests.application.small_app import client_of, client_with_new_seat, small_app
 from tests.conftest import make_act
-from tests.devtools.access_docs import BY_TOKEN
 from tests.drafting.discussion.test_comments import allow, block, latest, member, say_something
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.stage import DUE, LATER, build_scenario
+from tools.access_docs import BY_TOKEN
 
 TO_STAFF = {"canarycomment", "canaryproposal", "canarywhy", "canaryfile", "canaryquestion"}
 NOT_YET = {"canarywaiting", "canarykept", "canaryreason", "canaryheld"}

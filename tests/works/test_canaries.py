@@ -46,10 +46,10 @@ from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, small_app
 from tests.application.test_log_privacy import served
-from tests.devtools.access_docs import BY_TOKEN
 from tests.journeys.stage import create_officer, load_brief_without_exhibits
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
+from tools.access_docs import BY_TOKEN
 
 SUBMITTED = frozenset(
     [

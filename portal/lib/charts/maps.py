@@ -1,7 +1,7 @@
 """Lay out a world map of the territories where works claim rights and where members are based.
 
 The shapes in ``world/world.json`` are from Natural Earth (public domain), simplified and projected to Equal
-Earth by ``tests/devtools/world_map.py``. A map draws the land once, plus only the countries that have a
+Earth by ``tools/world_map.py``. A map draws the land once, plus only the countries that have a
 count.
 """
 

@@ -7,7 +7,7 @@ from babel.messages.pofile import read_po
 from portal.core.i18n.messages import message_from_json
 from portal.core.i18n.renamed import load_renamed_messages
 from portal.core.i18n.retired import RETIRED_MESSAGES
-from tests.devtools import translations
+from tools import translations
 
 
 def find_placeholders(*texts):

@@ -15,7 +15,7 @@ from portal.works.fields.identifiers import (
     parse_identifier_slow,
     parse_prefixed_identifier,
 )
-from tests.devtools.identifier_report import KINDS, generate_valid_numbers
+from tools.identifier_report import KINDS, generate_valid_numbers
 
 PLAIN = {kind.name: generate_valid_numbers(kind, 20) for kind in KINDS}
 OTHERS = {

@@ -5,7 +5,8 @@ import re
 import pytest
 
 from portal.config import ROOT
-from tests.devtools.identifier_report import (
+from tests.support.tiers import SOAK
+from tools.identifier_report import (
     KINDS,
     NUMBERS,
     generate_substitutions,
@@ -15,7 +16,6 @@ from tests.devtools.identifier_report import (
     measure,
     table,
 )
-from tests.support.tiers import SOAK
 
 KIND = {kind.name: kind for kind in KINDS}
 MODULO_11 = ("ISBN-10", "ISSN", "ISNI")

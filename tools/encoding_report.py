@@ -1,6 +1,6 @@
 """Measure encoding detection on real text.
 
-    python -m tests.devtools.encoding_report ../shared/data/catalogue [--locales /usr/share/locale]
+    python -m tools.encoding_report ../shared/data/catalogue [--locales /usr/share/locale]
 
 Lists of 1, 3, 10 and 100 non-ASCII values are saved in each encoding and decoded again. Japanese and English
 titles come from the catalogue, and other languages from the system's gettext translations. A hash splits the

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.devtools import asvs
 from tests.support.tiers import SHARED_DATA
+from tools import asvs
 
 JUNIT = """<testsuites><testsuite>
 <testcase classname="tests.a" name="test_one[x]"/><testcase classname="tests.a" name="test_two"><failure/></testcase>

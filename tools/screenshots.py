@@ -12,7 +12,9 @@ from playwright.sync_api import Browser
 
 from portal.rehearsal import demo, scenario
 from portal.rehearsal.inputs import EXAMPLE
-from tests.devtools.camera import (
+from tests.journeys.people import Person, open_user_browser
+from tests.support.servers import ROOT, RunningPortal, launch_browser, running_portal
+from tools.camera import (
     FOLDER,
     LOCALIZED_FORMS_FLAG,
     PHONE,
@@ -21,8 +23,6 @@ from tests.devtools.camera import (
     switch_language,
     take_screenshot,
 )
-from tests.journeys.people import Person, open_user_browser
-from tests.support.servers import ROOT, RunningPortal, launch_browser, running_portal
 
 OTHER_SIGNERS = ("aoi@midorinomori.example", "seun@northlight.example", "izumi@tegaki-guild.example")
 """Demo users who have yet to sign, besides the one whose pages are captured."""

@@ -5,7 +5,7 @@ from importlib.metadata import metadata
 
 import pytest
 
-from tests.devtools import licences
+from tools import licences
 
 
 def test_every_package_that_runs_has_an_accepted_licence():

@@ -19,7 +19,7 @@ import sqlalchemy as sa
 from tests.browser.site import Site, Visitor, site
 from tests.support.programs import chromium, npm_packages
 
-SCRIPT = Path(__file__).parents[1] / "browser" / "lighthouse.mjs"
+SCRIPT = Path(__file__).parents[1] / "tests" / "browser" / "lighthouse.mjs"
 CATEGORIES = ("performance", "accessibility", "best-practices")
 MIN_SCORE = 98
 MIN_PERFORMANCE_UNDER_LOAD = 90

@@ -1,6 +1,6 @@
 """Check that a catalogue's works lists read the same after being saved in other formats.
 
-    python -m tests.devtools.catalogue_formats ../shared/data/catalogue
+    python -m tools.catalogue_formats ../shared/data/catalogue
 
 A character that an encoding cannot represent is replaced with 〓, in the reference too, so no row is left out.
 """

@@ -1,6 +1,6 @@
 """Generate portal/lib/charts/world/world.json from the world-atlas package (Natural Earth, public domain).
 
-Run ``python -m tests.devtools.world_map FOLDER OUT`` on the unpacked package. The output is deterministic.
+Run ``python -m tools.world_map FOLDER OUT`` on the unpacked package. The output is deterministic.
 """
 
 import json

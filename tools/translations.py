@@ -1,4 +1,4 @@
-"""``python -m tests.devtools.translations``: check the translation catalogues against the source.
+"""``python -m tools.translations``: check the translation catalogues against the source.
 
 With ``--collect`` (``make strings``), new messages are first added to the catalogues and obsolete ones
 removed. ``--collect fr`` starts a catalogue for another language.

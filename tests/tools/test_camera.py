@@ -2,7 +2,7 @@
 
 from PIL import Image
 
-from tests.devtools.camera import reduce_palette
+from tools.camera import reduce_palette
 
 AMBER = (172, 62, 0)
 

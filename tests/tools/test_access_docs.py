@@ -5,7 +5,7 @@ from flask import Flask
 
 from portal.core.permissions import POLICY
 from portal.help.permission_labels import PERMISSION_LABELS
-from tests.devtools.access_docs import PAGE, WHY_PUBLIC, render_access_page, routes
+from tools.access_docs import PAGE, WHY_PUBLIC, render_access_page, routes
 
 
 @pytest.mark.asvs("8.1.1", "8.1.2")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.devtools.catalogue_formats import check_format
+from tools.catalogue_formats import check_format
 
 
 @pytest.mark.shared

@@ -1,6 +1,6 @@
 """Build the fonts that are cut from larger ones, and print their entries for ``FACES.toml``.
 
-    python -m tests.devtools.fonts CJK_FOLDER SC_FOLDER
+    python -m tools.fonts CJK_FOLDER SC_FOLDER
 
 CJK_FOLDER holds the collections of Debian's fonts-noto-cjk, and SC_FOLDER is the unpacked npm package
 @expo-google-fonts/noto-serif-sc. The output is reproducible. Never replace a font that has been released:
