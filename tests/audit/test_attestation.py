@@ -1,4 +1,4 @@
-"""Witnesses cosign the checkpoint of the day; nothing is kept of an answer that does not hold."""
+"""Witnesses cosign the day's checkpoint, and invalid responses are not stored."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -27,31 +27,31 @@ def grow(key, count):
     db.run(log.sign_checkpoint, ACT, key=key)
 
 
-def attest(*witnesses, hours=0, wrong_by=0):
-    """By name what went wrong, for those that were asked so many hours after the first morning."""
+def attest(*witnesses, hours=0, clock_skew=0):
+    """Request attestations *hours* after MORNING. Return the error, or None, of each witness contacted."""
     at = MORNING + timedelta(hours=hours)
-    for one in witnesses:
-        one.ahead = (at - datetime.now(UTC)).total_seconds() + wrong_by
+    for witness in witnesses:
+        witness.clock_offset = (at - datetime.now(UTC)).total_seconds() + clock_skew
     return dict(
         attestation.request_attestations(
-            system_actor(at), [attestation.create_witness(one.vkey, one.url) for one in witnesses]
+            system_actor(at), [attestation.create_witness(witness.vkey, witness.url) for witness in witnesses]
         )
     )
 
 
-def seen():
-    return {one.name: one.size for one in db.read(attestation.list_latest_attestations, ACT)}
+def attested_sizes():
+    return {witness.name: witness.size for witness in db.read(attestation.list_latest_attestations, ACT)}
 
 
 @pytest.mark.parametrize("kind", [4, 6], ids=["Ed25519", "ML-DSA-44"])
-def test_a_witness_cosigns_once_a_day_while_the_log_grows(database, key, kind):
+def test_witness_cosigns_once_a_day_while_the_log_grows(database, key, kind):
     with FakeWitness(key.vkey, "w", kind) as witness:
         assert attest(witness) == {}, "there is no checkpoint"
         grow(key, 5)
         assert attest(witness) == {"w": None}
         grow(key, 8)
-        assert (attest(witness, hours=5), seen()) == ({}, {"w": 5})
-        assert (attest(witness, hours=24), seen()) == ({"w": None}, {"w": 13})
+        assert (attest(witness, hours=5), attested_sizes()) == ({}, {"w": 5})
+        assert (attest(witness, hours=24), attested_sizes()) == ({"w": None}, {"w": 13})
         assert attest(witness, hours=48) == {}, "nothing is new"
     for position, size in ((4, 5), (5, 13)):
         files = db.read(attestation.build_attestation_files, ACT, position=position)
@@ -63,18 +63,18 @@ def test_a_witness_cosigns_once_a_day_while_the_log_grows(database, key, kind):
         db.read(attestation.build_attestation_files, ACT, position=13)
 
 
-def test_who_failed_holds_up_nobody_and_signs_the_same_checkpoint_later(database, key):
+def test_failed_witness_blocks_no_other_and_later_cosigns_the_same_checkpoint(database, key):
     with FakeWitness(key.vkey, "away") as away, FakeWitness(key.vkey, "there") as there:
         grow(key, 5)
         away.instead = 503, ""
         attest(away, there)
-        assert seen() == {"there": 5}
+        assert attested_sizes() == {"there": 5}
         grow(key, 2)
         away.instead = None
-        assert (attest(away, there, hours=1), seen()) == ({"away": None}, {"away": 5, "there": 5})
+        assert (attest(away, there, hours=1), attested_sizes()) == ({"away": None}, {"away": 5, "there": 5})
 
 
-def test_an_answer_that_was_lost_is_asked_for_again(database, key):
+def test_lost_cosignature_is_requested_again(database, key):
     with FakeWitness(key.vkey, "w") as witness:
         grow(key, 5)
         witness.size, witness.root = 5, db.read(lambda session, _: log.get_root_hash(session), ACT)
@@ -82,12 +82,12 @@ def test_an_answer_that_was_lost_is_asked_for_again(database, key):
 
 
 @pytest.mark.parametrize(
-    ("trouble", "said"),
+    ("fault", "message"),
     [
         ({"size": 9}, "has seen 9 entries"),
         ({"size": 3, "root": bytes(32)}, "inconsistent with the witness’s record"),
         (
-            {"knows": Signer("portal.example/log", bytes(32)).verifier},
+            {"log_verifier": Signer("portal.example/log", bytes(32)).verifier},
             "does not recognise the log verification key",
         ),
         ({"key_id": bytes(4)}, "not signed with a known key"),
@@ -97,26 +97,26 @@ def test_an_answer_that_was_lost_is_asked_for_again(database, key):
         ({"url": "http://127.0.0.1:1"}, "No valid response"),
     ],
 )
-def test_trouble_is_said_and_nothing_kept(database, key, trouble, said):
+def test_witness_error_is_reported_and_no_attestation_is_stored(database, key, fault, message):
     with FakeWitness(key.vkey, "w") as witness:
         grow(key, 5)
-        vars(witness).update(trouble)
-        assert said in str(attest(witness)["w"])
-    assert seen() == {}
+        vars(witness).update(fault)
+        assert message in str(attest(witness)["w"])
+    assert attested_sizes() == {}
 
 
 @pytest.mark.parametrize("kind", [4, 6])
-def test_a_wrong_time_and_a_forged_signature_are_not_kept(database, key, kind):
+def test_cosignature_with_wrong_time_or_forged_signature_is_not_stored(database, key, kind):
     with FakeWitness(key.vkey, "w", kind) as witness:
         grow(key, 5)
         for seconds in (-7_200, 1 << 62):
-            assert "clock" in str(attest(witness, wrong_by=seconds)["w"])
+            assert "clock" in str(attest(witness, clock_skew=seconds)["w"])
         witness.key = FakeWitness(key.vkey, "w", kind).key
         assert "signature from w is invalid" in str(attest(witness)["w"])
-    assert seen() == {}
+    assert attested_sizes() == {}
 
 
-def test_what_is_no_witnesss_key_is_refused(key):
+def test_invalid_witness_key_is_rejected(key):
     good = FakeWitness(key.vkey).vkey
     for vkey in ("", "w", key.vkey, good[:-4], "other" + good):
         with pytest.raises(NoteError, match="not a cosignature key"):

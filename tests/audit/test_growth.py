@@ -1,4 +1,4 @@
-"""What writing an entry and proving one cost does not grow with the log."""
+"""The cost of appending and proving an entry barely grows with the log."""
 
 from portal import db
 from portal.audit import log
@@ -6,22 +6,22 @@ from tests.audit.test_views import write
 from tests.conftest import make_act
 
 
-def steps(key):
-    """Instructions of SQLite's machine for one more entry, and for the proof of the first."""
+def count_vm_steps(key):
+    """Count SQLite VM instructions for appending one entry and proving the first."""
     db.run(log.sign_checkpoint, make_act(), key=key)
-    taken = []
+    steps = []
     with db.transaction() as session:
         driver = session.connection().connection.driver_connection
-        driver.set_progress_handler(lambda: taken.append(1), 1)
+        driver.set_progress_handler(lambda: steps.append(1), 1)
         log.build_inclusion_proof(session, 0, log.get_latest_checkpoint(session))
         write(session, make_act(), count=1)
     driver.set_progress_handler(None, 1)
-    return len(taken)
+    return len(steps)
 
 
-def test_a_hundred_times_the_entries_cost_at_most_three_times_the_steps(sqlite_database, tmp_path):
+def test_append_and_proof_cost_at_most_triples_for_100_times_the_entries(sqlite_database, tmp_path):
     key = log.load_or_make_signer(tmp_path / "log.seed", "portal.example/log")
     db.run(write, make_act(), count=30)
-    few = steps(key)
+    baseline = count_vm_steps(key)
     db.run(write, make_act(), count=2_969)
-    assert steps(key) <= 3 * few
+    assert count_vm_steps(key) <= 3 * baseline

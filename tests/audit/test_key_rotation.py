@@ -1,4 +1,4 @@
-"""The log's key is changed while it is in use: whoever checks with the old one or the new one goes on."""
+"""Rotating the log key in service: verification works with both the old and the new key."""
 
 import pytest
 
@@ -16,16 +16,16 @@ def path(tmp_path):
     return tmp_path / "keys" / "log.seed"
 
 
-def changed(path):
+def rotate(path):
     return rotate_log_key(path, ORIGIN)
 
 
-def test_both_sign_until_the_old_one_is_taken_away(database, path):
+def test_old_and_new_log_keys_both_sign_until_the_old_key_is_removed(database, path):
     old = load_or_make_signer(path, ORIGIN)
     db.run(lambda s, a: add(s, a, count=3), ACT)
     db.run(sign, ACT, key=old)
     early = proof("letters:letter:issued", "s1")
-    new = changed(path)
+    new = rotate(path)
     assert new.vkey != old.vkey
     assert (new.first, new.verifiers) == (old.verifier, (new.verifier, old.verifier))
 
@@ -36,62 +36,62 @@ def test_both_sign_until_the_old_one_is_taken_away(database, path):
     late = proof("letters:letter:issued", "s1")
     leaf = merkle.leaf_hash(late.extra)
     assert late.verify(leaf, old.verifier) == late.verify(leaf, new.verifier)
-    # A process that has not been started anew signs on, with the old key alone, and neither minds.
+    # A process that has not been restarted keeps signing with only the old key. Neither process fails.
     db.run(lambda s, a: add(s, a, count=1, start=4), ACT)
     assert verify_checkpoint(db.run(sign, ACT, key=old).text, old.verifier).size == 5
     db.run(lambda s, a: add(s, a, count=1, start=5), ACT)
     db.run(sign, ACT, key=new)
 
     path.with_name(PREVIOUS_SEED_FILE).unlink()
-    alone = load_or_make_signer(path, ORIGIN)
+    new_only = load_or_make_signer(path, ORIGIN)
     db.run(lambda s, a: add(s, a, count=1, start=6), ACT)
-    text = db.run(sign, ACT, key=alone).text
+    text = db.run(sign, ACT, key=new_only).text
     with pytest.raises(NoteError):
         verify_checkpoint(text, old.verifier)
-    assert check(alone).is_sound, [str(one) for one in check(alone).problems]
+    assert check(new_only).is_sound, [str(problem) for problem in check(new_only).problems]
     served = db.read(
         lambda s, _a: log.find_inclusion_proof(s, "letters:letter:issued", "s1", vkey=old.vkey), ACT
     )
     assert served.verify(leaf, old.verifier).size == 6  # the last that both signed
-    assert TlogProof.parse(early.text()).verify(leaf, old.verifier).size == 3  # what somebody has kept
+    assert TlogProof.parse(early.text()).verify(leaf, old.verifier).size == 3  # a proof saved earlier
 
 
-def test_a_key_that_never_signed_this_log_is_not_taken(database, path):
-    """The guard: without its line in the list of earlier keys, the old checkpoint is a stranger's."""
+def test_checkpoint_of_an_unlisted_earlier_key_is_rejected(database, path):
+    """Without its line in the list of earlier keys, the old key's checkpoint is untrusted."""
     db.run(add, ACT)
     db.run(sign, ACT, key=load_or_make_signer(path, ORIGIN))
-    new = changed(path)
+    new = rotate(path)
     path.with_name(keys.EARLIER_KEYS_FILE).write_text("")
     path.with_name(PREVIOUS_SEED_FILE).unlink()
-    stranger = load_or_make_signer(path, ORIGIN)
-    assert stranger.verifier == new.verifier
+    unlisted = load_or_make_signer(path, ORIGIN)
+    assert unlisted.verifier == new.verifier
     with pytest.raises(log.LogInconsistentError):
-        db.read(lambda s, _a: log.require_consistent(s, stranger), ACT)
-    assert not check(stranger).is_sound
+        db.read(lambda s, _a: log.require_consistent(s, unlisted), ACT)
+    assert not check(unlisted).is_sound
 
 
-def test_no_more_than_two_sign(path):
+def test_log_key_cannot_be_rotated_again_until_the_previous_key_is_removed(path):
     first = load_or_make_signer(path, ORIGIN)
-    second = changed(path)
+    second = rotate(path)
     with pytest.raises(NoteError, match=r"log\.seed\.before"):
-        changed(path)
+        rotate(path)
     path.with_name(PREVIOUS_SEED_FILE).unlink()
-    third = changed(path)
+    third = rotate(path)
     assert third.verifiers == (third.verifier, first.verifier, second.verifier)
 
 
-def test_a_change_that_is_cut_off_is_begun_again(path, monkeypatch):
+def test_interrupted_log_key_rotation_keeps_the_old_key_and_can_be_retried(path, monkeypatch):
     old, write = load_or_make_signer(path, ORIGIN), keys.write_file_atomically
 
-    def cut_off(at, data, mode, *, replace):
+    def interrupted_write(at, data, mode, *, replace):
         if at == path:
             raise KeyboardInterrupt
         write(at, data, mode, replace=replace)
 
-    monkeypatch.setattr(keys, "write_file_atomically", cut_off)
+    monkeypatch.setattr(keys, "write_file_atomically", interrupted_write)
     with pytest.raises(KeyboardInterrupt):
-        changed(path)
+        rotate(path)
     monkeypatch.undo()
-    still = load_or_make_signer(path, ORIGIN)
-    assert (still.verifiers, still.beside) == ((old.verifier,), None)
-    assert changed(path).verifiers[1:] == (old.verifier,)
+    reloaded = load_or_make_signer(path, ORIGIN)
+    assert (reloaded.verifiers, reloaded.beside) == ((old.verifier,), None)
+    assert rotate(path).verifiers[1:] == (old.verifier,)

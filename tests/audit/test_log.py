@@ -1,4 +1,4 @@
-"""The log on a real database: gap-free, atomic with the change, and never signed twice over."""
+"""The log on a real database: no gaps, atomic with the change, and never signed for two histories."""
 
 import base64
 import json
@@ -52,15 +52,19 @@ def proof(kind, subject):
     return db.read(lambda session, _act: log.find_inclusion_proof(session, kind, subject), ACT)
 
 
-def test_an_entry_is_what_was_said(database):
+def test_log_entry_stores_its_fields_and_hashes_the_person_id(database):
     act = make_act(Role.signatory, at=AT, member_id="m")
     db.run(lambda s, a: log.append(s, a, "letters:letter:issued", "abc", {"x": "髙橋", "n": 1}), act)
     (entry,) = all_entries()
     assert (entry.position, entry.kind, entry.subject, entry.at) == (0, "letters:letter:issued", "abc", AT)
     assert json.loads(entry.data) == {
-        "v": 1, "kind": "letters:letter:issued", "at": "2026-11-21T03:04:05.678901Z", "subject": "abc",
-        "person": entry.content["person"], "payload": {"x": "髙橋", "n": 1},
-    }  # fmt: skip
+        "v": 1,
+        "kind": "letters:letter:issued",
+        "at": "2026-11-21T03:04:05.678901Z",
+        "subject": "abc",
+        "person": entry.content["person"],
+        "payload": {"x": "髙橋", "n": 1},
+    }
     assert db.read(lambda s, _a: log.find_opening(s, entry.kind, "abc"), ACT) is None
     assert act.person_id not in entry.data.decode()
     with database.readers() as session:
@@ -69,13 +73,13 @@ def test_an_entry_is_what_was_said(database):
     assert entry.leaf == merkle.leaf_hash(entry.data)
 
 
-def test_the_systems_own_entries_name_nobody(database):
+def test_system_log_entries_have_no_person(database):
     db.run(add, ACT)
     assert all_entries()[0].content["person"] is None
 
 
 @pytest.mark.asvs("2.3.3")
-def test_positions_have_no_gaps_and_a_failed_use_case_leaves_nothing(database, key):
+def test_rolled_back_transaction_leaves_no_entries_or_position_gaps(database, key):
     def fails(session, act):
         add(session, act, count=3)
         session.flush()
@@ -89,29 +93,29 @@ def test_positions_have_no_gaps_and_a_failed_use_case_leaves_nothing(database, k
     assert check(key).is_sound
 
 
-def test_many_at_once_are_all_there_once(database, key):
-    gate = threading.Barrier(8)
+def test_concurrent_appends_are_each_stored_once_without_gaps(database, key):
+    barrier = threading.Barrier(8)
 
     def work(thread):
-        gate.wait()
+        barrier.wait()
         for n in range(5):
             db.run(add, ACT, count=2, subject=f"t{thread}-{n}-")
 
     threads = [threading.Thread(target=work, args=(n,)) for n in range(8)]
     [t.start() for t in threads]
     [t.join() for t in threads]
-    found = all_entries()
-    assert [e.position for e in found] == list(range(80))
-    assert len({e.subject for e in found}) == 80
+    entries = all_entries()
+    assert [e.position for e in entries] == list(range(80))
+    assert len({e.subject for e in entries}) == 80
     assert check(key) == integrity.LogCheck(80, 0, ())
 
 
-def test_order_in_a_transaction_is_the_order_of_saying(database):
+def test_entries_of_one_transaction_keep_their_append_order(database):
     db.run(add, ACT, count=40)
     assert [e.subject for e in all_entries()] == [f"s{n}" for n in range(40)]
 
 
-def test_the_payload_is_taken_when_it_is_said(database):
+def test_log_payload_is_copied_at_append_time(database):
     def use_case(session, act):
         payload = {"n": 1}
         log.append(session, act, "a:b:c", "x", payload)
@@ -123,16 +127,22 @@ def test_the_payload_is_taken_when_it_is_said(database):
 
 @pytest.mark.parametrize(
     ("kind", "subject", "payload"),
-    [("letters", "s", {}), ("a:b", "s", {}), ("A:b:c", "s", {}), ("a:b:c", "", {}), ("a:b:c", "s" * 65, {}),
-     ("a:b:c", "s", {"x": "あ" * 22_000})],
-)  # fmt: skip
-def test_what_cannot_be_an_entry(database, kind, subject, payload):
-    with pytest.raises(ValueError):
+    [
+        ("letters", "s", {}),
+        ("a:b", "s", {}),
+        ("A:b:c", "s", {}),
+        ("a:b:c", "", {}),
+        ("a:b:c", "s" * 65, {}),
+        ("a:b:c", "s", {"x": "あ" * 22_000}),
+    ],
+)
+def test_entry_with_invalid_kind_subject_or_size_is_rejected(database, kind, subject, payload):
+    with pytest.raises(ValueError, match=r"is not of the form|at most"):
         db.run(lambda s, a: log.append(s, a, kind, subject, payload), ACT)
     assert all_entries() == ()
 
 
-def test_longest_entry(database):
+def test_log_entry_is_limited_to_65535_bytes(database):
     empty = 0
 
     def use_case(session, act, length):
@@ -149,7 +159,7 @@ def test_longest_entry(database):
 @pytest.mark.parametrize("table", ["log_entry", "log_node", "log_checkpoint"])
 @pytest.mark.parametrize("verb", ["DELETE FROM {}", "UPDATE {} SET {}={}"])
 @pytest.mark.asvs("16.4.2")
-def test_nothing_can_be_changed_afterwards(database, key, table, verb):
+def test_log_tables_reject_update_and_delete(database, key, table, verb):
     db.run(add, ACT)
     db.run(sign, ACT, key=key)
     column = {"log_entry": "subject", "log_node": "hash", "log_checkpoint": "text"}[table]
@@ -157,30 +167,30 @@ def test_nothing_can_be_changed_afterwards(database, key, table, verb):
         connection.exec_driver_sql(verb.format(table, column, column))
 
 
-def test_checkpoint_and_proof_convince_a_stranger(database, key):
+def test_inclusion_proofs_verify_and_exist_only_up_to_the_checkpoint(database, key):
     for n in range(7):
         db.run(add, ACT, count=n, start=n * 10)
     signed = db.run(sign, ACT, key=key)
     db.run(add, ACT, count=4, start=100)  # after the checkpoint
     for entry in all_entries():
-        found = proof(entry.kind, entry.subject)
+        inclusion = proof(entry.kind, entry.subject)
         if entry.position >= signed.size:
-            assert found is None
+            assert inclusion is None
             continue
-        again = TlogProof.parse(found.text())
-        assert again.extra == entry.data
-        assert again.verify(merkle.leaf_hash(again.extra), key.verifier).size == signed.size
+        parsed = TlogProof.parse(inclusion.text())
+        assert parsed.extra == entry.data
+        assert parsed.verify(merkle.leaf_hash(parsed.extra), key.verifier).size == signed.size
     assert proof("no:such:thing", "s0") is None
 
 
-def test_the_latest_of_several_entries_is_proved(database, key):
+def test_inclusion_proof_is_for_the_latest_matching_entry(database, key):
     for n in range(3):
         db.run(lambda s, a, n=n: log.append(s, a, "letters:letter:issued", "same", {"n": n}), ACT)
     db.run(sign, ACT, key=key)
     assert json.loads(proof("letters:letter:issued", "same").extra)["payload"] == {"n": 2}
 
 
-def test_signing_twice_gives_the_same(database, key):
+def test_signing_an_unchanged_log_returns_the_same_checkpoint(database, key):
     db.run(add, ACT, count=3)
     first = db.run(sign, ACT, key=key)
     assert db.run(sign, system_actor(AT + timedelta(days=1)), key=key) == first
@@ -199,7 +209,7 @@ def test_an_empty_log_can_be_signed_and_grows_from_there(database, key):
     assert check(key) == integrity.LogCheck(3, 2, ())
 
 
-def test_entries_of_the_same_transaction_are_not_signed_yet(database, key):
+def test_checkpoint_excludes_entries_of_its_own_transaction(database, key):
     def both(session, act):
         add(session, act)
         return log.sign_checkpoint(session, act, key)
@@ -208,7 +218,7 @@ def test_entries_of_the_same_transaction_are_not_signed_yet(database, key):
     assert db.run(sign, ACT, key=key).size == 1
 
 
-def test_a_crash_after_signing_gives_the_same_signature_again(database, key):
+def test_checkpoint_signed_after_a_crash_equals_the_one_saved_before(database, key):
     db.run(add, ACT, count=3)
 
     def crash(session, act):
@@ -221,23 +231,23 @@ def test_a_crash_after_signing_gives_the_same_signature_again(database, key):
     assert db.run(sign, ACT, key=key).text == remembered
 
 
-def start(key):
+def run_startup_check(key):
     db.read(lambda session, _act: log.require_consistent(session, key), ACT)
 
 
-def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
+def test_database_behind_or_forked_from_the_signed_checkpoint_is_rejected(database, key, tmp_path):
     db.run(add, ACT, count=5)
     db.run(sign, ACT, key=key)
-    start(key)
+    run_startup_check(key)
     fresh = db.Database(f"sqlite:///{tmp_path / 'old.db'}")  # an old copy: no entries yet
     with fresh.write.begin() as connection:
         db.Base.metadata.create_all(connection, tables=TABLES)
     db.set_database(fresh)
     with pytest.raises(log.LogInconsistentError, match="has 0 entries, but a signed checkpoint covers 5"):
-        start(key)
-    db.run(add, ACT, count=5, start=50)  # as many, but another history
+        run_startup_check(key)
+    db.run(add, ACT, count=5, start=50)  # same size, different history
     with pytest.raises(log.LogInconsistentError, match="does not match the signed checkpoint"):
-        start(key)
+        run_startup_check(key)
     db.run(add, ACT, count=3)
     with pytest.raises(log.LogInconsistentError, match="does not match the signed checkpoint"):
         db.run(sign, ACT, key=key)
@@ -247,29 +257,35 @@ def test_a_database_that_is_behind_is_refused(database, key, tmp_path):
     fresh.dispose()
 
 
-@pytest.mark.parametrize("during", ["portal.audit.keys.LogKey.last", "portal.audit.log.get_latest_checkpoint",
-                                    "portal.audit.integrity._count_problems"])  # fmt: skip
-def test_a_log_that_others_write_and_sign_meanwhile_is_sound(database, key, monkeypatch, during):
-    """A node that starts, ``/readyz`` and ``portal doctor`` look while the portal is at work."""
-    step, looker = pkgutil.resolve_name(during), threading.current_thread()
+@pytest.mark.parametrize(
+    "during",
+    [
+        "portal.audit.keys.LogKey.last",
+        "portal.audit.log.get_latest_checkpoint",
+        "portal.audit.integrity._count_problems",
+    ],
+)
+def test_log_checks_pass_during_concurrent_appends_and_signing(database, key, monkeypatch, during):
+    """Start-up, ``/readyz`` and ``portal doctor`` check the log while the portal is running."""
+    step, checking_thread = pkgutil.resolve_name(during), threading.current_thread()
 
-    def go_on():
+    def append_and_sign():
         db.run(add, ACT)
         db.run(sign, ACT, key=key)
 
-    def overtaken(*given):
-        if threading.current_thread() is looker:
+    def interleaved(*args):
+        if threading.current_thread() is checking_thread:
             with ThreadPoolExecutor(1) as other:
-                other.submit(go_on).result()
-        return step(*given)
+                other.submit(append_and_sign).result()
+        return step(*args)
 
-    go_on()
-    monkeypatch.setattr(during, overtaken)
-    start(key)
+    append_and_sign()
+    monkeypatch.setattr(during, interleaved)
+    run_startup_check(key)
     assert check(key).problems == ()
 
 
-def test_another_key_is_refused(database, key, tmp_path):
+def test_signing_the_log_with_an_unknown_key_is_rejected(database, key, tmp_path):
     db.run(add, ACT)
     db.run(sign, ACT, key=key)
     other = load_or_make_signer(tmp_path / "other" / "log.key", key.origin)
@@ -278,7 +294,7 @@ def test_another_key_is_refused(database, key, tmp_path):
 
 
 def forge(database, *statements):
-    """Do what only somebody with the database's password can: without the triggers."""
+    """Drop the append-only triggers and run *statements*, as someone with the database password could."""
     with database.write.begin() as connection:
         for name in ("log_entry", "log_node", "log_checkpoint"):
             for verb in ("update", "delete"):
@@ -305,17 +321,17 @@ def forge(database, *statements):
         ("UPDATE log_entry SET at = (SELECT at FROM log_entry WHERE position = 0) WHERE position = 3", "Entry 3 does not match its database row"),
     ],
 )  # fmt: skip
-def test_the_recheck_finds_what_was_changed(database, key, statement, problem):
+def test_integrity_check_detects_tampering_with_log_tables(database, key, statement, problem):
     for n in range(7):
         db.run(add, make_act(Role.counsel, at=AT + timedelta(seconds=n)), start=n)
     db.run(sign, ACT, key=key)
     assert check(key) == integrity.LogCheck(7, 1, ())
     forge(database, statement)
-    found = [str(p) for p in check(key).problems]
-    assert any(problem in p for p in found), found
+    problems = [str(p) for p in check(key).problems]
+    assert any(problem in p for p in problems), problems
 
 
-def test_pages_of_entries(database):
+def test_log_entries_are_paginated_filtered_and_hidden_from_members(database):
     db.run(add, ACT, count=30)
     db.run(add, ACT, count=5, kind="a:b:c", subject="x")
     page = db.read(log.list_log_entries, AUDITOR, limit=20)
@@ -331,20 +347,20 @@ def test_pages_of_entries(database):
         db.read(log.list_log_entries, make_act(Role.signatory, member_id="m"))
 
 
-def test_key_file(tmp_path):
+def test_key_file_is_created_once_with_private_mode_and_validated_on_load(tmp_path):
     path = tmp_path / "keys" / "log.key"
-    made = []
+    vkeys = []
     threads = [
-        threading.Thread(target=lambda: made.append(load_or_make_signer(path, "o.example").vkey))
+        threading.Thread(target=lambda: vkeys.append(load_or_make_signer(path, "o.example").vkey))
         for _ in range(12)
     ]
     [t.start() for t in threads]
     [t.join() for t in threads]
-    assert len(made) == 12
-    assert len(set(made)) == 1
+    assert len(vkeys) == 12
+    assert len(set(vkeys)) == 1
     assert path.stat().st_mode & 0o777 == 0o600
     assert [p.name for p in path.parent.iterdir()] == ["log.key"]
-    assert base64.b64decode(made[0].split("+", 2)[2])[0] == 1
+    assert base64.b64decode(vkeys[0].split("+", 2)[2])[0] == 1
     path.write_text("zz")
     with pytest.raises(NoteError, match="64 hexadecimal"):
         load_or_make_signer(path, "o.example")

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from portal.audit import merkle
 from portal.config import ROOT
 
-# --- the definition of RFC 6962 §2.1, written down as it stands -----------------------------------
+# --- the definition of RFC 6962 §2.1, transcribed literally --- -----------------------------------
 
 
 def split(n):
@@ -50,7 +50,7 @@ def subproof(m, entries, whole):
 
 
 class Store:
-    """Complete subtrees as the log's table keeps them; counts what is read."""
+    """Store complete subtrees as the log's table does, and count reads."""
 
     def __init__(self, entries):
         self.nodes, self.reads = {}, 0
@@ -74,14 +74,14 @@ entries_of = st.lists(st.binary(max_size=8), max_size=70)
 
 
 @given(entries_of)
-def test_root_is_the_definition(entries):
+def test_merkle_root_matches_rfc_6962(entries):
     store = Store(entries)
     for size in range(len(entries) + 1):
         assert merkle.compute_root(size, store) == mth(entries[:size])
 
 
 @given(entries_of.filter(bool), st.data())
-def test_inclusion_is_the_definition_and_verifies(entries, data):
+def test_inclusion_proof_matches_rfc_6962_and_fails_if_altered(entries, data):
     store, size = Store(entries), len(entries)
     index = data.draw(st.integers(0, size - 1))
     proof = merkle.prove_inclusion(index, size, store)
@@ -97,16 +97,16 @@ def test_inclusion_is_the_definition_and_verifies(entries, data):
     ):
         assert not merkle.verify_inclusion(*wrong)
     if proof:
-        place = data.draw(st.integers(0, len(proof) - 1))
-        assert not merkle.verify_inclusion(index, size, leaf, proof[:place] + proof[place + 1 :], root)
-        bad = bytes([proof[place][0] ^ 1]) + proof[place][1:]
+        position = data.draw(st.integers(0, len(proof) - 1))
+        assert not merkle.verify_inclusion(index, size, leaf, proof[:position] + proof[position + 1 :], root)
+        bad = bytes([proof[position][0] ^ 1]) + proof[position][1:]
         assert not merkle.verify_inclusion(
-            index, size, leaf, [*proof[:place], bad, *proof[place + 1 :]], root
+            index, size, leaf, [*proof[:position], bad, *proof[position + 1 :]], root
         )
 
 
 @given(entries_of.filter(bool), st.data())
-def test_consistency_is_the_definition_and_verifies(entries, data):
+def test_consistency_proof_matches_rfc_6962_and_fails_if_altered(entries, data):
     store, new = Store(entries), len(entries)
     old = data.draw(st.integers(1, new))
     proof = merkle.prove_consistency(old, new, store)
@@ -123,21 +123,21 @@ def test_consistency_is_the_definition_and_verifies(entries, data):
 
 
 @pytest.mark.parametrize(("old", "new"), [(0, 5), (6, 5), (-1, 5)])
-def test_no_consistency_proof_of_nothing(old, new):
+def test_consistency_proof_for_invalid_sizes_is_rejected(old, new):
     with pytest.raises(ValueError, match="consistency"):
         merkle.prove_consistency(old, new, Store([b"x"] * 5))
     assert not merkle.verify_consistency(old, new, merkle.EMPTY_ROOT, merkle.EMPTY_ROOT, [])
 
 
 @pytest.mark.parametrize(("index", "size"), [(5, 5), (-1, 5), (0, 0)])
-def test_no_inclusion_proof_of_a_leaf_that_is_not_there(index, size):
+def test_inclusion_proof_for_out_of_range_leaf_is_rejected(index, size):
     with pytest.raises(ValueError, match="leaf"):
         merkle.prove_inclusion(index, size, Store([b"x"] * 5))
 
 
 @pytest.mark.parametrize("size", [1_000_000, 999_999, 1 << 20, (1 << 20) + 1])
 def test_a_proof_in_a_million_entries_reads_few_hashes(size):
-    for act in (
+    for prove in (
         lambda r: merkle.prove_inclusion(size // 3, size, r),
         lambda r: merkle.prove_consistency(size // 3, size, r),
     ):
@@ -148,7 +148,7 @@ def test_a_proof_in_a_million_entries_reads_few_hashes(size):
             reads.append((level, index))
             return sha256(f"{level}/{index}".encode()).digest()
 
-        act(read)
+        prove(read)
         assert len(reads) <= 40
     assert len(merkle.get_frontier(size)) <= 20
 
@@ -163,25 +163,33 @@ def vectors(kind):
 
 
 @pytest.mark.shared
-def test_all_vectors_are_there():
+def test_all_196_published_merkle_vectors_are_present():
     assert len(vectors("inclusion")) + len(vectors("consistency")) == 196
 
 
 @pytest.mark.shared
 @pytest.mark.parametrize("file", vectors("inclusion"), ids=lambda f: "-".join(f.parts[-2:]))
-def test_inclusion_vector(file):
-    v = json.loads(file.read_text())
-    good = merkle.verify_inclusion(
-        v["leafIdx"], v["treeSize"], b64(v["leafHash"]), [b64(h) for h in v["proof"] or ()], b64(v["root"])
+def test_inclusion_verification_matches_published_vector(file):
+    vector = json.loads(file.read_text())
+    is_valid = merkle.verify_inclusion(
+        vector["leafIdx"],
+        vector["treeSize"],
+        b64(vector["leafHash"]),
+        [b64(h) for h in vector["proof"] or ()],
+        b64(vector["root"]),
     )
-    assert good is not v["wantErr"], v["desc"]
+    assert is_valid is not vector["wantErr"], vector["desc"]
 
 
 @pytest.mark.shared
 @pytest.mark.parametrize("file", vectors("consistency"), ids=lambda f: "-".join(f.parts[-2:]))
-def test_consistency_vector(file):
-    v = json.loads(file.read_text())
-    good = merkle.verify_consistency(
-        v["size1"], v["size2"], b64(v["root1"]), b64(v["root2"]), [b64(h) for h in v["proof"] or ()]
+def test_consistency_verification_matches_published_vector(file):
+    vector = json.loads(file.read_text())
+    is_valid = merkle.verify_consistency(
+        vector["size1"],
+        vector["size2"],
+        b64(vector["root1"]),
+        b64(vector["root2"]),
+        [b64(h) for h in vector["proof"] or ()],
     )
-    assert good is not v["wantErr"], v["desc"]
+    assert is_valid is not vector["wantErr"], vector["desc"]

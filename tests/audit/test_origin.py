@@ -1,4 +1,4 @@
-"""The log's name is settled once, whatever address the portal moves to."""
+"""The log's origin is fixed once, even if the portal's URL changes."""
 
 from pathlib import Path
 
@@ -8,7 +8,7 @@ from portal.audit.keys import load_or_make_signer, resolve_log_origin
 from portal.audit.signed_note import NoteError, sign_checkpoint
 
 
-def opened(folder: Path, wanted: str, *, insisted: bool = False):
+def load_key(folder: Path, wanted: str, *, insisted: bool = False):
     seed = folder / "log.seed"
     return load_or_make_signer(seed, resolve_log_origin(seed, wanted, insisted=insisted))
 
@@ -17,38 +17,38 @@ def sign(key) -> None:
     key.remember(sign_checkpoint(key.signer, 0, b"\0" * 32))
 
 
-def test_the_first_start_settles_it(tmp_path):
-    sign(opened(tmp_path, "localhost:8000/log"))
-    moved = opened(tmp_path, "localhost:8001/log")
+def test_log_origin_is_unchanged_when_the_portal_url_changes(tmp_path):
+    sign(load_key(tmp_path, "localhost:8000/log"))
+    moved = load_key(tmp_path, "localhost:8001/log")
     assert moved.origin == "localhost:8000/log"
     assert moved.last() is not None
 
 
-def test_an_installation_from_before_the_file_keeps_its_name(tmp_path):
+def test_installation_without_an_origin_file_keeps_its_log_origin(tmp_path):
     sign(load_or_make_signer(tmp_path / "log.seed", "old.example/log"))
-    assert opened(tmp_path, "new.example/log").origin == "old.example/log"
+    assert load_key(tmp_path, "new.example/log").origin == "old.example/log"
     assert (tmp_path / "log.origin").read_text() == "old.example/log\n"
 
 
-def test_until_something_is_signed_a_name_may_be_given(tmp_path):
-    opened(tmp_path, "localhost:8000/log")
-    given = opened(tmp_path, "log.association.example", insisted=True)
-    assert given.origin == "log.association.example"
-    sign(given)
-    assert opened(tmp_path, "localhost:8000/log").origin == "log.association.example"
-    assert opened(tmp_path, "log.association.example", insisted=True).origin == "log.association.example"
+def test_log_origin_can_be_overridden_before_the_first_checkpoint(tmp_path):
+    load_key(tmp_path, "localhost:8000/log")
+    overridden = load_key(tmp_path, "log.association.example", insisted=True)
+    assert overridden.origin == "log.association.example"
+    sign(overridden)
+    assert load_key(tmp_path, "localhost:8000/log").origin == "log.association.example"
+    assert load_key(tmp_path, "log.association.example", insisted=True).origin == "log.association.example"
 
 
 @pytest.mark.parametrize(
     ("wanted", "insisted"), [("other.example", True), ("localhost:8000/log/rehearsal", False)]
 )
-def test_what_contradicts_a_signature_is_refused(tmp_path, wanted, insisted):
-    sign(opened(tmp_path, "localhost:8000/log"))
+def test_origin_that_conflicts_with_a_signed_checkpoint_is_rejected(tmp_path, wanted, insisted):
+    sign(load_key(tmp_path, "localhost:8000/log"))
     with pytest.raises(NoteError, match="localhost:8000/log"):
-        opened(tmp_path, wanted, insisted=insisted)
-    assert opened(tmp_path, "localhost:8001/log").last() is not None
+        load_key(tmp_path, wanted, insisted=insisted)
+    assert load_key(tmp_path, "localhost:8001/log").last() is not None
 
 
-def test_a_rehearsal_before_the_first_signature_is_marked(tmp_path):
-    opened(tmp_path, "localhost:8000/log")
-    assert opened(tmp_path, "localhost:8000/log/rehearsal").origin == "localhost:8000/log/rehearsal"
+def test_rehearsal_origin_is_adopted_before_the_first_checkpoint(tmp_path):
+    load_key(tmp_path, "localhost:8000/log")
+    assert load_key(tmp_path, "localhost:8000/log/rehearsal").origin == "localhost:8000/log/rehearsal"

@@ -45,7 +45,7 @@ def proof_of(index, entries=ENTRIES, extra=True):
     return TlogProof(index, hashes, note, entries[index] if extra else None)
 
 
-def test_the_specification_example():
+def test_signed_note_example_from_the_specification_verifies():
     verifier = Verifier.parse(VKEY)
     assert verifier.vkey == VKEY
     assert verify_note(NOTE, [verifier]) == "This is an example message.\n"
@@ -54,32 +54,40 @@ def test_the_specification_example():
 @pytest.mark.parametrize(
     "vkey",
     [
-        "", "example.com/foo", "example.com/foo+530d903a", VKEY.replace("530d903a", "530d903b"),
-        VKEY.replace("530d903a", "530D903A"), VKEY.replace("example.com/foo", "example.com/fop"),
-        VKEY.replace("example.com/foo", "exa mple"), VKEY.replace("+Ae", "+Be"), VKEY[:-1], VKEY + "=", " " + VKEY,
+        "",
+        "example.com/foo",
+        "example.com/foo+530d903a",
+        VKEY.replace("530d903a", "530d903b"),
+        VKEY.replace("530d903a", "530D903A"),
+        VKEY.replace("example.com/foo", "example.com/fop"),
+        VKEY.replace("example.com/foo", "exa mple"),
+        VKEY.replace("+Ae", "+Be"),
+        VKEY[:-1],
+        VKEY + "=",
+        " " + VKEY,
         "+530d903a+AekyeRrm56hApGFkyQR4ZCbV54Id2LKaANYcrnKv3U2k",
     ],
-)  # fmt: skip
-def test_bad_verifier_keys_are_refused(vkey):
+)
+def test_malformed_verifier_key_is_rejected(vkey):
     with pytest.raises(NoteError):
         Verifier.parse(vkey)
 
 
 @pytest.mark.parametrize("name", ["", "a b", "a+b", "a\u3000b", "a\nb", "a\x7f\x00b"])
-def test_bad_names_are_refused(name):
+def test_invalid_signer_name_is_rejected(name):
     with pytest.raises(NoteError):
         Signer(name, b"\x07" * 32)
 
 
 @given(st.text(st.characters(min_codepoint=0x20, exclude_categories=["Cs"]) | st.just("\n")))
-def test_round_trip(text):
+def test_signed_note_verifies_only_with_its_signers_key(text):
     note = SIGNER.sign(text + "\n")
     assert verify_note(note, [OTHER.verifier, SIGNER.verifier]) == text + "\n"
     with pytest.raises(NoteError, match="not signed with a known key"):
         verify_note(note, [OTHER.verifier])
 
 
-def test_other_signatures_are_passed_over_and_a_wrong_one_of_ours_is_not():
+def test_unknown_signatures_are_ignored_but_an_invalid_known_one_is_rejected():
     ours, theirs = SIGNER.sign("text\n"), OTHER.sign("text\n")
     both = ours + theirs.split("\n\n")[1]
     assert verify_note(both, [SIGNER.verifier]) == "text\n"
@@ -91,7 +99,7 @@ def test_other_signatures_are_passed_over_and_a_wrong_one_of_ours_is_not():
 
 
 @pytest.mark.parametrize("text", ["", "no end", "tab\tbed\n", "nul\x00\n", "cr\r\n"])
-def test_texts_that_cannot_be_signed(text):
+def test_text_with_control_characters_or_no_final_newline_cannot_be_signed(text):
     with pytest.raises(NoteError):
         SIGNER.sign(text)
 
@@ -107,7 +115,7 @@ LINE = SIGNER.sign("text\n").split("\n\n")[1]
         "text\n\n— a AAAA\n", "text\n\n" + LINE * 33, "text" + LINE, "\ud800\n\n" + LINE, "x" * 1_000_001 + "\n\n" + LINE,
     ],
 )  # fmt: skip
-def test_malformed_notes_are_refused(note):
+def test_malformed_note_is_rejected(note):
     with pytest.raises(NoteError):
         verify_note(note, [SIGNER.verifier])
 
@@ -130,12 +138,12 @@ def test_checkpoint_round_trip():
         f"o\n99999999999999999999\n{ROOT}\n", f"o\n7\n{ROOT[:-2]}F=\n", f"o\n7\r\n{ROOT}\n",
     ],
 )  # fmt: skip
-def test_malformed_checkpoints_are_refused(text):
+def test_malformed_checkpoint_is_rejected(text):
     with pytest.raises(NoteError):
         Checkpoint.parse(text)
 
 
-def test_a_checkpoint_of_another_origin_is_refused():
+def test_checkpoint_of_another_origin_is_rejected():
     note = SIGNER.sign(Checkpoint("other.example", 7, b"r" * 32).text())
     with pytest.raises(NoteError, match="different log"):
         verify_checkpoint(note, SIGNER.verifier)
@@ -146,16 +154,16 @@ def test_a_checkpoint_of_another_origin_is_refused():
 def test_proof_round_trip(size, extra):
     for index in range(size):
         proof = proof_of(index, ENTRIES[:size], extra)
-        again = TlogProof.parse(proof.text())
-        assert again == proof
-        assert again.verify(merkle.leaf_hash(ENTRIES[index]), SIGNER.verifier).size == size
+        parsed = TlogProof.parse(proof.text())
+        assert parsed == proof
+        assert parsed.verify(merkle.leaf_hash(ENTRIES[index]), SIGNER.verifier).size == size
         with pytest.raises(NoteError, match="does not link the entry"):
-            again.verify(merkle.leaf_hash(b"not logged"), SIGNER.verifier)
+            parsed.verify(merkle.leaf_hash(b"not logged"), SIGNER.verifier)
         with pytest.raises(NoteError, match="not signed"):
-            again.verify(merkle.leaf_hash(ENTRIES[index]), OTHER.verifier)
+            parsed.verify(merkle.leaf_hash(ENTRIES[index]), OTHER.verifier)
 
 
-def test_the_text_is_the_format_of_the_specification():
+def test_proof_text_follows_the_tlog_proof_format():
     lines = proof_of(3).text().split("\n")
     assert lines[0] == "c2sp.org/tlog-proof@v1"
     assert lines[1] == "extra " + base64.b64encode(ENTRIES[3]).decode()
@@ -170,23 +178,34 @@ GOOD = proof_of(3).text()
 @pytest.mark.parametrize(
     "text",
     [
-        "", GOOD[1:], GOOD.replace("@v1", "@v2"), GOOD.replace("index 3", "index 03"), GOOD.replace("index 3\n", ""),
-        GOOD.replace("index 3", "index -3"), GOOD.replace("index 3", "Index 3"), GOOD.replace("extra ", "extra  "),
-        GOOD.replace("extra ", "extra !"), GOOD.replace("\n", "\r\n"), GOOD[:-1], GOOD + "\n", GOOD.replace("\n\n", "\n"),
-        GOOD.replace("index 3", "index 3\nindex 3"), GOOD.replace("index 3\n", "index 3\n" + ("A" * 43 + "=\n") * 60),
+        "",
+        GOOD[1:],
+        GOOD.replace("@v1", "@v2"),
+        GOOD.replace("index 3", "index 03"),
+        GOOD.replace("index 3\n", ""),
+        GOOD.replace("index 3", "index -3"),
+        GOOD.replace("index 3", "Index 3"),
+        GOOD.replace("extra ", "extra  "),
+        GOOD.replace("extra ", "extra !"),
+        GOOD.replace("\n", "\r\n"),
+        GOOD[:-1],
+        GOOD + "\n",
+        GOOD.replace("\n\n", "\n"),
+        GOOD.replace("index 3", "index 3\nindex 3"),
+        GOOD.replace("index 3\n", "index 3\n" + ("A" * 43 + "=\n") * 60),
         GOOD.replace("index 3\n", "index 3\nAAAA\n"),
     ],
-)  # fmt: skip
-def test_malformed_proofs_are_refused(text):
+)
+def test_malformed_proof_is_rejected(text):
     with pytest.raises(NoteError):
         TlogProof.parse(text)
 
 
 @given(st.integers(0, len(GOOD) - 1), st.characters(codec="utf-8"))
-def test_any_one_character_changed_is_refused(place, character):
-    """Any change but to the opaque extra line, which the reader hashes himself, breaks the proof."""
-    assume(GOOD[place] != character)
-    changed = GOOD[:place] + character + GOOD[place + 1 :]
+def test_proof_with_any_character_changed_is_rejected(position, character):
+    """This includes the opaque extra line, because the verifier hashes it to get the leaf."""
+    assume(GOOD[position] != character)
+    changed = GOOD[:position] + character + GOOD[position + 1 :]
 
     def check():
         proof = TlogProof.parse(changed)
@@ -196,13 +215,13 @@ def test_any_one_character_changed_is_refused(place, character):
         check()
 
 
-def test_errors_say_why_in_a_sentence():
+def test_proof_parse_error_names_the_expected_format():
     with pytest.raises(NoteError) as caught:
         TlogProof.parse("nonsense")
     assert "c2sp.org/tlog-proof@v1" in str(caught.value.sentence)
     assert isinstance(caught.value, ValueError)
 
 
-def test_key_id_is_the_recommended_one():
+def test_key_id_follows_the_signed_note_specification():
     key = SIGNER.verifier.public_key
     assert SIGNER.verifier.key_id == sha256(SIGNER.name.encode() + b"\n\x01" + key).digest()[:4]

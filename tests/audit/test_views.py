@@ -1,4 +1,4 @@
-"""The log as a stranger fetches it: checkpoint, proofs, entries, tiles (C2SP tlog-tiles)."""
+"""The public log endpoints: checkpoint, proofs, entries and tiles (C2SP tlog-tiles)."""
 
 from hashlib import sha256
 from pathlib import Path
@@ -25,7 +25,7 @@ def node(left: bytes, right: bytes) -> bytes:
 
 
 def tree(hashes: list[bytes]) -> bytes:
-    """RFC 6962 section 2.1, once more and the slow way."""
+    """Compute the root naively, following RFC 6962 section 2.1."""
     if len(hashes) == 1:
         return hashes[0]
     half = 1
@@ -60,11 +60,13 @@ def client(database: db.Database, key: keys.LogKey) -> FlaskClient:
     return app.test_client()
 
 
-def test_checkpoint(client: FlaskClient, key: keys.LogKey) -> None:
-    answer = client.get("/log/checkpoint")
-    assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"
-    assert answer.headers["Cache-Control"] == "no-store"
-    assert verify_checkpoint(answer.text, key.verifier).size == ENTRIES
+def test_checkpoint_and_key_are_served_and_the_checkpoint_is_not_cached(
+    client: FlaskClient, key: keys.LogKey
+) -> None:
+    response = client.get("/log/checkpoint")
+    assert response.headers["Content-Type"] == "text/plain; charset=utf-8"
+    assert response.headers["Cache-Control"] == "no-store"
+    assert verify_checkpoint(response.text, key.verifier).size == ENTRIES
     assert client.get("/log/vkey").text.strip() == key.vkey
 
 
@@ -81,11 +83,11 @@ def test_proof_leads_from_the_entry_to_the_checkpoint(
 
 
 @pytest.mark.parametrize("position", [ENTRIES, ENTRIES + 2, ENTRIES + 3, 1 << 63, 1 << 80])
-def test_no_proof_beyond_the_checkpoint(client: FlaskClient, position: int) -> None:
+def test_proof_beyond_the_checkpoint_returns_404(client: FlaskClient, position: int) -> None:
     assert client.get(f"/log/proof/{position}").status_code == 404
 
 
-def test_entry_that_is_not_there(client: FlaskClient) -> None:
+def test_entry_beyond_the_log_returns_404(client: FlaskClient) -> None:
     assert client.get(f"/log/entry/{ENTRIES + 2}").status_code == 200
     assert client.get(f"/log/entry/{ENTRIES + 3}").status_code == 404
     assert client.get(f"/log/entry/{1 << 70}").status_code == 404
@@ -97,7 +99,7 @@ def hashes(data: bytes) -> list[bytes]:
 
 
 def test_tiles_rebuild_the_root(client: FlaskClient, key: keys.LogKey) -> None:
-    """A client with nothing but tiles and the checkpoint comes to the signed root."""
+    """A client can compute the signed root from the tiles alone."""
     first, second = (client.get(f"/log/tile/0/{name}") for name in ("000", "001"))
     assert first.headers["Content-Type"] == "application/octet-stream"
     assert "immutable" in first.headers["Cache-Control"]
@@ -110,7 +112,7 @@ def test_tiles_rebuild_the_root(client: FlaskClient, key: keys.LogKey) -> None:
     assert root == verify_checkpoint(client.get("/log/checkpoint").text, key.verifier).root
 
 
-def test_bundles_hash_to_the_tiles(client: FlaskClient) -> None:
+def test_entry_bundles_hash_to_the_leaf_tiles(client: FlaskClient) -> None:
     for name, width in (("000", 256), ("002.p/88", 88)):
         data = client.get(f"/log/tile/entries/{name}").data
         entries = []
@@ -119,7 +121,7 @@ def test_bundles_hash_to_the_tiles(client: FlaskClient) -> None:
             entries.append(data[2 : 2 + length])
             data = data[2 + length :]
         assert len(entries) == width
-        assert [sha256(b"\x00" + one).digest() for one in entries] == hashes(
+        assert [sha256(b"\x00" + entry).digest() for entry in entries] == hashes(
             client.get(f"/log/tile/0/{name}").data
         )
 
@@ -132,17 +134,17 @@ def test_bundles_hash_to_the_tiles(client: FlaskClient) -> None:
         "entries/002", "entries/002.p/89", "entries/x", "0/" + "x999/" * 8 + "999", "0/٠٠٠",
     ],
 )  # fmt: skip
-def test_what_is_no_tile(client: FlaskClient, path: str) -> None:
+def test_invalid_tile_path_returns_404(client: FlaskClient, path: str) -> None:
     assert client.get(f"/log/tile/{path}").status_code == 404
 
 
 @given(st.integers(0, 10**9), st.integers(1, 256))
-def test_every_tile_has_one_path(number: int, width: int) -> None:
+def test_tile_path_parses_to_its_offset_and_width(number: int, width: int) -> None:
     digits = str(number).zfill(-(-len(str(number)) // 3) * 3)
     groups = [digits[start : start + 3] for start in range(0, len(digits), 3)]
     path = "/".join([*(f"x{group}" for group in groups[:-1]), groups[-1]])
     assert views.parse_tile(path if width == 256 else f"{path}.p/{width}") == (number * 256, width)
 
 
-def test_example_of_the_specification() -> None:
+def test_tile_path_example_from_the_specification_is_parsed() -> None:
     assert views.parse_tile("x001/x234/067") == (1_234_067 * 256, 256)

@@ -16,16 +16,16 @@ from portal.audit.signed_note import NoteError, Verifier, verify_checkpoint
 class FakeWitness:
     """A witness server, used as a context manager.
 
-    ``ahead`` is its clock offset in seconds. ``instead`` overrides the status and body of every response.
+    ``clock_offset`` is its clock offset in seconds. ``instead`` overrides the status and body of every response.
     """
 
     def __init__(self, log_vkey, name="witness.example/w1", kind=4):
-        self.knows, self.name, self.kind = Verifier.parse(log_vkey), name, kind
+        self.log_verifier, self.name, self.kind = Verifier.parse(log_vkey), name, kind
         self.key = (Ed25519PrivateKey if kind == 4 else MLDSA44PrivateKey).generate()
         public = bytes([kind]) + self.key.public_key().public_bytes_raw()
         self.key_id = sha256(f"{name}\n".encode() + public).digest()[:4]
         self.vkey = f"{name}+{self.key_id.hex()}+{b64encode(public).decode()}"
-        self.size, self.root, self.ahead, self.instead = 0, b"", 0, None
+        self.size, self.root, self.clock_offset, self.instead = 0, b"", 0, None
 
     def __enter__(self):
         outer = self
@@ -51,29 +51,34 @@ class FakeWitness:
         self.server.shutdown()
         self.server.server_close()
 
-    def add(self, asked):
-        header, note = asked.split("\n\n", 1)
+    def add(self, submission):
+        header, note = submission.split("\n\n", 1)
         old, *lines = header.split("\n")
         try:
-            point = verify_checkpoint(note, self.knows)
+            checkpoint = verify_checkpoint(note, self.log_verifier)
         except NoteError:
             return 403, ""
         if old != f"old {self.size}":
             return 409, f"{self.size}\n"
         proof = [b64decode(line) for line in lines]
         if (self.size or proof) and not merkle.verify_consistency(
-            self.size, point.size, self.root, point.root, proof
+            self.size, checkpoint.size, self.root, checkpoint.root, proof
         ):
             return 422, ""
-        self.size, self.root = point.size, point.root
-        return 200, f"— unknown.example {b64encode(bytes(76)).decode()}\n{self.line(point)}"
+        self.size, self.root = checkpoint.size, checkpoint.root
+        return 200, f"— unknown.example {b64encode(bytes(76)).decode()}\n{self.line(checkpoint)}"
 
-    def line(self, point):
-        now = int(time.time() + self.ahead)
-        message = f"cosignature/v1\ntime {now}\n{point.text()}".encode()
+    def line(self, checkpoint):
+        now = int(time.time() + self.clock_offset)
+        message = f"cosignature/v1\ntime {now}\n{checkpoint.text()}".encode()
         if self.kind == 6:
             message = b"subtree/v1\n\0%c%b%b%c%b%b%b" % (
-                len(self.name), self.name.encode(), now.to_bytes(8), len(point.origin), point.origin.encode(),
-                point.size.to_bytes(16), point.root,
-            )  # fmt: skip
+                len(self.name),
+                self.name.encode(),
+                now.to_bytes(8),
+                len(checkpoint.origin),
+                checkpoint.origin.encode(),
+                checkpoint.size.to_bytes(16),
+                checkpoint.root,
+            )
         return f"— {self.name} {b64encode(self.key_id + now.to_bytes(8) + self.key.sign(message)).decode()}\n"
