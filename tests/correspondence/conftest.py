@@ -77,7 +77,7 @@ class CorrespondenceFixture:
 
 
 @pytest.fixture
-def out(database: db.Database) -> CorrespondenceFixture:
+def scenario(database: db.Database) -> CorrespondenceFixture:
     return create_correspondence_fixture()
 
 
@@ -88,7 +88,7 @@ def issued(database, stage_of, tmp_path) -> IssuedLetterFixture:
 
 
 @pytest.fixture
-def served(tmp_path, database, stage_of):
+def app_and_letter(tmp_path, database, stage_of):
     """Yield the application and a sealed letter, on SQLite."""
     with small_app(tmp_path, database) as app:
         yield app, IssuedLetterFixture(stage_of(6, officers=1), app.extensions["rensho-house"])

@@ -1,4 +1,4 @@
-"""The response clock: which demand is answered, which is overdue."""
+"""Demand status: which demands are answered and which are overdue."""
 
 from datetime import UTC, date, datetime, timedelta
 
@@ -29,7 +29,7 @@ def answer(day: int, **assessed: str) -> AssessedResponse:
     ("answers", "today", "expected"),
     [
         ([], DAY - timedelta(1), (A.unanswered, 1, False)),
-        ([], DAY, (A.unanswered, 0, False)),  # the day itself is in time
+        ([], DAY, (A.unanswered, 0, False)),  # not overdue on the due date
         ([], DAY + timedelta(1), (A.unanswered, -1, True)),
         ([answer(1, d1="refused")], DAY + timedelta(1), (A.refused, -1, False)),
         ([answer(1, d1="unanswered")], DAY + timedelta(1), (A.unanswered, -1, True)),
@@ -39,23 +39,23 @@ def answer(day: int, **assessed: str) -> AssessedResponse:
             [answer(2, d1="partly"), answer(1, d1="refused")],
             DAY,
             (A.partly, 0, False),
-        ),  # by time, not by place
+        ),  # ordered by time, not by list position
         ([answer(1, d1="partly"), answer(2, d1="unanswered")], DAY, (A.partly, 0, False)),
     ],
 )
-def test_how_a_demand_stands(answers, today, expected) -> None:
-    (one,) = compute_demand_statuses([DEMAND], answers, today)
-    assert (one.assessment, one.days_left, one.overdue) == expected
+def test_demand_status_follows_latest_assessment_and_deadline(answers, today, expected) -> None:
+    (status,) = compute_demand_statuses([DEMAND], answers, today)
+    assert (status.assessment, status.days_left, status.overdue) == expected
 
 
-def test_without_a_deadline_nothing_is_overdue() -> None:
-    (one,) = compute_demand_statuses([Demand(1, {"en": "Talk."}, None)], [], date(2999, 1, 1))
-    assert (one.days_left, one.overdue) == (None, False)
+def test_demand_without_a_deadline_is_never_overdue() -> None:
+    (status,) = compute_demand_statuses([Demand(1, {"en": "Talk."}, None)], [], date(2999, 1, 1))
+    assert (status.days_left, status.overdue) == (None, False)
 
 
-def test_when_it_was_answered() -> None:
-    (one,) = compute_demand_statuses([DEMAND], [answer(3, d1="met"), answer(5, d1="unanswered")], DAY)
-    assert one.answered_at == datetime(2026, 12, 3, tzinfo=UTC)
+def test_answered_at_ignores_a_later_unanswered_assessment() -> None:
+    (status,) = compute_demand_statuses([DEMAND], [answer(3, d1="met"), answer(5, d1="unanswered")], DAY)
+    assert status.answered_at == datetime(2026, 12, 3, tzinfo=UTC)
 
 
 def blocks(*texts: str) -> list[dict]:
@@ -71,7 +71,7 @@ def blocks(*texts: str) -> list[dict]:
     ] + [{"id": "p", "kind": "paragraph", "text": "…"}]
 
 
-def test_demands_of_a_record() -> None:
+def test_demands_are_extracted_from_a_record_without_markup() -> None:
     record = {
         "layout": 3,
         "sections": {
@@ -99,14 +99,16 @@ moments = st.datetimes(datetime(2026, 1, 1), datetime(2027, 1, 1), timezones=st.
     st.lists(st.tuples(moments, assessments), max_size=6, unique_by=lambda pair: pair[0]),
     st.dates(DAY - timedelta(9), DAY + timedelta(9)),
 )
-def test_rules(pairs, today) -> None:
+def test_demand_status_is_order_independent_and_overdue_only_if_unanswered(pairs, today) -> None:
     answers = [AssessedResponse(*pair) for pair in pairs]
     demands = [Demand(n, {"en": str(n)}, DAY) for n in (1, 2, 3)]
-    standings = compute_demand_statuses(demands, answers, today)
-    assert standings == compute_demand_statuses(
+    statuses = compute_demand_statuses(demands, answers, today)
+    assert statuses == compute_demand_statuses(
         demands, answers[::-1], today
     )  # the order they are read in does not matter
-    for one in standings:
-        said = [a for a in answers if a.assessed.get(one.demand.number, A.unanswered) is not A.unanswered]
-        assert (one.answered_at is None) == (not said) == (one.assessment is A.unanswered)
-        assert one.overdue == (today > DAY and not said)
+    for status in statuses:
+        answering = [
+            a for a in answers if a.assessed.get(status.demand.number, A.unanswered) is not A.unanswered
+        ]
+        assert (status.answered_at is None) == (not answering) == (status.assessment is A.unanswered)
+        assert status.overdue == (today > DAY and not answering)

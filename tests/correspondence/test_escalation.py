@@ -1,4 +1,4 @@
-"""The stage ladder, which step suggests itself, and what is prepared for each."""
+"""Campaign stages, suggested escalation steps, and the documents prepared for each step."""
 
 import io
 import zipfile
@@ -37,125 +37,125 @@ TODAY = AT.date()
         ("settlement", "refused", "terms"),
     ],
 )
-def test_what_suggests_itself(stage, answers, steps):
+def test_suggested_escalation_steps_follow_stage_and_demand_status(stage, answers, steps):
     demands = [
         DemandStatus(
             Demand(1, {}, None),
-            Assessment(one.replace("overdue", "unanswered")),
+            Assessment(item.replace("overdue", "unanswered")),
             None,
             None,
-            one == "overdue",
+            item == "overdue",
         )
-        for one in answers.split()
+        for item in answers.split()
     ]
     assert sorted(suggest_escalation_steps(stage, demands)) == steps.split()
 
 
-def answered(issued, **more):
-    """The first demand is met, the others are refused."""
-    demands = issued.does(service.list_issue_demands)
-    assessed = {one.number: Assessment.refused for one in demands} | {1: Assessment.met}
-    issued.does(
+def record_response(issued, **more):
+    """Record a response that meets the first demand and rejects the others."""
+    demands = issued.run(service.list_issue_demands)
+    assessed = {item.number: Assessment.refused for item in demands} | {1: Assessment.met}
+    issued.run(
         service.record_response, received_at=AT, from_text="Legal", summary="No.", assessed=assessed, **more
     )
     return demands
 
 
-def test_the_follow_up_asks_again_what_is_not_met_and_can_go_out_as_prepared(served):
-    _app, issued = served
-    demands, due = answered(issued), TODAY + timedelta(days=60)
+def test_follow_up_letter_repeats_unmet_demands_and_can_be_issued_unedited(app_and_letter):
+    _app, issued = app_and_letter
+    demands, due = record_response(issued), TODAY + timedelta(days=60)
     with pytest.raises(ValidationError):
-        issued.does(escalation.start_follow_up_letter, deadline=TODAY, today=TODAY)
-    issued.stage.letter_id = issued.does(escalation.start_follow_up_letter, deadline=due, today=TODAY).id
+        issued.run(escalation.start_follow_up_letter, deadline=TODAY, today=TODAY)
+    issued.stage.letter_id = issued.run(escalation.start_follow_up_letter, deadline=due, today=TODAY).id
     first, *_, last = issued.stage.publish().document.iter_blocks("en")
     assert (first.kind, last.kind) == ("salutation", "closing")
-    again = issued.does(service.list_issue_demands, issue_id=issued.voted(0, 3).id)
-    assert [(one.text, one.deadline) for one in again] == [(one.text, due) for one in demands[1:]]
+    repeated = issued.run(service.list_issue_demands, issue_id=issued.issue_with(0, 3).id)
+    assert [(item.text, item.deadline) for item in repeated] == [(item.text, due) for item in demands[1:]]
 
 
-def test_the_ladder_says_what_moved_it_and_drafts_say_what_came(served):
-    app, issued = served
-    answered(issued)
+def test_stage_page_shows_the_reason_and_drafts_report_the_responses(app_and_letter):
+    app, issued = app_and_letter
+    record_response(issued)
     staff, campaign = client_of(app, issued.stage.staff), f"/campaigns/{issued.stage.campaign_id}"
-    refused = submit(staff, f"{campaign}/stage", on=f"{campaign}/stages", stage="moon", reason="Silence.")
-    assert (refused.status_code, "Silence." in refused.text) == (422, True)
+    rejected = submit(staff, f"{campaign}/stage", on=f"{campaign}/stages", stage="moon", reason="Silence.")
+    assert (rejected.status_code, "Silence." in rejected.text) == (422, True)
     submit(staff, f"{campaign}/stage", on=f"{campaign}/stages", stage="letter", reason="Silence.")
     assert "Silence." in staff.get(f"{campaign}/stages").text
     assert staff.get(f"{campaign}/next").text.count("A demand has been rejected.") == 2
     for purpose in ("regulator", "statement"):
-        address = f"/issues/{issued.letter.id}/prepared/{purpose}"
-        word = zipfile.ZipFile(io.BytesIO(staff.get(f"{address}?as=docx").data)).read("word/document.xml")
-        for text in (staff.get(address).text, word.decode()):
+        url = f"/issues/{issued.letter.id}/prepared/{purpose}"
+        docx_xml = zipfile.ZipFile(io.BytesIO(staff.get(f"{url}?as=docx").data)).read("word/document.xml")
+        for text in (staff.get(url).text, docx_xml.decode()):
             assert "Demand 2 has been rejected." in text
             assert "要望事項1は履行されました。" in text
             assert [n for n in range(6) if f"Company {n}" in text] == [0, 2]
 
 
-def test_the_term_sheet_opens_for_just_those_whom_counsel_cleared(issued):
-    staff, here = issued.stage.staff, {"campaign_id": issued.stage.campaign_id}
+def test_term_sheet_needs_counsel_clearance_of_the_current_mandates(issued):
+    staff, scope = issued.stage.staff, {"campaign_id": issued.stage.campaign_id}
 
     def parties():
         text = documents.render_document_text(
-            issued.does(escalation.build_escalation_draft, purpose="terms", today=TODAY), "en"
+            issued.run(escalation.build_escalation_draft, purpose="terms", today=TODAY), "en"
         )
         return [n for n in range(6) if f"Company {n}" in text]
 
-    def closed(why):
-        with pytest.raises(Conflict, match=why):
+    def assert_unavailable(message):
+        with pytest.raises(Conflict, match=message):
             parties()
 
-    def decides(act=staff, circle=None, *, cleared=True):
-        circle = circle or db.read(mandates.get_negotiation_clearance, staff, **here).circle
+    def record_opinion(act=staff, circle=None, *, cleared=True):
+        circle = circle or db.read(mandates.get_negotiation_clearance, staff, **scope).circle
         db.run(
             mandates.record_negotiation_opinion,
             act,
-            **here,
+            **scope,
             circle=circle,
             cleared=cleared,
             reason="Their share.",
         )
         return circle
 
-    closed("No member has granted")
+    assert_unavailable("No member has granted")
     with pytest.raises(StepUpRequiredError):
-        db.run(mandates.set_mandate, replace(issued.member(0), proof=None), **here, given=True)
-    db.run(mandates.set_mandate, issued.member(0), **here, given=True)
+        db.run(mandates.set_mandate, replace(issued.member(0), proof=None), **scope, given=True)
+    db.run(mandates.set_mandate, issued.member(0), **scope, given=True)
     with pytest.raises(Forbidden):
-        decides(replace(staff, roles=staff.roles - {Role.counsel}))
-    decides(cleared=False)
-    closed("Counsel")
-    earlier = decides()
+        record_opinion(replace(staff, roles=staff.roles - {Role.counsel}))
+    record_opinion(cleared=False)
+    assert_unavailable("Counsel")
+    earlier = record_opinion()
     assert parties() == [0]
-    db.run(mandates.set_mandate, issued.member(4), **here, given=True)
-    closed("Counsel")
+    db.run(mandates.set_mandate, issued.member(4), **scope, given=True)
+    assert_unavailable("Counsel")
     with pytest.raises(StaleDataError):
-        decides(circle=earlier)
-    decides()
+        record_opinion(circle=earlier)
+    record_opinion()
     assert parties() == [0, 4]
-    db.run(mandates.set_mandate, issued.member(0), **here, given=False)
-    db.run(campaigns.end_participation, issued.member(4), **here, member_id=issued.stage.member_ids[4])
-    closed("No member has granted")
+    db.run(mandates.set_mandate, issued.member(0), **scope, given=False)
+    db.run(campaigns.end_participation, issued.member(4), **scope, member_id=issued.stage.member_ids[4])
+    assert_unavailable("No member has granted")
 
 
-def test_the_file_for_litigation_has_letters_responses_and_their_digests(served):
-    app, issued = served
+def test_case_file_contains_letters_responses_and_their_digests(app_and_letter):
+    app, issued = app_and_letter
     files, staff = issued.house.files, issued.stage.staff
     for exhibit in "1234":
         files.put(exhibit.encode())
-    answered(issued, file=service.Attachment("../../answer.pdf", files.put(b"their answer")))
+    record_response(issued, file=service.Attachment("../../answer.pdf", files.put(b"their answer")))
     worker = app.extensions["rensho-worker"]()
     worker.drain(datetime.now(UTC))
-    errand_id = db.run(
+    task_id = db.run(
         case_file.enqueue_case_file,
         issued.stage.at(staff, datetime.now(UTC)),
         campaign_id=issued.stage.campaign_id,
     )
     worker.drain(datetime.now(UTC))
-    address = app.url_map.bind("localhost").build("errands.file", {"errand_id": errand_id})
-    held = unpacked(client_of(app, staff).get(address))
-    sums = dict(reversed(line.split("  ")) for line in held.pop("SHA256SUMS").decode().splitlines())
-    assert sums == {path: sha256(data).hexdigest() for path, data in held.items()}
-    assert f"{issued.letter.reference}/addressee/letter.addressee.pdf" in held
-    (path,) = (path for path, data in held.items() if data == b"their answer")
+    url = app.url_map.bind("localhost").build("errands.file", {"errand_id": task_id})
+    contents = unpacked(client_of(app, staff).get(url))
+    sums = dict(reversed(line.split("  ")) for line in contents.pop("SHA256SUMS").decode().splitlines())
+    assert sums == {path: sha256(data).hexdigest() for path, data in contents.items()}
+    assert f"{issued.letter.reference}/addressee/letter.addressee.pdf" in contents
+    (path,) = (path for path, data in contents.items() if data == b"their answer")
     assert ".." not in path
-    assert path in held["chronology.ja.txt"].decode()
+    assert path in contents["chronology.ja.txt"].decode()

@@ -1,4 +1,4 @@
-"""Two presses at once, each held before its first write until the other has had time to read."""
+"""Two concurrent requests, each paused before its first write so that the other has time to read."""
 
 from datetime import timedelta
 from functools import partial
@@ -10,17 +10,17 @@ from tests.letters.issuance.test_races import Meeting, together
 from tests.signoffs.stage import AT
 
 
-def at_once(*presses):
-    with Meeting(len(presses)).held() as meeting:
-        results = together(*presses)
+def run_in_race(*calls):
+    with Meeting(len(calls)).held() as meeting:
+        results = together(*calls)
     assert meeting.met == 0, "both had decided before either wrote"
     return results
 
 
-def test_of_two_presses_after_the_letter_one_waits_for_the_other(issued):
-    begin = partial(issued.does, supplements.start_supplement)
-    assert len(set(at_once(begin, begin))) == 1
-    correct = partial(issued.does, supplements.add_notice, kind="correction", text={"en": "A slip."})
-    hold = partial(issued.does, embargo.set_embargo, until=AT + timedelta(hours=1))
-    for presses in ((correct, correct), (hold, partial(issued.does, letters.publish_issue))):
-        assert sum(isinstance(one, Conflict) for one in at_once(*presses)) == 1
+def test_concurrent_supplement_notice_and_publish_requests_are_serialized(issued):
+    start_supplement = partial(issued.run, supplements.start_supplement)
+    assert len(set(run_in_race(start_supplement, start_supplement))) == 1
+    correct = partial(issued.run, supplements.add_notice, kind="correction", text={"en": "A slip."})
+    set_embargo = partial(issued.run, embargo.set_embargo, until=AT + timedelta(hours=1))
+    for calls in ((correct, correct), (set_embargo, partial(issued.run, letters.publish_issue))):
+        assert sum(isinstance(result, Conflict) for result in run_in_race(*calls)) == 1

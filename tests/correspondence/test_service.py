@@ -1,4 +1,4 @@
-"""Deliveries, responses and inquiries: who may record what, who sees what, and what the log says."""
+"""Deliveries, responses and inquiries: permissions, visibility and log entries."""
 
 import json
 from dataclasses import replace
@@ -22,34 +22,39 @@ PROOF = Attachment("受領書.pdf", digest_bytes(b"proof"))
 SECRET_ADDRESS = "Legal Department, 1 Example Street"
 
 
-def prepared(out: CorrespondenceFixture, **kw):
-    call = {
-        "issue_id": out.issue_id,
+def prepare_delivery(scenario: CorrespondenceFixture, **kw):
+    arguments = {
+        "issue_id": scenario.issue_id,
         "channel": DeliveryChannel.courier,
         "to_text": SECRET_ADDRESS,
         "note": "sent by Hanako",
     }
-    return db.run(service.prepare_delivery, out.staff, **(call | kw))
+    return db.run(service.prepare_delivery, scenario.staff, **(arguments | kw))
 
 
-def dispatched(out: CorrespondenceFixture):
-    made = prepared(out)
-    return db.run(service.dispatch_delivery, out.staff, delivery_id=made.id, at=AT, tracking="123-456")
+def dispatch_delivery(scenario: CorrespondenceFixture):
+    delivery = prepare_delivery(scenario)
+    return db.run(
+        service.dispatch_delivery, scenario.staff, delivery_id=delivery.id, at=AT, tracking="123-456"
+    )
 
 
-def respond(out: CorrespondenceFixture, act: Actor | None = None, **kw):
-    call = {
-        "issue_id": out.issue_id, "received_at": AT, "from_text": "The addressee", "summary": "In part.",
+def respond(scenario: CorrespondenceFixture, act: Actor | None = None, **kw):
+    arguments = {
+        "issue_id": scenario.issue_id,
+        "received_at": AT,
+        "from_text": "The addressee",
+        "summary": "In part.",
         "assessed": {1: A.partly, 2: A.refused},
-    }  # fmt: skip
-    return db.run(service.record_response, act or out.staff, **(call | kw))
+    }
+    return db.run(service.record_response, act or scenario.staff, **(arguments | kw))
 
 
-def overview(out: CorrespondenceFixture, act: Actor, today: date = date(2026, 12, 1)):
-    return db.read(service.get_correspondence, act, campaign_id=out.campaign_id, today=today)
+def overview(scenario: CorrespondenceFixture, act: Actor, today: date = date(2026, 12, 1)):
+    return db.read(service.get_correspondence, act, campaign_id=scenario.campaign_id, today=today)
 
 
-def logged() -> list[tuple[str, dict]]:
+def read_log() -> list[tuple[str, dict]]:
     def query(session, _act):
         rows = session.execute(sa.select(LogEntry.kind, LogEntry.content).order_by(LogEntry.position))
         return [(kind, content["payload"]) for kind, content in rows]
@@ -62,32 +67,43 @@ def logged() -> list[tuple[str, dict]]:
 # --- deliveries -----------------------------------------------------------------------------------
 
 
-def test_a_delivery_from_preparation_to_proof(database) -> None:
-    out = create_correspondence_fixture()
-    made = dispatched(out)
-    assert (made.state, made.tracking) == (DeliveryState.dispatched, "123-456")
-    later = out.later(out.staff, days=2)
-    done = db.run(service.confirm_delivery, later, delivery_id=made.id, at=later.at, proof=PROOF)
-    assert (done.state, done.proof, done.confirmed_at) == (DeliveryState.confirmed, PROOF, later.at)
-    assert [kind for kind, _ in logged()] == [
+def test_delivery_steps_are_logged_without_personal_data(database) -> None:
+    scenario = create_correspondence_fixture()
+    delivery = dispatch_delivery(scenario)
+    assert (delivery.state, delivery.tracking) == (DeliveryState.dispatched, "123-456")
+    later = scenario.later(scenario.staff, days=2)
+    confirmed = db.run(service.confirm_delivery, later, delivery_id=delivery.id, at=later.at, proof=PROOF)
+    assert (confirmed.state, confirmed.proof, confirmed.confirmed_at) == (
+        DeliveryState.confirmed,
+        PROOF,
+        later.at,
+    )
+    assert [kind for kind, _ in read_log()] == [
         f"correspondence:delivery:{verb}" for verb in ("prepared", "dispatched", "confirmed")
     ]
-    assert logged()[2][1]["proof"] == PROOF.digest
-    # To whom, tracking and note may name people; the log must not.
-    assert SECRET_ADDRESS not in json.dumps(logged())
-    assert "123-456" not in json.dumps(logged())
-    assert "Hanako" not in json.dumps(logged())
+    assert read_log()[2][1]["proof"] == PROOF.digest
+    # The recipient, tracking number and note may identify people, so they must not be logged.
+    assert SECRET_ADDRESS not in json.dumps(read_log())
+    assert "123-456" not in json.dumps(read_log())
+    assert "Hanako" not in json.dumps(read_log())
 
 
 @pytest.mark.parametrize(
     ("steps", "allowed"),
     [
-        (["dispatch", "confirm"], True), (["dispatch", "fail"], True), (["confirm"], False), (["fail"], False),
-        (["dispatch", "dispatch"], False), (["dispatch", "confirm", "fail"], False), (["dispatch", "fail", "confirm"], False),
+        (["dispatch", "confirm"], True),
+        (["dispatch", "fail"], True),
+        (["confirm"], False),
+        (["fail"], False),
+        (["dispatch", "dispatch"], False),
+        (["dispatch", "confirm", "fail"], False),
+        (["dispatch", "fail", "confirm"], False),
     ],
-)  # fmt: skip
-def test_steps_of_a_delivery(out: CorrespondenceFixture, steps: list[str], allowed: bool) -> None:
-    made = prepared(out)
+)
+def test_delivery_allows_only_valid_state_transitions(
+    scenario: CorrespondenceFixture, steps: list[str], allowed: bool
+) -> None:
+    delivery = prepare_delivery(scenario)
     calls = {
         "dispatch": (service.dispatch_delivery, {"at": AT, "slip": PROOF}),
         "confirm": (service.confirm_delivery, {"at": AT, "proof": None}),
@@ -95,179 +111,196 @@ def test_steps_of_a_delivery(out: CorrespondenceFixture, steps: list[str], allow
     }
     *before, last = steps
     for step in before:
-        db.run(calls[step][0], out.staff, delivery_id=made.id, **calls[step][1])
+        db.run(calls[step][0], scenario.staff, delivery_id=delivery.id, **calls[step][1])
     if allowed:
-        db.run(calls[last][0], out.staff, delivery_id=made.id, **calls[last][1])
+        db.run(calls[last][0], scenario.staff, delivery_id=delivery.id, **calls[last][1])
     else:
         with pytest.raises(Conflict):
-            db.run(calls[last][0], out.staff, delivery_id=made.id, **calls[last][1])
+            db.run(calls[last][0], scenario.staff, delivery_id=delivery.id, **calls[last][1])
 
 
-def test_times_of_a_delivery(out: CorrespondenceFixture) -> None:
-    made = prepared(out)
+def test_future_dispatch_and_confirmation_before_dispatch_are_rejected(
+    scenario: CorrespondenceFixture,
+) -> None:
+    delivery = prepare_delivery(scenario)
     with pytest.raises(ValidationError):
         db.run(
             service.dispatch_delivery,
-            out.staff,
-            delivery_id=made.id,
+            scenario.staff,
+            delivery_id=delivery.id,
             at=AT + timedelta(minutes=1),
             slip=PROOF,
         )
-    db.run(service.dispatch_delivery, out.staff, delivery_id=made.id, at=AT, slip=PROOF)
+    db.run(service.dispatch_delivery, scenario.staff, delivery_id=delivery.id, at=AT, slip=PROOF)
     with pytest.raises(ValidationError):
         db.run(
-            service.confirm_delivery, out.staff, delivery_id=made.id, at=AT - timedelta(days=1), proof=None
+            service.confirm_delivery,
+            scenario.staff,
+            delivery_id=delivery.id,
+            at=AT - timedelta(days=1),
+            proof=None,
         )
 
 
-def test_nothing_is_delivered_before_the_seal(out: CorrespondenceFixture) -> None:
+def test_unsealed_letter_cannot_have_deliveries_or_responses(scenario: CorrespondenceFixture) -> None:
     with pytest.raises(Conflict):
-        prepared(out, issue_id=out.reserved_id)
+        prepare_delivery(scenario, issue_id=scenario.reserved_id)
     with pytest.raises(Conflict):
-        respond(out, issue_id=out.reserved_id)
+        respond(scenario, issue_id=scenario.reserved_id)
 
 
 @pytest.mark.parametrize("text", ["", "  ", "x" * 8_001])
-def test_to_whom_must_be_said(out: CorrespondenceFixture, text: str) -> None:
+def test_blank_or_overlong_delivery_recipient_is_rejected(scenario: CorrespondenceFixture, text: str) -> None:
     with pytest.raises(ValidationError):
-        prepared(out, to_text=text)
+        prepare_delivery(scenario, to_text=text)
 
 
 @pytest.mark.parametrize("role", [Role.counsel, Role.officer, Role.auditor, Role.signatory])
-def test_who_records_deliveries(out: CorrespondenceFixture, role: Role) -> None:
-    act = replace(out.staff, roles=frozenset({role})) if role != Role.signatory else out.one
+def test_counsel_officer_auditor_and_signatory_cannot_prepare_a_delivery(
+    scenario: CorrespondenceFixture, role: Role
+) -> None:
+    act = replace(scenario.staff, roles=frozenset({role})) if role != Role.signatory else scenario.one
     with pytest.raises(Forbidden):
         db.run(
-            service.prepare_delivery, act, issue_id=out.issue_id, channel=DeliveryChannel.email, to_text="x"
+            service.prepare_delivery,
+            act,
+            issue_id=scenario.issue_id,
+            channel=DeliveryChannel.email,
+            to_text="x",
         )
 
 
 # --- responses ------------------------------------------------------------------------------------
 
 
-def test_a_response_moves_the_clock(database) -> None:
-    out = create_correspondence_fixture()
+def test_response_updates_demand_status_and_is_logged(database) -> None:
+    scenario = create_correspondence_fixture()
     late = date(2026, 12, 19)
-    before = overview(out, out.one, late).issues[0].demands
-    assert [one.overdue for one in before] == [True, False]
-    respond(out, file=PROOF)
-    after = overview(out, out.one, late).issues[0]
-    assert [(one.assessment, one.overdue) for one in after.demands] == [(A.partly, False), (A.refused, False)]
+    before = overview(scenario, scenario.one, late).issues[0].demands
+    assert [item.overdue for item in before] == [True, False]
+    respond(scenario, file=PROOF)
+    after = overview(scenario, scenario.one, late).issues[0]
+    assert [(item.assessment, item.overdue) for item in after.demands] == [
+        (A.partly, False),
+        (A.refused, False),
+    ]
     assert after.responses[0].file == PROOF
-    (entry,) = logged()
+    (entry,) = read_log()
     assert entry == (
         "correspondence:response:recorded",
-        {"issue": out.issue_id, "assessed": {"1": "partly", "2": "refused"}, "file": PROOF.digest},
+        {"issue": scenario.issue_id, "assessed": {"1": "partly", "2": "refused"}, "file": PROOF.digest},
     )
 
 
 @pytest.mark.parametrize("assessed", [{}, {1: A.met}, {1: A.met, 2: A.met, 3: A.met}])
-def test_every_demand_is_assessed_and_no_other(out: CorrespondenceFixture, assessed) -> None:
+def test_response_must_assess_exactly_the_letters_demands(scenario: CorrespondenceFixture, assessed) -> None:
     with pytest.raises(ValidationError):
-        respond(out, assessed=assessed)
-    assert logged() == []
+        respond(scenario, assessed=assessed)
+    assert read_log() == []
 
 
-def test_a_response_is_never_changed(database) -> None:
-    out = create_correspondence_fixture()
-    respond(out)
-    with pytest.raises(sa.exc.DBAPIError), db.transaction() as session:
+def test_recorded_response_cannot_be_updated(database) -> None:
+    scenario = create_correspondence_fixture()
+    respond(scenario)
+    with pytest.raises(sa.exc.DBAPIError, match="append-only"), db.transaction() as session:
         session.execute(sa.text("UPDATE response SET summary = 'nothing'"))
 
 
-def test_who_records_responses(out: CorrespondenceFixture) -> None:
+def test_member_cannot_record_a_response(scenario: CorrespondenceFixture) -> None:
     with pytest.raises(Forbidden):
-        respond(out, out.one)
+        respond(scenario, scenario.one)
 
 
 # --- what a member sees ---------------------------------------------------------------------------
 
 
-def test_a_member_that_takes_part_reads_without_the_staffs_notes(out: CorrespondenceFixture) -> None:
-    dispatched(out)
-    (seen,) = overview(out, out.one).issues[0].deliveries
-    assert (seen.to_text, seen.tracking, seen.note) == (SECRET_ADDRESS, "123-456", None)
-    assert overview(out, out.staff).issues[0].deliveries[0].note == "sent by Hanako"
+def test_participant_sees_deliveries_without_staff_notes(scenario: CorrespondenceFixture) -> None:
+    dispatch_delivery(scenario)
+    (view,) = overview(scenario, scenario.one).issues[0].deliveries
+    assert (view.to_text, view.tracking, view.note) == (SECRET_ADDRESS, "123-456", None)
+    assert overview(scenario, scenario.staff).issues[0].deliveries[0].note == "sent by Hanako"
 
 
-def test_only_sealed_letters_are_shown(out: CorrespondenceFixture) -> None:
-    assert [one.issue.id for one in overview(out, out.staff).issues] == [out.issue_id]
+def test_correspondence_lists_only_sealed_letters(scenario: CorrespondenceFixture) -> None:
+    assert [item.issue.id for item in overview(scenario, scenario.staff).issues] == [scenario.issue_id]
 
 
 @pytest.mark.parametrize("who", ["declined", "stranger"])
-def test_who_does_not_take_part_sees_nothing(out: CorrespondenceFixture, who: str) -> None:
-    act = getattr(out, who)
-    made, answered = dispatched(out), respond(out, file=PROOF)
-    for use_case, call in (
-        (service.get_correspondence, {"campaign_id": out.campaign_id, "today": date(2026, 12, 1)}),
-        (service.get_delivery, {"delivery_id": made.id}),
-        (service.get_response, {"response_id": answered.id}),
-        (service.list_issue_demands, {"issue_id": out.issue_id}),
+def test_non_participant_cannot_read_correspondence_or_raise_an_inquiry(
+    scenario: CorrespondenceFixture, who: str
+) -> None:
+    act = getattr(scenario, who)
+    delivery, response = dispatch_delivery(scenario), respond(scenario, file=PROOF)
+    for use_case, arguments in (
+        (service.get_correspondence, {"campaign_id": scenario.campaign_id, "today": date(2026, 12, 1)}),
+        (service.get_delivery, {"delivery_id": delivery.id}),
+        (service.get_response, {"response_id": response.id}),
+        (service.list_issue_demands, {"issue_id": scenario.issue_id}),
     ):
         with pytest.raises(NotFound):
-            db.read(use_case, act, **call)
+            db.read(use_case, act, **arguments)
     with pytest.raises(NotFound):
-        db.run(service.raise_inquiry, act, campaign_id=out.campaign_id, text="Ours.")
+        db.run(service.raise_inquiry, act, campaign_id=scenario.campaign_id, text="Ours.")
 
 
 # --- inquiries ------------------------------------------------------------------------------------
 
 
-def raised(out: CorrespondenceFixture):
+def raise_inquiry(scenario: CorrespondenceFixture):
     return db.run(
         service.raise_inquiry,
-        out.one,
-        campaign_id=out.campaign_id,
+        scenario.one,
+        campaign_id=scenario.campaign_id,
         text="Our hero appears.",
         url="https://video.example/1",
     )
 
 
 def test_an_inquiry_is_forwarded_and_answered(database) -> None:
-    out = create_correspondence_fixture()
-    made = raised(out)
-    db.run(service.forward_inquiry, out.staff, inquiry_id=made.id)
-    db.run(service.answer_inquiry, out.staff, inquiry_id=made.id, answer="They removed it.")
-    seen = db.read(service.get_inquiry, out.one, inquiry_id=made.id)
-    assert (seen.state, seen.answer) == (InquiryState.answered, "They removed it.")
-    assert [kind.rpartition(":")[2] for kind, _ in logged()] == ["raised", "forwarded", "answered"]
-    assert "hero" not in json.dumps(logged())
+    scenario = create_correspondence_fixture()
+    inquiry = raise_inquiry(scenario)
+    db.run(service.forward_inquiry, scenario.staff, inquiry_id=inquiry.id)
+    db.run(service.answer_inquiry, scenario.staff, inquiry_id=inquiry.id, answer="They removed it.")
+    view = db.read(service.get_inquiry, scenario.one, inquiry_id=inquiry.id)
+    assert (view.state, view.answer) == (InquiryState.answered, "They removed it.")
+    assert [kind.rpartition(":")[2] for kind, _ in read_log()] == ["raised", "forwarded", "answered"]
+    assert "hero" not in json.dumps(read_log())
     with pytest.raises(Conflict):
-        db.run(service.forward_inquiry, out.staff, inquiry_id=made.id)
+        db.run(service.forward_inquiry, scenario.staff, inquiry_id=inquiry.id)
 
 
-def test_another_member_does_not_see_it(out: CorrespondenceFixture) -> None:
-    made = raised(out)
+def test_inquiry_is_hidden_from_other_members(scenario: CorrespondenceFixture) -> None:
+    inquiry = raise_inquiry(scenario)
     with pytest.raises(NotFound):
-        db.read(service.get_inquiry, out.other, inquiry_id=made.id)
-    assert overview(out, out.other).inquiries == ()
-    assert [one.id for one in overview(out, out.one).inquiries] == [made.id]
-    assert [one.id for one in overview(out, out.staff).inquiries] == [made.id]
+        db.read(service.get_inquiry, scenario.other, inquiry_id=inquiry.id)
+    assert overview(scenario, scenario.other).inquiries == ()
+    assert [item.id for item in overview(scenario, scenario.one).inquiries] == [inquiry.id]
+    assert [item.id for item in overview(scenario, scenario.staff).inquiries] == [inquiry.id]
 
 
-def test_only_staff_answers(out: CorrespondenceFixture) -> None:
-    made = raised(out)
+def test_member_cannot_answer_and_staff_cannot_raise_an_inquiry(scenario: CorrespondenceFixture) -> None:
+    inquiry = raise_inquiry(scenario)
     with pytest.raises(Forbidden):
-        db.run(service.answer_inquiry, out.one, inquiry_id=made.id, answer="Yes.")
+        db.run(service.answer_inquiry, scenario.one, inquiry_id=inquiry.id, answer="Yes.")
     with pytest.raises(Forbidden):
-        db.run(service.raise_inquiry, out.staff, campaign_id=out.campaign_id, text="x")
+        db.run(service.raise_inquiry, scenario.staff, campaign_id=scenario.campaign_id, text="x")
 
 
 @pytest.mark.parametrize(
     "url",
     ["javascript:alert(1)", "data:text/html,x", "video.example", "https://", "https://[x", "//x.example"],
 )
-def test_an_address_is_one_of_the_web(out: CorrespondenceFixture, url: str) -> None:
+def test_inquiry_url_must_be_an_absolute_web_url(scenario: CorrespondenceFixture, url: str) -> None:
     with pytest.raises(ValidationError):
-        db.run(service.raise_inquiry, out.one, campaign_id=out.campaign_id, text="x", url=url)
+        db.run(service.raise_inquiry, scenario.one, campaign_id=scenario.campaign_id, text="x", url=url)
 
 
-def test_unknown_ids(out: CorrespondenceFixture) -> None:
-    for use_case, call in (
+def test_unknown_correspondence_ids_raise_not_found(scenario: CorrespondenceFixture) -> None:
+    for use_case, arguments in (
         (service.get_delivery, {"delivery_id": "f" * 32}),
         (service.get_inquiry, {"inquiry_id": "f" * 32}),
         (service.get_response, {"response_id": "f" * 32}),
         (service.get_correspondence, {"campaign_id": "f" * 32, "today": datetime.now(UTC).date()}),
     ):
         with pytest.raises(NotFound):
-            db.read(use_case, out.staff, **call)
+            db.read(use_case, scenario.staff, **arguments)

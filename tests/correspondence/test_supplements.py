@@ -1,4 +1,4 @@
-"""Members join later, withdraw, or have their name taken off; the letter itself stays as it is."""
+"""Members join later, withdraw or remove their names, while the issued letter stays unchanged."""
 
 import pytest
 
@@ -19,13 +19,13 @@ from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.stage import AT, DEADLINE
 
 
-def on_the_roll(stage):
+def list_roll_members(stage):
     lines = db.read(lambda session, _act: signoffs.get_roll(session, stage.round.id), stage.staff)
     return sorted(stage.member_ids.index(line.member_id) for line in lines)
 
 
 @pytest.mark.integration
-def test_who_joins_signs_the_same_text_to_the_same_addressee_and_counts_once(issued):
+def test_late_joiner_signs_the_original_text_and_addressee_and_counts_once(issued):
     stage = issued.stage
     other = {
         "title": {"en": "x"},
@@ -35,35 +35,38 @@ def test_who_joins_signs_the_same_text_to_the_same_addressee_and_counts_once(iss
     }
     db.run(campaigns.update_campaign, stage.staff, campaign_id=stage.campaign_id, **other)
     stage.withdraw(2)
-    assert issued.begins() == issued.begins()
-    second = issued.voted(3, 4)
-    assert on_the_roll(stage) == [3, 4, 5]
-    was, now = (one.editions[1].projection for one in (issued.letter, second))
-    assert (now["revision"]["digest"], now["addressee"]) == (was["revision"]["digest"], was["addressee"])
+    assert issued.start_supplement() == issued.start_supplement()
+    second = issued.issue_with(3, 4)
+    assert list_roll_members(stage) == [3, 4, 5]
+    original, supplement = (item.editions[1].projection for item in (issued.letter, second))
+    assert (supplement["revision"]["digest"], supplement["addressee"]) == (
+        original["revision"]["digest"],
+        original["addressee"],
+    )
     printed = strip_whitespace(extract_pdf_text(issued.house.files.get(second.editions[1].file_digest)))
     assert strip_whitespace("joining: 2. Withdrawn so far: 1. Total as of this supplement: 4.") in printed
     assert "Company4" not in printed
-    # The public learns no more of a supplement than that there is one, until it is published after its letter.
-    assert (issued.told("addressee").total, issued.told().total) == (4, 2)
+    # The public sees only that a supplement exists until it is published, which must follow its letter.
+    assert (issued.get_addenda("addressee").total, issued.get_addenda().total) == (4, 2)
     with pytest.raises(Conflict, match="contains the text of that letter"):
-        issued.does(letters.publish_issue, issue_id=second.id)
-    issued.does(letters.publish_issue)
-    issued.does(letters.publish_issue, issue_id=second.id)
-    assert [names["en"] for names in issued.told().backers] == ["Company 0, Inc.", "Company 3, Inc."]
+        issued.run(letters.publish_issue, issue_id=second.id)
+    issued.run(letters.publish_issue)
+    issued.run(letters.publish_issue, issue_id=second.id)
+    assert [names["en"] for names in issued.get_addenda().backers] == ["Company 0, Inc.", "Company 3, Inc."]
     stage.withdraw(3)
-    assert issued.told().total == 3
+    assert issued.get_addenda().total == 3
     with pytest.raises(Conflict, match="the original letter"):
-        issued.does(supplements.start_supplement, issue_id=second.id)
-    issued.begins()
+        issued.run(supplements.start_supplement, issue_id=second.id)
+    issued.start_supplement()
     stage.open("1")
-    assert on_the_roll(stage) == [5]
-    issued.does(letters.withdraw_issue, issue_id=second.id, reason="A slip.")
-    assert issued.told().total == 2
+    assert list_roll_members(stage) == [5]
+    issued.run(letters.withdraw_issue, issue_id=second.id, reason="A slip.")
+    assert issued.get_addenda().total == 2
 
 
-def test_a_supplement_takes_no_other_words_and_asks_nobody_twice(served):
-    _app, issued = served
-    stage, letter_id = issued.stage, issued.begins()
+def test_supplement_text_is_fixed_and_its_roll_excludes_earlier_signers(app_and_letter):
+    _app, issued = app_and_letter
+    stage, letter_id = issued.stage, issued.start_supplement()
     with pytest.raises(Conflict, match="must use the same text"):
         db.run(drafting.save_texts, stage.staff, letter_id=letter_id, texts={"en": "# x"}, versions={"en": 1})
     text = db.read(drafting.parse_working_copy, stage.staff, letter_id=letter_id)
@@ -75,46 +78,46 @@ def test_a_supplement_takes_no_other_words_and_asks_nobody_twice(served):
             document=text,
             note="A comma.",
         )
-    theirs = [db.read(get_current_letter, issued.member(n), stage.campaign_id).id for n in (0, 3)]
-    assert theirs == [issued.letter.letter_id, letter_id]
+    letter_ids = [db.read(get_current_letter, issued.member(n), stage.campaign_id).id for n in (0, 3)]
+    assert letter_ids == [issued.letter.letter_id, letter_id]
     with db.transaction() as session:
         insert(session, "member_merged", member_id=stage.member_ids[0], into_id=stage.member_ids[5])
     stage.staff = stage.at(stage.staff, AT.replace(year=2040))  # the demands were due long ago
     stage.open("1", deadline=DEADLINE.replace(year=2040))
-    assert on_the_roll(stage) == [3, 4]
+    assert list_roll_members(stage) == [3, 4]
 
 
-def test_nobody_joins_a_letter_that_no_longer_stands(served):
-    _app, issued = served
-    letter_id = issued.begins()
-    issued.carried(3)
-    issued.does(letters.withdraw_issue, reason="Settled.")
+def test_supplement_to_a_withdrawn_letter_cannot_be_started_or_issued(app_and_letter):
+    _app, issued = app_and_letter
+    letter_id = issued.start_supplement()
+    issued.pass_vote(3)
+    issued.run(letters.withdraw_issue, reason="Settled.")
     with pytest.raises(Conflict, match="no longer in effect"):
         db.run(issuance.reserve_issue, issued.stage.staff, letter_id=letter_id, house=issued.house)
     with pytest.raises(Conflict, match="no longer in effect"):
-        issued.begins()
+        issued.start_supplement()
 
 
-def test_entries_are_made_once_and_name_nobody_who_is_hidden(issued):
-    enter = supplements.add_notice
+def test_notice_is_recorded_once_and_cannot_name_a_hidden_member(issued):
+    add_notice = supplements.add_notice
     with pytest.raises(Conflict, match="no withdrawals to record"):
-        issued.does(enter, kind="withdrawal", text={})
+        issued.run(add_notice, kind="withdrawal", text={})
     for text in ({"en": " "}, {"en": "Company 1, Inc. erred."}, {"ja": "株式会社第4社"}, {"en": "x" * 2001}):
         with pytest.raises(ValidationError):
-            issued.does(enter, kind="correction", text=text)
-    right = {"en": "Company 0, Inc. is spelt with 100 % capitals."}
-    issued.does(enter, kind="correction", text=right)
+            issued.run(add_notice, kind="correction", text=text)
+    valid_text = {"en": "Company 0, Inc. is spelt with 100 % capitals."}
+    issued.run(add_notice, kind="correction", text=valid_text)
     issued.stage.withdraw(1)
-    issued.does(enter, kind="withdrawal", text={})
+    issued.run(add_notice, kind="withdrawal", text={})
     for kind in ("correction", "withdrawal"):
         with pytest.raises(Conflict):
-            issued.does(enter, kind=kind, text=right)
+            issued.run(add_notice, kind=kind, text=valid_text)
     checked = verification.check_upload(
         issued.house.files.get(issued.letter.editions[1].file_digest), house=issued.house
     )
-    assert right["en"] in "\n".join(checked.lines("ja"))
-    told = checked.as_json("en")["since"]
-    assert (told["members_now"], [one["kind"] for one in told["entries"]]) == (
+    assert valid_text["en"] in "\n".join(checked.lines("ja"))
+    result = checked.as_json("en")["since"]
+    assert (result["members_now"], [item["kind"] for item in result["entries"]]) == (
         2,
         ["correction", "withdrawal"],
     )
@@ -123,49 +126,52 @@ def test_entries_are_made_once_and_name_nobody_who_is_hidden(issued):
     )  # unpublished
 
 
-def test_a_withdrawal_waits_on_the_desk_until_its_supplement_tells_the_addressee(served):
-    app, issued = served
+def test_withdrawal_stays_on_the_dashboard_until_a_notice_records_it(app_and_letter):
+    app, issued = app_and_letter
     issued.stage.withdraw(1)
-    staff, here = client_of(app, issued.stage.staff), f"/issues/{issued.letter.id}"
+    staff, issue_path = client_of(app, issued.stage.staff), f"/issues/{issued.letter.id}"
     assert "has withdrawn its approval of" in staff.get("/").text
-    assert "1 withdrawal has not yet been recorded in a supplement" in staff.get(f"{here}/supplements").text
-    issued.does(supplements.add_notice, kind="withdrawal", text={})
+    assert (
+        "1 withdrawal has not yet been recorded in a supplement"
+        in staff.get(f"{issue_path}/supplements").text
+    )
+    issued.run(supplements.add_notice, kind="withdrawal", text={})
     assert "has withdrawn its approval of" not in staff.get("/").text
-    assert "Company 1, Inc." in staff.get(f"{here}/prepared/supplement").text
+    assert "Company 1, Inc." in staff.get(f"{issue_path}/prepared/supplement").text
 
 
-def test_a_name_is_taken_off_in_the_open(served):
-    app, issued = served
-    issued.does(letters.publish_issue)
-    issued.does(supplements.withdraw_name, issued.member(0))
-    for member in (0, 1, 3):  # has done so, was never public, has not signed
+def test_name_removal_is_announced_publicly_without_revealing_the_name(app_and_letter):
+    app, issued = app_and_letter
+    issued.run(letters.publish_issue)
+    issued.run(supplements.withdraw_name, issued.member(0))
+    for member in (0, 1, 3):  # already removed, never public, did not sign
         with pytest.raises(Conflict, match="is not named on"):
-            issued.does(supplements.withdraw_name, issued.member(member))
-    assert (issued.told().total, len(issued.told("addressee").backers)) == (3, 3)
-    issued.stage.withdraw(0)  # nor does that bring the name back
-    for address in ("/letters/{}", "/verify/{}", "/letters/{}/press"):
-        page = app.test_client().get(address.format(issued.letter.reference)).text
+            issued.run(supplements.withdraw_name, issued.member(member))
+    assert (issued.get_addenda().total, len(issued.get_addenda("addressee").backers)) == (3, 3)
+    issued.stage.withdraw(0)  # withdrawing does not restore the name
+    for path in ("/letters/{}", "/verify/{}", "/letters/{}/press"):
+        page = app.test_client().get(path.format(issued.letter.reference)).text
         assert "name has been removed from the public page" in page
         assert "Company 0" not in page
-    told = app.test_client().get(f"/api/v1/letters/{issued.letter.reference}")
-    assert (told.json["since"]["entries"][0]["kind"], "Company 0" in told.text) == ("unnaming", False)
+    result = app.test_client().get(f"/api/v1/letters/{issued.letter.reference}")
+    assert (result.json["since"]["entries"][0]["kind"], "Company 0" in result.text) == ("unnaming", False)
 
 
-def test_supplements_are_published_in_turn_replace_nothing_and_end_with_their_letter(served):
-    app, issued = served
-    issued.does(letters.publish_issue)
-    second = issued.joined_by(3)
+def test_supplements_publish_in_order_and_end_when_the_letter_is_withdrawn(app_and_letter):
+    app, issued = app_and_letter
+    issued.run(letters.publish_issue)
+    second = issued.issue_supplement(3)
     issued.stage.staff = issued.stage.at(issued.stage.staff, AT.replace(minute=1))
-    third = issued.joined_by(5)
-    assert issued.does(letters.list_successors, issue_id=second.id) == ()
+    third = issued.issue_supplement(5)
+    assert issued.run(letters.list_successors, issue_id=second.id) == ()
     with pytest.raises(Conflict, match="its members count towards"):
-        issued.does(letters.publish_issue, issue_id=third.id)
-    for one in (second, third):
-        issued.does(letters.publish_issue, issue_id=one.id)
-    issued.does(letters.withdraw_issue, reason="Settled.")
+        issued.run(letters.publish_issue, issue_id=third.id)
+    for item in (second, third):
+        issued.run(letters.publish_issue, issue_id=item.id)
+    issued.run(letters.withdraw_issue, reason="Settled.")
     assert (
         verification.look_up_reference(issued.stage.staff, third.reference).sequel.as_json()["members_now"]
         == 0
     )
-    for end, status in (("", 200), ("/press", 303), ("/press-kit.zip", 409)):
-        assert app.test_client().get(f"/letters/{third.reference}{end}").status_code == status
+    for suffix, status in (("", 200), ("/press", 303), ("/press-kit.zip", 409)):
+        assert app.test_client().get(f"/letters/{third.reference}{suffix}").status_code == status

@@ -1,4 +1,4 @@
-"""The pages after the letter is out, clicked through; and the public pages of a published letter."""
+"""The correspondence pages of an issued letter, and the public pages of a published one."""
 
 import io
 from datetime import UTC, datetime
@@ -22,17 +22,17 @@ SYSTEM = system_actor(datetime(2026, 12, 2, tzinfo=UTC))
 
 
 @pytest.fixture
-def out(app: Flask) -> CorrespondenceFixture:
+def scenario(app: Flask) -> CorrespondenceFixture:
     return create_correspondence_fixture()
 
 
-def shown(answer) -> str:
-    assert answer.status_code == 200, answer.text
-    return text_of(page(answer.text))
+def page_text(response) -> str:
+    assert response.status_code == 200, response.text
+    return text_of(page(response.text))
 
 
 def publish(
-    app: Flask, out: CorrespondenceFixture, state: str = "published", reason: str | None = None
+    app: Flask, scenario: CorrespondenceFixture, state: str = "published", reason: str | None = None
 ) -> None:
     app.extensions["rensho-house"].files.put(SEALED["public"])
 
@@ -41,26 +41,28 @@ def publish(
             sa.text(
                 "UPDATE letter_issue SET state = :state, published_at = '2026-12-01T00:00:00.000000Z', end_reason = :reason WHERE id = :id"
             ),
-            {"state": state, "reason": reason, "id": out.issue_id},
+            {"state": state, "reason": reason, "id": scenario.issue_id},
         )
 
     db.run(write, SYSTEM)
 
 
-def test_a_delivery_and_a_response(app: Flask, out: CorrespondenceFixture) -> None:
-    staff, member = client_with_new_seat(app, out.staff), client_with_new_seat(app, out.one)
-    home = f"/campaigns/{out.campaign_id}/correspondence"
-    assert "No deliveries yet." in shown(staff.get(home))
-    made = submit(
+def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
+    app: Flask, scenario: CorrespondenceFixture
+) -> None:
+    staff, member = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
+    home = f"/campaigns/{scenario.campaign_id}/correspondence"
+    assert "No deliveries yet." in page_text(staff.get(home))
+    created = submit(
         staff,
-        f"/issues/{out.issue_id}/deliveries/new",
+        f"/issues/{scenario.issue_id}/deliveries/new",
         channel="courier",
         to_text="1 Example Street",
         note="by Hanako",
     )
-    assert made.status_code == 303
-    delivery = made.headers["Location"]
-    assert "Prepared" in shown(staff.get(delivery))
+    assert created.status_code == 303
+    delivery = created.headers["Location"]
+    assert "Prepared" in page_text(staff.get(delivery))
     assert (
         submit(
             staff, f"{delivery}/dispatch", on=delivery, at="2026-11-01T10:00", tracking="123-456"
@@ -74,104 +76,123 @@ def test_a_delivery_and_a_response(app: Flask, out: CorrespondenceFixture) -> No
         submit(staff, f"{delivery}/confirm", on=delivery, at="2026-11-02T10:00", proof=receipt).status_code
         == 303
     )
-    seen = shown(member.get(home))
-    assert "Delivery confirmed" in seen
-    assert "123-456" in seen
-    assert "by Hanako" not in seen
+    text = page_text(member.get(home))
+    assert "Delivery confirmed" in text
+    assert "123-456" in text
+    assert "by Hanako" not in text
     proof = member.get(f"{delivery}/proof")
     assert proof.data == "受領".encode()
     assert proof.headers["Content-Disposition"].startswith("attachment")
     assert proof.mimetype == "application/octet-stream"
     assert member.get(delivery).status_code == 403
 
-    new = f"/issues/{out.issue_id}/responses/new"
+
+def test_response_form_needs_every_assessment_and_member_sees_them(
+    app: Flask, scenario: CorrespondenceFixture
+) -> None:
+    staff, member = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
+    home = f"/campaigns/{scenario.campaign_id}/correspondence"
+
+    form_path = f"/issues/{scenario.issue_id}/responses/new"
     partly = {"received_at": "2026-11-20T10:00", "from_text": "Prompt Pictures", "summary": "In part."}
-    assert submit(staff, new, **partly, demand_1="partly").status_code == 422
-    assert submit(staff, new, **partly, demand_1="partly", demand_2="refused").status_code == 303
-    seen = shown(member.get(home))
-    assert "Partly met" in seen
-    assert "Rejected by recipient" in seen
+    assert submit(staff, form_path, **partly, demand_1="partly").status_code == 422
+    assert submit(staff, form_path, **partly, demand_1="partly", demand_2="refused").status_code == 303
+    text = page_text(member.get(home))
+    assert "Partly met" in text
+    assert "Rejected by recipient" in text
 
 
-def test_failed_delivery(app: Flask, out: CorrespondenceFixture) -> None:
-    staff = client_with_new_seat(app, out.staff)
-    delivery = submit(staff, f"/issues/{out.issue_id}/deliveries/new", channel="email", to_text="x").headers[
-        "Location"
-    ]
+def test_failed_delivery_page_shows_the_date_of_failure(app: Flask, scenario: CorrespondenceFixture) -> None:
+    staff = client_with_new_seat(app, scenario.staff)
+    delivery = submit(
+        staff, f"/issues/{scenario.issue_id}/deliveries/new", channel="email", to_text="x"
+    ).headers["Location"]
     submit(staff, f"{delivery}/dispatch", on=delivery, at="2026-11-01T10:00", tracking="1")
     assert (
         submit(staff, f"{delivery}/fail", on=delivery, at="2026-11-01T11:00", note="Returned.").status_code
         == 303
     )
-    assert "Date of failure" in shown(staff.get(delivery))
+    assert "Date of failure" in page_text(staff.get(delivery))
 
 
-def test_an_inquiry(app: Flask, out: CorrespondenceFixture) -> None:
-    staff, member, other = (client_with_new_seat(app, act) for act in (out.staff, out.one, out.other))
-    new = f"/campaigns/{out.campaign_id}/inquiries/new"
-    assert submit(member, new, text="Our hero.", url="javascript:alert(1)").status_code == 422
-    made = submit(member, new, text="Our hero.", url="https://video.example/1")
-    inquiry = made.headers["Location"]
+def test_inquiry_page_shows_the_answer_and_is_hidden_from_other_members(
+    app: Flask, scenario: CorrespondenceFixture
+) -> None:
+    staff, member, other = (
+        client_with_new_seat(app, act) for act in (scenario.staff, scenario.one, scenario.other)
+    )
+    form_path = f"/campaigns/{scenario.campaign_id}/inquiries/new"
+    assert submit(member, form_path, text="Our hero.", url="javascript:alert(1)").status_code == 422
+    created = submit(member, form_path, text="Our hero.", url="https://video.example/1")
+    inquiry = created.headers["Location"]
     assert other.get(inquiry).status_code == 404
-    assert "Our hero." not in shown(other.get(f"/campaigns/{out.campaign_id}/correspondence"))
+    assert "Our hero." not in page_text(other.get(f"/campaigns/{scenario.campaign_id}/correspondence"))
     assert submit(staff, f"{inquiry}/forward", on=inquiry).status_code == 303
     assert submit(staff, f"{inquiry}/answer", on=inquiry, answer="").status_code == 422
     assert submit(staff, f"{inquiry}/answer", on=inquiry, answer="They removed it.").status_code == 303
-    assert "They removed it." in shown(member.get(inquiry))
+    assert "They removed it." in page_text(member.get(inquiry))
 
 
 @pytest.mark.parametrize("who", ["declined", "stranger"])
-def test_who_does_not_take_part(app: Flask, out: CorrespondenceFixture, who: str) -> None:
-    client = client_with_new_seat(app, getattr(out, who))
-    assert client.get(f"/campaigns/{out.campaign_id}/correspondence").status_code == 404
-    assert client.get(f"/campaigns/{out.campaign_id}/inquiries/new").status_code == 404
+def test_correspondence_pages_return_404_to_non_participants(
+    app: Flask, scenario: CorrespondenceFixture, who: str
+) -> None:
+    client = client_with_new_seat(app, getattr(scenario, who))
+    assert client.get(f"/campaigns/{scenario.campaign_id}/correspondence").status_code == 404
+    assert client.get(f"/campaigns/{scenario.campaign_id}/inquiries/new").status_code == 404
 
 
 # --- published letters ----------------------------------------------------------------------------
 
 
-def test_what_is_not_published_is_not_there(app: Flask, out: CorrespondenceFixture) -> None:
-    stranger = app.test_client()
-    assert "No letters have been published yet." in shown(stranger.get("/letters"))
-    for address in ("/letters/ABC-2026-0001", "/letters/ABC-2026-0001/letter.public.pdf", "/letters/none"):
-        assert stranger.get(address).status_code == 404
+def test_unpublished_letter_is_not_listed_and_returns_404(
+    app: Flask, scenario: CorrespondenceFixture
+) -> None:
+    anonymous = app.test_client()
+    assert "No letters have been published yet." in page_text(anonymous.get("/letters"))
+    for path in ("/letters/ABC-2026-0001", "/letters/ABC-2026-0001/letter.public.pdf", "/letters/none"):
+        assert anonymous.get(path).status_code == 404
 
 
-def test_a_published_letter(app: Flask, out: CorrespondenceFixture) -> None:
-    publish(app, out)
-    stranger = app.test_client()
-    assert "ABC-2026-0001" in shown(stranger.get("/letters"))
-    english = stranger.get("/letters/ABC-2026-0001?in=en")
-    seen = shown(english)
-    assert "Stop." in seen
-    assert "Members that agreed to be named publicly:" in seen
-    assert "36 members approved this letter." in seen
-    assert "株式会社髙橋映像" in seen
+def test_published_letter_is_public_in_both_languages_and_as_pdf(
+    app: Flask, scenario: CorrespondenceFixture
+) -> None:
+    publish(app, scenario)
+    anonymous = app.test_client()
+    assert "ABC-2026-0001" in page_text(anonymous.get("/letters"))
+    english = anonymous.get("/letters/ABC-2026-0001?in=en")
+    text = page_text(english)
+    assert "Stop." in text
+    assert "Members that agreed to be named publicly:" in text
+    assert "36 members approved this letter." in text
+    assert "株式会社髙橋映像" in text
     article = page(english.text).find(".//article")
     assert article is not None
     assert article.get("lang") == "en"
-    japanese = shown(stranger.get("/letters/ABC-2026-0001?in=ja"))
+    japanese = page_text(anonymous.get("/letters/ABC-2026-0001?in=ja"))
     assert "停止すること。" in japanese
     assert "Stop." not in japanese
-    assert stranger.get("/letters/ABC-2026-0001?in=xx").status_code == 200
-    pdf = stranger.get("/letters/ABC-2026-0001/letter.public.pdf")
+    assert anonymous.get("/letters/ABC-2026-0001?in=xx").status_code == 200
+    pdf = anonymous.get("/letters/ABC-2026-0001/letter.public.pdf")
     assert (pdf.data, pdf.mimetype) == (SEALED["public"], "application/pdf")
 
 
-def test_a_withdrawn_letter_says_so(app: Flask, out: CorrespondenceFixture) -> None:
-    publish(app, out, "withdrawn", "A name was wrong.")
-    stranger = app.test_client()
-    seen = shown(stranger.get("/letters/ABC-2026-0001"))
-    assert "This letter has been withdrawn." in seen
-    assert "A name was wrong." in seen
-    assert "Withdrawn" in shown(stranger.get("/letters"))
+def test_public_page_of_a_withdrawn_letter_shows_the_reason(
+    app: Flask, scenario: CorrespondenceFixture
+) -> None:
+    publish(app, scenario, "withdrawn", "A name was wrong.")
+    anonymous = app.test_client()
+    text = page_text(anonymous.get("/letters/ABC-2026-0001"))
+    assert "This letter has been withdrawn." in text
+    assert "A name was wrong." in text
+    assert "Withdrawn" in page_text(anonymous.get("/letters"))
 
 
-def test_the_public_page_has_emphasis_footnotes_and_on_whose_behalf(
+def test_public_page_renders_emphasis_footnotes_and_the_coalition_sentence(
     app: Flask, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     blocks = [{"id": "p1", "kind": "paragraph", "text": "We *insist*.^[See Annex A.]"}]
-    sections = [{"id": one, "heading": one, "blocks": blocks} for one in ("standing", "facts")]
+    sections = [{"id": item, "heading": item, "blocks": blocks} for item in ("standing", "facts")]
     coalition = {
         "total": 36,
         "named": 1,
@@ -182,17 +203,17 @@ def test_the_public_page_has_emphasis_footnotes_and_on_whose_behalf(
     monkeypatch.setitem(PROJECTION, "layout", 2)
     monkeypatch.setitem(PROJECTION, "coalition", coalition)
     publish(app, create_correspondence_fixture())
-    answer = app.test_client().get("/letters/ABC-2026-0001?in=en")
-    assert answer.text.count("<em>insist</em>") == 2
+    response = app.test_client().get("/letters/ABC-2026-0001?in=en")
+    assert response.text.count("<em>insist</em>") == 2
     assert (
-        answer.text.count(
+        response.text.count(
             "This letter has been approved by 36 members of the association, among them A &amp; B."
         )
         == 1
     )
-    assert answer.text.index("among them A &amp; B") < answer.text.index("facts</h2>")
-    letter = next(one for one in page(answer.text).iter("article"))
-    assert {one.get("href") for one in letter.iter("a")} == {
+    assert response.text.index("among them A &amp; B") < response.text.index("facts</h2>")
+    letter = next(item for item in page(response.text).iter("article"))
+    assert {item.get("href") for item in letter.iter("a")} == {
         "#en-mark-1",
         "#en-mark-2",
         "#en-note-1",

@@ -1,4 +1,4 @@
-"""Evidence of what was sent and seen, and who is shown it."""
+"""Evidence attached to deliveries, responses and inquiries, and who can see it."""
 
 from contextlib import suppress
 
@@ -15,37 +15,47 @@ from tests.correspondence.conftest import AT
 FILE = Attachment("file.pdf", digest_bytes(b"file"))
 
 
-def sent(out, **evidence):
-    made = db.run(
-        service.prepare_delivery, out.staff, issue_id=out.issue_id, channel=DeliveryChannel.email, to_text="X"
+def dispatch(scenario, **evidence):
+    delivery = db.run(
+        service.prepare_delivery,
+        scenario.staff,
+        issue_id=scenario.issue_id,
+        channel=DeliveryChannel.email,
+        to_text="X",
     )
-    return db.run(service.dispatch_delivery, out.staff, delivery_id=made.id, at=AT, **evidence)
+    return db.run(service.dispatch_delivery, scenario.staff, delivery_id=delivery.id, at=AT, **evidence)
 
 
-def test_nothing_is_sent_without_evidence(out):
+def test_dispatch_requires_a_tracking_number_or_a_slip(scenario):
     with pytest.raises(ValidationError):
-        sent(out, tracking=" ")
-    made = sent(out, slip=FILE)
-    assert (made.slip, made.dispatched_by) == (FILE, out.staff.person_id)
+        dispatch(scenario, tracking=" ")
+    delivery = dispatch(scenario, slip=FILE)
+    assert (delivery.slip, delivery.dispatched_by) == (FILE, scenario.staff.person_id)
 
 
 @pytest.mark.parametrize(
-    ("sight", "files"),
+    ("access", "files"),
     [(MemberAccess.standing, []), (MemberAccess.summaries, [None, None]), (MemberAccess.files, [FILE, FILE])],
 )
-def test_members_see_what_the_campaign_allows(out, sight, files):
-    delivery = sent(out, slip=FILE)
+def test_member_access_setting_controls_visible_deliveries_and_responses(scenario, access, files):
+    delivery = dispatch(scenario, slip=FILE)
     response = db.run(
-        service.record_response, out.staff, issue_id=out.issue_id, received_at=AT, from_text="X", summary="No.",
-        assessed=dict.fromkeys((1, 2), Assessment.refused), file=FILE,
-    )  # fmt: skip
-    db.run(service.set_member_access, out.staff, campaign_id=out.campaign_id, sight=sight)
-    for act, expected in ((out.one, files), (out.staff, [FILE, FILE])):
-        (seen,) = db.read(
-            service.get_correspondence, act, campaign_id=out.campaign_id, today=AT.date()
+        service.record_response,
+        scenario.staff,
+        issue_id=scenario.issue_id,
+        received_at=AT,
+        from_text="X",
+        summary="No.",
+        assessed=dict.fromkeys((1, 2), Assessment.refused),
+        file=FILE,
+    )
+    db.run(service.set_member_access, scenario.staff, campaign_id=scenario.campaign_id, sight=access)
+    for act, expected in ((scenario.one, files), (scenario.staff, [FILE, FILE])):
+        (view,) = db.read(
+            service.get_correspondence, act, campaign_id=scenario.campaign_id, today=AT.date()
         ).issues
-        assert [one.slip for one in seen.deliveries] + [one.file for one in seen.responses] == expected
-        assert seen.demands[0].assessment is Assessment.refused
+        assert [item.slip for item in view.deliveries] + [item.file for item in view.responses] == expected
+        assert view.demands[0].assessment is Assessment.refused
         by_id = []
         with suppress(NotFound):
             by_id.append(db.read(service.get_delivery, act, delivery_id=delivery.id).slip)
@@ -54,16 +64,16 @@ def test_members_see_what_the_campaign_allows(out, sight, files):
         assert by_id == expected
 
 
-def test_exhibits_and_answer_of_an_inquiry_reach_its_member_alone(database, stage_of):
+def test_inquiry_exhibits_and_answer_email_are_withheld_from_other_members(database, stage_of):
     stage = stage_of(6, officers=1)
     own, other, *_ = stage.signatories.values()
     with pytest.raises(ValidationError):
         db.run(service.raise_inquiry, own, campaign_id=stage.campaign_id, text="See.", exhibits=[FILE] * 11)
-    made = db.run(service.raise_inquiry, own, campaign_id=stage.campaign_id, text="See.", exhibits=[FILE])
-    assert db.read(service.get_inquiry_exhibits, stage.staff, inquiry_id=made.id) == {1: FILE}
+    inquiry = db.run(service.raise_inquiry, own, campaign_id=stage.campaign_id, text="See.", exhibits=[FILE])
+    assert db.read(service.get_inquiry_exhibits, stage.staff, inquiry_id=inquiry.id) == {1: FILE}
     with pytest.raises(NotFound):
-        db.read(service.get_inquiry_exhibits, other, inquiry_id=made.id)
-    db.run(service.answer_inquiry, stage.staff, inquiry_id=made.id, answer="Removed.")
-    told = "SELECT person.id FROM message JOIN person ON email = recipient WHERE template = 'correspondence/answered'"
+        db.read(service.get_inquiry_exhibits, other, inquiry_id=inquiry.id)
+    db.run(service.answer_inquiry, stage.staff, inquiry_id=inquiry.id, answer="Removed.")
+    recipients_query = "SELECT person.id FROM message JOIN person ON email = recipient WHERE template = 'correspondence/answered'"
     with db.get_database().readers() as session:
-        assert session.scalars(sa.text(told)).all() == [own.person_id]
+        assert session.scalars(sa.text(recipients_query)).all() == [own.person_id]
