@@ -1,4 +1,4 @@
-"""Several exhibits on one page: what the brief describes needs its files alone, and one bad row loses no other."""
+"""Bulk upload of exhibits: those that the brief describes need only a file, and an invalid row loses no other."""
 
 import io
 from dataclasses import replace
@@ -25,7 +25,7 @@ __all__ = ["files", "stage"]
 
 
 def compose(stage, change=lambda brief: brief):
-    """A letter from the example's brief, which describes four exhibits."""
+    """Create a letter from the example brief, which describes four exhibits."""
 
     def write(session, act):
         names = {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}
@@ -40,121 +40,133 @@ def compose(stage, change=lambda brief: brief):
     return db.run(write, stage.staff)
 
 
-def kept(stage):
+def load_exhibits(stage):
     return db.read(lambda session, _act: evidence.load_exhibits(session, stage.campaign_id), stage.staff)
 
 
-def waiting(stage):
-    return [one.number for one in db.read(list_missing_exhibits, stage.staff, stage.campaign_id)]
+def missing_numbers(stage):
+    return [exhibit.number for exhibit in db.read(list_missing_exhibits, stage.staff, stage.campaign_id)]
 
 
-def a_file(text):
+def make_upload(text):
     return io.BytesIO(text.encode()), f"{text}.mp4"
 
 
-def send(client, address, **changes):
-    """The page's form as a browser sends it, with these files and other words."""
-    sent = {}
-    for one in page(client.get(address).text).iter():
-        if (one.get("name") or "").startswith("exhibit") and one.get("type") != "file":
-            sent[one.get("name")] = one.get("value") or "".join(one.itertext()).strip()
-    return submit(client, address, **{**sent, **changes})
+def submit_form(client, path, **changes):
+    """Submit the page's form as a browser would, with *changes* to its files and fields."""
+    fields = {}
+    for element in page(client.get(path).text).iter():
+        if (element.get("name") or "").startswith("exhibit") and element.get("type") != "file":
+            fields[element.get("name")] = element.get("value") or "".join(element.itertext()).strip()
+    return submit(client, path, **{**fields, **changes})
 
 
 # --- what the brief describes ---------------------------------------------------------------------
 
 
-def test_an_exhibit_gets_the_number_under_which_the_letter_names_it(stage, files):
+def test_exhibit_takes_its_number_from_the_brief_and_cannot_reuse_one(stage, files):
     compose(stage)
-    assert waiting(stage) == [1, 2, 3, 4]
-    made = add(stage, files, number=3)
-    assert made.number == 3
-    assert waiting(stage) == [1, 2, 4]
-    with pytest.raises(ValidationError, match="Correct 1 error") as refused:
+    assert missing_numbers(stage) == [1, 2, 3, 4]
+    exhibit = add(stage, files, number=3)
+    assert exhibit.number == 3
+    assert missing_numbers(stage) == [1, 2, 4]
+    with pytest.raises(ValidationError, match="Correct 1 error") as error:
         add(stage, files, number=3, data=b"another")
-    assert "already added exhibit 3" in refused.value.problems[0].sentence.render("en")
-    assert add(stage, files, number=3) == made  # the same once more: a form that was sent twice
+    assert "already added exhibit 3" in error.value.problems[0].sentence.render("en")
+    assert add(stage, files, number=3) == exhibit  # as if the form were submitted twice
     assert add(stage, files, data=b"one more").number == 4
 
 
-def test_a_brief_that_knows_the_file_takes_no_other(stage, files):
-    with pytest.raises(ValidationError) as refused:
+def test_exhibit_file_must_match_the_expected_digest(stage, files):
+    with pytest.raises(ValidationError) as error:
         add(stage, files, sha256=digest_bytes(b"the capture"))
-    assert [problem.where for problem in refused.value.problems] == ["file"]
+    assert [problem.where for problem in error.value.problems] == ["file"]
     assert add(stage, files, data=b"the capture", sha256=digest_bytes(b"the capture")).number == 1
 
 
-def test_a_letter_that_was_given_up_asks_for_nothing(stage):
+def test_abandoned_letter_has_no_missing_exhibits(stage):
     letter = compose(stage)
     db.run(drafting.mark_letter_abandoned, stage.staff, letter_id=letter.id)
-    assert waiting(stage) == []
+    assert missing_numbers(stage) == []
 
 
 # --- the page -------------------------------------------------------------------------------------
 
 
-def test_only_the_files_have_to_be_chosen_and_the_draft_follows(app):
+def test_bulk_upload_takes_details_from_the_brief_and_returns_to_the_draft(app):
     stage = make_works_scenario()
     letter = compose(stage)
     staff = client_with_new_seat(app, stage.staff)
-    address = f"/campaigns/{stage.campaign_id}/exhibits/several?letter={letter.id}"
-    given = {f"exhibit{n}-file": a_file(f"capture {n}") for n in (1, 2, 3, 4)}
-    answer = send(staff, address, **given)
-    assert (answer.status_code, answer.location) == (303, f"/drafts/{letter.id}/edit")
-    first, *_, last = kept(stage)
+    path = f"/campaigns/{stage.campaign_id}/exhibits/several?letter={letter.id}"
+    uploads = {f"exhibit{n}-file": make_upload(f"capture {n}") for n in (1, 2, 3, 4)}
+    response = submit_form(staff, path, **uploads)
+    assert (response.status_code, response.location) == (303, f"/drafts/{letter.id}/edit")
+    first, *_, last = load_exhibits(stage)
     (known, *_, notice) = brief_from_toml(
         examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode()
     ).exhibits
     assert first == replace(
-        first, number=1, title=dict(known.title), note=dict(known.note), captured_at=known.captured_at, url=known.url,
-        prompt=known.prompt, product=known.version, sha256=digest_bytes(b"capture 1"),
-    )  # fmt: skip
+        first,
+        number=1,
+        title=dict(known.title),
+        note=dict(known.note),
+        captured_at=known.captured_at,
+        url=known.url,
+        prompt=known.prompt,
+        product=known.version,
+        sha256=digest_bytes(b"capture 1"),
+    )
     assert (last.number, last.title) == (4, dict(notice.title))
 
 
-def test_what_was_accepted_stays_and_what_is_missing_is_said(app):
+def test_bulk_upload_saves_valid_rows_and_reports_invalid_ones(app):
     stage = make_works_scenario()
     compose(stage)
     staff = client_with_new_seat(app, stage.staff)
-    address = f"/campaigns/{stage.campaign_id}/exhibits/several"
-    none = send(staff, address)
-    assert none.status_code == 422
-    said = text_of(page(none.text))
-    assert "Select files for these exhibits: Exhibit 1Exhibit 2Exhibit 3Exhibit 4" in said
-    some = send(
-        staff, address, **{
-            "exhibit1-file": a_file("one"), "exhibit4-file": a_file("four"), "exhibit2-prompt": "typed meanwhile",
-            "exhibit3-file": a_file("three"), "exhibit3-captured_at": f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%dT%H:%M:%S}",
+    path = f"/campaigns/{stage.campaign_id}/exhibits/several"
+    no_files = submit_form(staff, path)
+    assert no_files.status_code == 422
+    text = text_of(page(no_files.text))
+    assert "Select files for these exhibits: Exhibit 1Exhibit 2Exhibit 3Exhibit 4" in text
+    partly_valid = submit_form(
+        staff,
+        path,
+        **{
+            "exhibit1-file": make_upload("one"),
+            "exhibit4-file": make_upload("four"),
+            "exhibit2-prompt": "typed meanwhile",
+            "exhibit3-file": make_upload("three"),
+            "exhibit3-captured_at": f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%dT%H:%M:%S}",
         },
-    )  # fmt: skip
-    assert some.status_code == 422
-    said = text_of(page(some.text))
-    assert "2 exhibits added." in said
-    assert "Exhibit 3, Time captured: The capture date cannot be in the future." in said
-    assert "Exhibit 2: Select a file." in said
-    assert "typed meanwhile" in some.text
-    assert [one.number for one in kept(stage)] == [1, 4]
-    rest = send(staff, address, **{f"exhibit{n}-file": a_file(str(n)) for n in (2, 3)})
+    )
+    assert partly_valid.status_code == 422
+    text = text_of(page(partly_valid.text))
+    assert "2 exhibits added." in text
+    assert "Exhibit 3, Time captured: The capture date cannot be in the future." in text
+    assert "Exhibit 2: Select a file." in text
+    assert "typed meanwhile" in partly_valid.text
+    assert [exhibit.number for exhibit in load_exhibits(stage)] == [1, 4]
+    rest = submit_form(staff, path, **{f"exhibit{n}-file": make_upload(str(n)) for n in (2, 3)})
     assert rest.status_code == 303
-    assert [one.number for one in kept(stage)] == [1, 2, 3, 4]
+    assert [exhibit.number for exhibit in load_exhibits(stage)] == [1, 2, 3, 4]
 
 
-def test_without_a_brief_there_are_empty_rows_and_those_left_empty_count_for_nothing(app):
+def test_bulk_upload_without_a_brief_ignores_empty_rows(app):
     stage = make_works_scenario()
     staff = client_with_new_seat(app, stage.staff)
-    address = f"/campaigns/{stage.campaign_id}/exhibits/several"
-    assert "Select at least one file." in submit(staff, address).text
+    path = f"/campaigns/{stage.campaign_id}/exhibits/several"
+    assert "Select at least one file." in submit(staff, path).text
     row = {"title_en": "A clip", "captured_at": "2026-11-01T10:00"}
     first = {f"more1-{key}": value for key, value in row.items()}
     third = {f"more3-{key}": value for key, value in row.items()}
-    half = submit(staff, address, **first, **third, **{"more1-file": a_file("one")})
-    assert half.status_code == 422  # the third has no file
-    assert "Select the exhibit file." in half.text
-    assert submit(staff, address, **third, **{"more3-file": a_file("three")}).status_code == 303
-    assert [one.number for one in kept(stage)] == [1, 2]
+    incomplete = submit(staff, path, **first, **third, **{"more1-file": make_upload("one")})
+    assert incomplete.status_code == 422  # the third has no file
+    assert "Select the exhibit file." in incomplete.text
+    assert submit(staff, path, **third, **{"more3-file": make_upload("three")}).status_code == 303
+    assert [exhibit.number for exhibit in load_exhibits(stage)] == [1, 2]
 
 
-def test_it_is_the_staffs(app):
+def test_bulk_upload_page_is_forbidden_to_members(app):
     stage = make_works_scenario()
     assert (
         client_with_new_seat(app, stage.one)
@@ -164,11 +176,11 @@ def test_it_is_the_staffs(app):
     )
 
 
-def test_the_letter_numbers_its_exhibits_as_the_text_does():
+def test_exhibit_record_uses_its_own_number_or_else_its_position():
     from portal.letters.record import schema as records
 
-    given = records.ExhibitRecord(
+    record = records.ExhibitRecord(
         title={"en": "A clip"}, captured_at="2026-10-01T00:00:00Z", sha256="sha256:0", number=4
     )
-    assert records._serialize_exhibit(1, given)["number"] == 4
-    assert records._serialize_exhibit(1, replace(given, number=None))["number"] == 1
+    assert records._serialize_exhibit(1, record)["number"] == 4
+    assert records._serialize_exhibit(1, replace(record, number=None))["number"] == 1

@@ -11,11 +11,11 @@ def make_exhibit(prompt=None, product=None, work=None):
     )
 
 
-def test_missing_details_are_omitted():
+def test_blank_exhibit_details_are_not_printed():
     assert get_printed_details(make_exhibit(prompt=" \r\n")) == {}
 
 
-def test_unprintable_characters_do_not_block_the_letter():
+def test_unprintable_exhibit_characters_are_replaced_by_their_code_points():
     exhibit = make_exhibit("a\twitch \ue000\r\n\r\nat dusk\x07", "Reel 2", "雲の物語")
     assert get_printed_details(exhibit) == {
         "prompt": "a witch [U+E000]\nat dusk[U+0007]",

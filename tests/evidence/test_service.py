@@ -1,4 +1,4 @@
-"""Exhibits: kept under their digest, numbered once, read by those who take part; files that were damaged are not handed out."""
+"""Exhibits are stored by digest, numbered once and readable by participants. Damaged files are not served."""
 
 import io
 import threading
@@ -10,7 +10,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.digest import digest_bytes
-from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
+from portal.core.errors import Forbidden, NotFound, ValidationError
 from portal.evidence import service as evidence
 from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
@@ -45,7 +45,7 @@ def add(stage, files, act=None, **changes):
 # --- the store ------------------------------------------------------------------------------------
 
 
-def test_bytes_come_back_and_are_kept_once(files):
+def test_file_store_returns_the_bytes_and_stores_duplicates_once(files):
     digest = files.put(b"video")
     assert digest == digest_bytes(b"video") == files.put(b"video")
     assert files.get(digest) == b"video"
@@ -53,7 +53,7 @@ def test_bytes_come_back_and_are_kept_once(files):
 
 
 @pytest.mark.asvs("5.3.2")
-def test_damaged_missing_and_invented_files_are_not_handed_out(files):
+def test_damaged_missing_or_invalid_digest_raises_not_found(files):
     digest = files.put(b"video")
     (path,) = [path for path in files.place.path.rglob("*") if path.is_file()]
     path.chmod(0o600)
@@ -68,28 +68,28 @@ def test_damaged_missing_and_invented_files_are_not_handed_out(files):
             files.get(name)
 
 
-def test_two_who_put_the_same_at_once_both_succeed(files):
-    data, found = b"x" * 500_000, []
+def test_concurrent_puts_of_the_same_file_all_succeed(files):
+    data, digests = b"x" * 500_000, []
     barrier = threading.Barrier(8)
 
     def put():
         barrier.wait()
-        found.append(files.put(data))
+        digests.append(files.put(data))
 
     threads = [threading.Thread(target=put) for _ in range(8)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    assert set(found) == {digest_bytes(data)}
-    assert len(found) == 8
-    assert files.get(found[0]) == data
+    assert set(digests) == {digest_bytes(data)}
+    assert len(digests) == 8
+    assert files.get(digests[0]) == data
 
 
 # --- exhibits -------------------------------------------------------------------------------------
 
 
-def test_exhibits_are_numbered_and_stay(stage, files):
+def test_exhibits_are_numbered_in_order_logged_and_cannot_be_renumbered(stage, files):
     first = add(stage, files)
     second = add(
         stage,
@@ -102,7 +102,7 @@ def test_exhibits_are_numbered_and_stay(stage, files):
     )
     assert (first.number, second.number, second.sha256, second.size) == (1, 2, digest_bytes(b"other"), 5)
     assert db.read(evidence.list_exhibits, stage.one, campaign_id=stage.campaign_id) == (first, second)
-    with pytest.raises((sa.exc.DBAPIError, Conflict)):
+    with pytest.raises(sa.exc.DBAPIError, match="append-only"):
         db.run(lambda s, _a: s.execute(sa.text("UPDATE exhibit SET number = 9")), stage.staff)
     kinds = db.read(lambda s, _a: list(s.scalars(sa.text("SELECT kind FROM log_entry"))), stage.staff)
     assert kinds == ["evidence:exhibit:added"] * 2
@@ -112,75 +112,77 @@ def test_exhibits_are_numbered_and_stay(stage, files):
     "changes",
     [{"title": {}}, {"title": {"en": " "}}, {"data": b""}, {"captured_at": AT + timedelta(minutes=1)}],
 )
-def test_what_is_not_whole_is_refused(database, files, changes):
+def test_exhibit_without_title_or_data_or_with_a_future_date_is_rejected(database, files, changes):
     stage = make_works_scenario()
     with pytest.raises(ValidationError):
         add(stage, files, **changes)
     assert db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff) == ()
 
 
-def test_who_reads_and_who_adds(stage, files):
-    made = add(stage, files)
+def test_participants_can_read_exhibits_and_only_staff_can_add_them(stage, files):
+    exhibit = add(stage, files)
     for act in (stage.one, stage.staff):
-        assert db.read(evidence.get_exhibit, act, exhibit_id=made.id) == made
-    for use in (
-        lambda: db.read(evidence.get_exhibit, stage.stranger, exhibit_id=made.id),
+        assert db.read(evidence.get_exhibit, act, exhibit_id=exhibit.id) == exhibit
+    for read in (
+        lambda: db.read(evidence.get_exhibit, stage.stranger, exhibit_id=exhibit.id),
         lambda: db.read(evidence.list_exhibits, stage.stranger, campaign_id=stage.campaign_id),
-        lambda: db.read(evidence.get_exhibit, stage.asked, exhibit_id=made.id),
+        lambda: db.read(evidence.get_exhibit, stage.asked, exhibit_id=exhibit.id),
         lambda: db.read(evidence.list_exhibits, stage.asked, campaign_id=stage.campaign_id),
         lambda: db.read(evidence.get_exhibit, stage.staff, exhibit_id="0" * 32),
     ):
         with pytest.raises(NotFound):
-            use()
+            read()
     with pytest.raises(Forbidden):
         add(stage, files, act=stage.one)
 
 
-def test_exhibits_added_at_once_get_numbers_of_their_own(stage, files):
+def test_concurrently_added_exhibits_get_distinct_numbers(stage, files):
     barrier = threading.Barrier(6)
     errors = []
 
-    def press(n):
+    def add_one(n):
         barrier.wait()
         try:
             add(stage, files, data=f"clip {n}".encode())
         except Exception as error:
             errors.append(error)
 
-    threads = [threading.Thread(target=press, args=(n,)) for n in range(6)]
+    threads = [threading.Thread(target=add_one, args=(n,)) for n in range(6)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
     assert errors == []
-    found = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
-    assert [one.number for one in found] == [1, 2, 3, 4, 5, 6]
+    exhibits = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
+    assert [exhibit.number for exhibit in exhibits] == [1, 2, 3, 4, 5, 6]
 
 
 # --- pages ----------------------------------------------------------------------------------------
 
 
 @pytest.mark.asvs("3.2.1", "5.4.1")
-def test_staff_add_and_participants_look_and_download(app):
+def test_staff_upload_exhibits_and_only_participants_download_them_as_attachments(app):
     stage = make_works_scenario()
-    staff, one, stranger = (
+    staff, member, outsider = (
         client_with_new_seat(app, act) for act in (stage.staff, stage.one, stage.stranger)
     )
     home = f"/campaigns/{stage.campaign_id}/exhibits"
-    assert "No exhibits yet." in text_of(page(one.get(home).text))
+    assert "No exhibits yet." in text_of(page(member.get(home).text))
     fields = {"title_en": "A <b>clip", "captured_at": "2026-11-01T10:00", "url": "https://product.example/1"}
     assert submit(staff, f"{home}/new", **fields).status_code == 422
     hostile = (io.BytesIO(b"<script>alert(1)</script>"), "page.html")
     assert submit(staff, f"{home}/new", **fields, work="Cloud Story", file=hostile).status_code == 303
-    text = text_of(page(one.get(home).text))
+    text = text_of(page(member.get(home).text))
     assert "A <b>clip" in text
     assert "Related work: Cloud Story" in text
-    (made,) = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
-    assert made.captured_at == datetime(2026, 11, 1, 1, 0, tzinfo=UTC)  # typed in the association's time zone
-    answer = one.get(f"/exhibits/{made.id}/file")
-    assert answer.data == b"<script>alert(1)</script>"
-    assert answer.mimetype == "application/octet-stream"
-    assert answer.headers["Content-Disposition"].startswith("attachment")
-    assert stranger.get(f"/exhibits/{made.id}/file").status_code == 404
-    assert stranger.get(home).status_code == 404
-    assert one.get(f"{home}/new").status_code == 403
+    (exhibit,) = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
+    assert exhibit.captured_at == datetime(
+        2026, 11, 1, 1, 0, tzinfo=UTC
+    )  # typed in the association's time zone
+    response = member.get(f"/exhibits/{exhibit.id}/file")
+    assert response.data == b"<script>alert(1)</script>"
+    assert response.mimetype == "application/octet-stream"
+    assert response.headers["Content-Disposition"].startswith("attachment")
+    assert outsider.get(f"/exhibits/{exhibit.id}/file").status_code == 404
+    assert outsider.get(home).status_code == 404
+    assert member.get(f"{home}/new").status_code == 403

@@ -1,4 +1,4 @@
-"""Notices from exhibits and works: true, whole, and about nobody else's works."""
+"""Takedown notices built from exhibits and works are accurate, complete and limited to the member's own works."""
 
 import json
 from dataclasses import replace
@@ -34,13 +34,13 @@ def test_a_work_is_described_in_one_line():
     assert takedown_formats.describe_work(WorkRow("a\nb", title_ja="a\nb")) == "a b, Other"
 
 
-def test_googles_form():
+def test_google_notice_lists_each_work_followed_by_its_urls():
     numbered = replace(SALT, identifiers=(Identifier(IdentifierScheme.isbn, "9784088725093", checked=True),))
-    shown = [
+    infringed = [
         takedown_formats.InfringedWork(numbered, ("https://x.example/1", "https://x.example/2")),
         takedown_formats.InfringedWork(MIST, ("https://x.example/1",)),
     ]
-    (file,) = takedown_formats.write_google_notices(shown)
+    (file,) = takedown_formats.write_google_notices(infringed)
     assert file.decode().splitlines() == [
         "# 塩の道, Film",
         f"# {numbered.identifiers[0]}",
@@ -53,35 +53,37 @@ def test_googles_form():
 
 
 @given(st.lists(st.integers(1, 12), min_size=1, max_size=6), st.integers(120, 400))
-def test_long_notices_are_cut_between_addresses(counts, most):
-    shown = [
+def test_long_google_notice_is_split_between_urls(counts, max_bytes):
+    infringed = [
         takedown_formats.InfringedWork(
             WorkRow(f"Work {n}"), tuple(f"https://x.example/{n}/{m}" for m in range(count))
         )
         for n, count in enumerate(counts)
     ]
-    files = [file.decode().splitlines() for file in takedown_formats.write_google_notices(shown, most)]
-    assert all(sum(len(line) + 1 for line in file) <= most for file in files)
-    said = []
+    files = [
+        file.decode().splitlines() for file in takedown_formats.write_google_notices(infringed, max_bytes)
+    ]
+    assert all(sum(len(line) + 1 for line in file) <= max_bytes for file in files)
+    pairs = []
     for file in files:
-        for line in file:  # each address stands under its own work, in every file
+        for line in file:  # in every file, each URL follows its own work
             if line.startswith("#"):
-                about = line
+                heading = line
             else:
-                said.append((about, line))
+                pairs.append((heading, line))
         assert file[0].startswith("#")
-    assert said == [
-        (f"# Work {n}, Other", address) for n, one in enumerate(shown) for address in one.addresses
+    assert pairs == [
+        (f"# Work {n}, Other", url) for n, work in enumerate(infringed) for url in work.addresses
     ]
 
 
-def test_lumens_form_leaves_open_what_the_portal_does_not_know():
-    notice = json.loads(
+def test_lumen_notice_leaves_unknown_fields_blank():
+    lumen = json.loads(
         takedown_formats.write_lumen_notice(
             [takedown_formats.InfringedWork(SALT, ("https://x.example/1",))], "霧灯", "JP"
         )
     )["notice"]
-    assert notice["works_attributes"] == [
+    assert lumen["works_attributes"] == [
         {
             "kind": "Film",
             "description": "塩の道, Film",
@@ -90,16 +92,21 @@ def test_lumens_form_leaves_open_what_the_portal_does_not_know():
         }
     ]
     roles = {
-        one["name"]: one["entity_attributes"]["name"] for one in notice["entity_notice_roles_attributes"]
+        role["name"]: role["entity_attributes"]["name"] for role in lumen["entity_notice_roles_attributes"]
     }
     assert roles == {"principal": "霧灯", "sender": "", "recipient": ""}
-    assert {notice[name] for name in ("title", "type", "subject", "date_sent")} == {""}
+    assert {lumen[name] for name in ("title", "type", "subject", "date_sent")} == {""}
 
 
-def test_what_is_quoted():
-    assert takedown_formats.extract_quoted(["動画「港町の魔女」（1回目）", "Clip “witch over harbour”, 『塩の道』", 'say "x y" "x y"', "「」"]) == (
-        "港町の魔女", "witch over harbour", "塩の道", "x y",
-    )  # fmt: skip
+def test_quoted_titles_are_extracted_without_duplicates():
+    assert takedown_formats.extract_quoted(
+        ["動画「港町の魔女」（1回目）", "Clip “witch over harbour”, 『塩の道』", 'say "x y" "x y"', "「」"]
+    ) == (
+        "港町の魔女",
+        "witch over harbour",
+        "塩の道",
+        "x y",
+    )
 
 
 # --- from exhibits and works --------------------------------------------------------------------------
@@ -110,81 +117,110 @@ def files(tmp_path: Path) -> FileStore:
     return FileStore(FolderBackend(tmp_path / "files"))
 
 
-def exhibit(stage: WorksScenario, files: FileStore, title: str, url: str | None) -> evidence.ExhibitView:
+def add_exhibit(stage: WorksScenario, files: FileStore, title: str, url: str | None) -> evidence.ExhibitView:
     return db.run(
-        evidence.add_exhibit, stage.staff, campaign_id=stage.campaign_id, files=files, title={"ja": title},
-        captured_at=AT - timedelta(days=1), data=b"x", file_name="x.txt", url=url,
-    )  # fmt: skip
+        evidence.add_exhibit,
+        stage.staff,
+        campaign_id=stage.campaign_id,
+        files=files,
+        title={"ja": title},
+        captured_at=AT - timedelta(days=1),
+        data=b"x",
+        file_name="x.txt",
+        url=url,
+    )
 
 
-def notice(stage: WorksScenario, act, submission_id: str, named, form="google") -> str:
-    here = {**stage.here(stage.one), "submission_id": submission_id}
-    return db.read(takedowns.build_takedown_notice, act, **here, named=named, form=form).data.decode()
+def build_notice(stage: WorksScenario, act, submission_id: str, named, form="google") -> str:
+    scope = {**stage.here(stage.one), "submission_id": submission_id}
+    return db.read(takedowns.build_takedown_notice, act, **scope, named=named, form=form).data.decode()
 
 
-def test_a_notice_names_the_works_with_all_their_addresses(database, files):
+def test_takedown_notice_lists_each_work_with_all_its_urls(database, files):
     stage = make_works_scenario()
-    sent = stage.give(stage.one, MIST, ROCKET, SALT)
-    first = exhibit(stage, files, "動画「塩の道」「知らない題」", "https://x.example/1")
-    second = exhibit(stage, files, "画像", "https://x.example/2")
-    exhibit(stage, files, "電話", "by telephone")
-    exhibit(stage, files, "紙", None)
-    here = {**stage.here(stage.one), "submission_id": sent.id}
+    submission = stage.give(stage.one, MIST, ROCKET, SALT)
+    first = add_exhibit(stage, files, "動画「塩の道」「知らない題」", "https://x.example/1")
+    second = add_exhibit(stage, files, "画像", "https://x.example/2")
+    add_exhibit(stage, files, "電話", "by telephone")
+    add_exhibit(stage, files, "紙", None)
+    scope = {**stage.here(stage.one), "submission_id": submission.id}
     for act in (stage.one, stage.staff):
-        assert db.read(takedowns.suggest_exhibits, act, **here) == (
-            takedowns.ExhibitSuggestion(first, ("塩の道",)), takedowns.ExhibitSuggestion(second, ()),
-        )  # fmt: skip
-        text = notice(
-            stage, act, sent.id, {first.id: "塩の道\n\n 2 ", second.id: "塩の道\nKeeper of the Misty Light"}
+        assert db.read(takedowns.suggest_exhibits, act, **scope) == (
+            takedowns.ExhibitSuggestion(first, ("塩の道",)),
+            takedowns.ExhibitSuggestion(second, ()),
+        )
+        text = build_notice(
+            stage,
+            act,
+            submission.id,
+            {first.id: "塩の道\n\n 2 ", second.id: "塩の道\nKeeper of the Misty Light"},
         )
         assert [line for line in text.splitlines() if not line.startswith("# http")] == [
-            "# 霧の灯台守 (Keeper of the Misty Light), Television, 2014", "https://x.example/2",
-            "# 潮騒ロケット, Television, 2021", "https://x.example/1",
-            "# 塩の道, Film", "https://x.example/1", "https://x.example/2",
-        ]  # fmt: skip
+            "# 霧の灯台守 (Keeper of the Misty Light), Television, 2014",
+            "https://x.example/2",
+            "# 潮騒ロケット, Television, 2021",
+            "https://x.example/1",
+            "# 塩の道, Film",
+            "https://x.example/1",
+            "https://x.example/2",
+        ]
 
 
-def test_what_cannot_be_said_is_refused_line_by_line(database, files):
+def test_takedown_notice_reports_an_error_for_each_unusable_title(database, files):
     stage = make_works_scenario()
     hidden = WorkRow("夜の市", consent=WorkListing.addressee)
-    sent = stage.give(stage.one, MIST, SALT, replace(SALT, kind=WorkKind.tv), hidden)
+    submission = stage.give(stage.one, MIST, SALT, replace(SALT, kind=WorkKind.tv), hidden)
     stage.give(stage.other, MIST, ROCKET)  # also lists the first: not settled
-    one = exhibit(stage, files, "動画", "https://x.example/1")
-    with pytest.raises(ValidationError) as refused:
-        notice(stage, stage.staff, sent.id, {one.id: f"{ROCKET.title}\n塩の道\n夜の市\n{MIST.title}\n99"})
-    said = [str(problem.sentence) for problem in refused.value.problems]
-    for words, sentence in zip(
-        ("is not in the works list", "2, 3", "is not listed publicly", "Another member has also listed", "is not in the works list"),
-        said, strict=True,
-    ):  # fmt: skip
-        assert words in sentence
-    with pytest.raises(ValidationError) as refused:
-        notice(stage, stage.staff, sent.id, {one.id: " \n", "0" * 32: "塩の道"})
-    assert "at least one work" in str(refused.value.problems[0].sentence)
-    assert "夜の市" in notice(stage, stage.one, sent.id, {one.id: "夜の市"})  # its own to publish
+    exhibit = add_exhibit(stage, files, "動画", "https://x.example/1")
+    with pytest.raises(ValidationError) as error:
+        build_notice(
+            stage,
+            stage.staff,
+            submission.id,
+            {exhibit.id: f"{ROCKET.title}\n塩の道\n夜の市\n{MIST.title}\n99"},
+        )
+    messages = [str(problem.sentence) for problem in error.value.problems]
+    for expected, sentence in zip(
+        (
+            "is not in the works list",
+            "2, 3",
+            "is not listed publicly",
+            "Another member has also listed",
+            "is not in the works list",
+        ),
+        messages,
+        strict=True,
+    ):
+        assert expected in sentence
+    with pytest.raises(ValidationError) as error:
+        build_notice(stage, stage.staff, submission.id, {exhibit.id: " \n", "0" * 32: "塩の道"})
+    assert "at least one work" in str(error.value.problems[0].sentence)
+    assert "夜の市" in build_notice(
+        stage, stage.one, submission.id, {exhibit.id: "夜の市"}
+    )  # the owner may disclose it
 
 
-def test_a_notice_names_no_work_that_is_found_to_be_another_s(database, files):
-    """However many rows the member has of it, and whoever said so."""
+def test_takedown_notice_rejects_works_that_are_disputed_or_owned_by_others(database, files):
+    """This covers duplicate rows of the work, whether staff or the member itself decided the claim."""
     stage = make_works_scenario()
     twice = replace(MIST, code="2", title_en="")
-    sent = stage.give(stage.one, MIST, twice, ROCKET, SALT)
+    submission = stage.give(stage.one, MIST, twice, ROCKET, SALT)
     others = stage.give(stage.other, MIST, ROCKET)
-    one = exhibit(stage, files, "動画", "https://x.example/1")
+    exhibit = add_exhibit(stage, files, "動画", "https://x.example/1")
 
-    def refused(numbers="1 2 3") -> list[str]:
+    def list_errors(numbers="1 2 3") -> list[str]:
         with pytest.raises(ValidationError) as error:
-            notice(stage, stage.one, sent.id, {one.id: numbers.replace(" ", "\n")})
+            build_notice(stage, stage.one, submission.id, {exhibit.id: numbers.replace(" ", "\n")})
         return [str(problem.sentence) for problem in error.value.problems]
 
-    assert ["Another member has also listed" in why for why in refused()] == [True] * 3
+    assert ["Another member has also listed" in message for message in list_errors()] == [True] * 3
     claims = db.read(works.list_work_claims, stage.staff, campaign_id=stage.campaign_id)
     owners = {claim.key: [stage.other.member_id] for claim in claims}
-    here = {"campaign_id": stage.campaign_id, "reason": "The credits.", "keys": [claims[0].key]}
-    db.run(works.settle_claims, stage.staff, **here, owners=owners)
+    scope = {"campaign_id": stage.campaign_id, "reason": "The credits.", "keys": [claims[0].key]}
+    db.run(works.settle_claims, stage.staff, **scope, owners=owners)
     rocket = {"keys": [claims[1].key], "answer": NOT_OURS}
     db.run(works.answer_claims, stage.one, **stage.here(stage.one), **rocket)
-    assert ["not listed as this company’s work" in why for why in refused()] == [True] * 3
+    assert ["not listed as this company’s work" in message for message in list_errors()] == [True] * 3
     db.run(
         works.return_submission,
         stage.staff,
@@ -192,60 +228,62 @@ def test_a_notice_names_no_work_that_is_found_to_be_another_s(database, files):
         submission_id=others.id,
         reason="Again.",
     )
-    assert len(refused("3")) == 1  # given up, though nobody else lists it now
-    assert "塩の道" in notice(stage, stage.one, sent.id, {one.id: "4"})
+    assert len(list_errors("3")) == 1  # disclaimed, although no other member lists it now
+    assert "塩の道" in build_notice(stage, stage.one, submission.id, {exhibit.id: "4"})
 
 
-def test_no_notice_about_another_s_works(database, files):
+def test_takedown_notice_for_another_members_submission_is_not_found(database, files):
     stage = make_works_scenario()
-    sent = stage.give(stage.one, SALT)
-    one = exhibit(stage, files, "動画「塩の道」", "https://x.example/1")
+    submission = stage.give(stage.one, SALT)
+    exhibit = add_exhibit(stage, files, "動画「塩の道」", "https://x.example/1")
     for act in (stage.other, stage.asked, stage.stranger):
         with pytest.raises(NotFound):
-            notice(stage, act, sent.id, {one.id: "塩の道"})
+            build_notice(stage, act, submission.id, {exhibit.id: "塩の道"})
         with pytest.raises(NotFound):
-            db.read(takedowns.suggest_exhibits, act, **stage.here(stage.one), submission_id=sent.id)
-    with pytest.raises(NotFound):  # another's submission under one's own name
-        db.read(takedowns.suggest_exhibits, stage.other, **stage.here(stage.other), submission_id=sent.id)
+            db.read(takedowns.suggest_exhibits, act, **stage.here(stage.one), submission_id=submission.id)
+    with pytest.raises(NotFound):  # another member's submission under the caller's member ID
+        db.read(
+            takedowns.suggest_exhibits, stage.other, **stage.here(stage.other), submission_id=submission.id
+        )
 
 
 # --- the page -------------------------------------------------------------------------------------
 
 
-def test_the_page_fills_in_what_is_named_and_gives_both_files(app, files):
+def test_takedown_page_prefills_titles_and_offers_google_and_lumen_files(app, files):
     stage = make_works_scenario()
-    sent = stage.give(stage.one, SALT)
-    one = exhibit(stage, files, "動画「塩の道」", "https://x.example/1")
-    path = f"/campaigns/{stage.campaign_id}/exhibits/notice/{stage.one.member_id}/{sent.id}"
+    submission = stage.give(stage.one, SALT)
+    exhibit = add_exhibit(stage, files, "動画「塩の道」", "https://x.example/1")
+    path = f"/campaigns/{stage.campaign_id}/exhibits/notice/{stage.one.member_id}/{submission.id}"
     for client in (client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)):
-        offer = (
-            f"/campaigns/{stage.campaign_id}/works/members/{stage.one.member_id}/submissions/{sent.id}/files"
-        )
+        offer = f"/campaigns/{stage.campaign_id}/works/members/{stage.one.member_id}/submissions/{submission.id}/files"
         assert f'href="{path}"' in client.get(offer).text
-        shown = client.get(path)
-        assert "塩の道</textarea>" in shown.text
-        for words in ("https://x.example/1", "Sender and recipient", "You must send the notice yourself"):
-            assert words in text_of(page(shown.text))
-        txt = submit(client, path, on=path, do="google", **{one.id: "塩の道"})
+        response = client.get(path)
+        assert "塩の道</textarea>" in response.text
+        for expected in ("https://x.example/1", "Sender and recipient", "You must send the notice yourself"):
+            assert expected in text_of(page(response.text))
+        txt = submit(client, path, on=path, do="google", **{exhibit.id: "塩の道"})
         assert txt.headers["Content-Disposition"] == 'attachment; filename="notice-google.txt"'
         assert txt.text.endswith("\nhttps://x.example/1\n")
         assert (
             "塩の道"
-            in submit(client, path, on=path, do="lumen", **{one.id: "1"}).json["notice"]["works_attributes"][
-                0
-            ]["description"]
+            in submit(client, path, on=path, do="lumen", **{exhibit.id: "1"}).json["notice"][
+                "works_attributes"
+            ][0]["description"]
         )
-        assert submit(client, path, on=path, do="google").status_code == 422  # nothing that was not sent
-        wrong = submit(client, path, on=path, do="lumen", **{one.id: "知らない題"})
+        assert (
+            submit(client, path, on=path, do="google").status_code == 422
+        )  # prefilled titles count only if submitted
+        wrong = submit(client, path, on=path, do="lumen", **{exhibit.id: "知らない題"})
         assert wrong.status_code == 422
         assert "“知らない題” is not in the works list" in text_of(page(wrong.text))
 
 
-def test_without_an_address_there_is_nothing_to_say(app, files):
+def test_takedown_page_explains_that_an_exhibit_url_is_required(app, files):
     stage = make_works_scenario()
-    sent = stage.give(stage.one, SALT)
-    exhibit(stage, files, "紙", None)
-    path = f"/campaigns/{stage.campaign_id}/exhibits/notice/{stage.one.member_id}/{sent.id}"
+    submission = stage.give(stage.one, SALT)
+    add_exhibit(stage, files, "紙", None)
+    path = f"/campaigns/{stage.campaign_id}/exhibits/notice/{stage.one.member_id}/{submission.id}"
     assert "A notice needs at least one exhibit with a URL." in text_of(
         page(client_with_new_seat(app, stage.one).get(path).text)
     )
