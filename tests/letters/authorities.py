@@ -46,7 +46,7 @@ class FakeAuthorities:
     def __init__(self):
         self.time = None
         self.revoked = set()
-        self.asked = []
+        self.requests = []
         self.closing = threading.Event()
         self.root_key = ec.generate_private_key(ec.SECP256R1())
         self.root = self._certificate("Root for tests", self.root_key.public_key(), ca=True)
@@ -59,7 +59,7 @@ class FakeAuthorities:
                 outer._post(self, self.rfile.read(int(self.headers["Content-Length"])))
 
             def do_GET(self):
-                outer.asked.append(self.path)
+                outer.requests.append(self.path)
                 send_http_response(self, "application/pkix-crl", outer.crl())
 
             def log_message(self, *_):
@@ -86,11 +86,17 @@ class FakeAuthorities:
     def issue(self, common, key, *, usage=None, ends=None):
         """Issue a certificate that names this server's CRL and OCSP URLs."""
         more = [
-            x509.CRLDistributionPoints([x509.DistributionPoint([x509.UniformResourceIdentifier(self.url + "crl")], None, None, None)]),
-            x509.AuthorityInformationAccess(
-                [x509.AccessDescription(AuthorityInformationAccessOID.OCSP, x509.UniformResourceIdentifier(self.url + "ocsp"))]
+            x509.CRLDistributionPoints(
+                [x509.DistributionPoint([x509.UniformResourceIdentifier(self.url + "crl")], None, None, None)]
             ),
-        ]  # fmt: skip
+            x509.AuthorityInformationAccess(
+                [
+                    x509.AccessDescription(
+                        AuthorityInformationAccessOID.OCSP, x509.UniformResourceIdentifier(self.url + "ocsp")
+                    )
+                ]
+            ),
+        ]
         if usage:
             more.append(x509.ExtendedKeyUsage([usage]))
         return self._certificate(common, key.public_key(), *more, ends=ends)
@@ -108,14 +114,20 @@ class FakeAuthorities:
             "crl_sign": ca,
         }
         builder = (
-            x509.CertificateBuilder().subject_name(make_x509_name(common)).issuer_name(make_x509_name("Root for tests"))
-            .public_key(public_key).serial_number(x509.random_serial_number())
-            .not_valid_before(now - YEARS).not_valid_after(ends or now + YEARS)
+            x509.CertificateBuilder()
+            .subject_name(make_x509_name(common))
+            .issuer_name(make_x509_name("Root for tests"))
+            .public_key(public_key)
+            .serial_number(x509.random_serial_number())
+            .not_valid_before(now - YEARS)
+            .not_valid_after(ends or now + YEARS)
             .add_extension(x509.BasicConstraints(ca, None), critical=True)
             .add_extension(x509.KeyUsage(**usage), critical=True)
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(public_key), critical=False)
-            .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(self.root_key.public_key()), critical=False)
-        )  # fmt: skip
+            .add_extension(
+                x509.AuthorityKeyIdentifier.from_issuer_public_key(self.root_key.public_key()), critical=False
+            )
+        )
         for extension in more:
             builder = builder.add_extension(extension, critical=isinstance(extension, x509.ExtendedKeyUsage))
         return builder.sign(self.root_key, hashes.SHA256())
@@ -138,10 +150,15 @@ class FakeAuthorities:
     def crl(self):
         now = datetime.now(UTC)
         builder = (
-            x509.CertificateRevocationListBuilder().issuer_name(make_x509_name("Root for tests")).last_update(now - timedelta(hours=1))
-            .next_update(now + timedelta(days=7)).add_extension(x509.CRLNumber(1), critical=False)
-            .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(self.root_key.public_key()), critical=False)
-        )  # fmt: skip
+            x509.CertificateRevocationListBuilder()
+            .issuer_name(make_x509_name("Root for tests"))
+            .last_update(now - timedelta(hours=1))
+            .next_update(now + timedelta(days=7))
+            .add_extension(x509.CRLNumber(1), critical=False)
+            .add_extension(
+                x509.AuthorityKeyIdentifier.from_issuer_public_key(self.root_key.public_key()), critical=False
+            )
+        )
         for serial in self.revoked:
             revoked = (
                 x509.RevokedCertificateBuilder()
@@ -154,34 +171,42 @@ class FakeAuthorities:
 
     def _post(self, request, body):
         path = request.path.strip("/")
-        self.asked.append(request.path)
+        self.requests.append(request.path)
         if path == "ocsp":
             return send_http_response(request, "application/ocsp-response", self._ocsp(body))
         if path == "silent":
             return self.closing.wait(30)
-        answer = self._stamped(path, body)
+        response = self._stamped(path, body)
         if path == "dripping":
             request.send_response(200)
             request.end_headers()
-            for byte in answer:
+            for byte in response:
                 if self.closing.wait(0.05):
                     return None
                 request.wfile.write(bytes([byte]))
             return None
         return send_http_response(
-            request, "text/html" if path == "page" else "application/timestamp-reply", answer
+            request, "text/html" if path == "page" else "application/timestamp-reply", response
         )
 
     def _ocsp(self, body):
         request, now = ocsp.load_der_ocsp_request(body), datetime.now(UTC)
         is_revoked = request.serial_number in self.revoked
-        builder = ocsp.OCSPResponseBuilder().add_response_by_hash(
-            issuer_name_hash=request.issuer_name_hash, issuer_key_hash=request.issuer_key_hash,
-            serial_number=request.serial_number, algorithm=request.hash_algorithm,
-            cert_status=ocsp.OCSPCertStatus.REVOKED if is_revoked else ocsp.OCSPCertStatus.GOOD,
-            this_update=now - timedelta(minutes=1), next_update=now + timedelta(days=1),
-            revocation_time=now - timedelta(hours=2) if is_revoked else None, revocation_reason=None,
-        ).responder_id(ocsp.OCSPResponderEncoding.HASH, self.root)  # fmt: skip
+        builder = (
+            ocsp.OCSPResponseBuilder()
+            .add_response_by_hash(
+                issuer_name_hash=request.issuer_name_hash,
+                issuer_key_hash=request.issuer_key_hash,
+                serial_number=request.serial_number,
+                algorithm=request.hash_algorithm,
+                cert_status=ocsp.OCSPCertStatus.REVOKED if is_revoked else ocsp.OCSPCertStatus.GOOD,
+                this_update=now - timedelta(minutes=1),
+                next_update=now + timedelta(days=1),
+                revocation_time=now - timedelta(hours=2) if is_revoked else None,
+                revocation_reason=None,
+            )
+            .responder_id(ocsp.OCSPResponderEncoding.HASH, self.root)
+        )
         for extension in request.extensions:  # Echo the nonce.
             builder = builder.add_extension(extension.value, critical=False)
         return builder.sign(self.root_key, hashes.SHA256()).public_bytes(Encoding.DER)
@@ -199,10 +224,11 @@ class FakeAuthorities:
         key = get_rsa_key("forger" if path == "forged" else "tsa")
         der = key.private_bytes(Encoding.DER, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
         stamper = DummyTimeStamper(
-            asn1_x509.Certificate.load(certificate.public_bytes(Encoding.DER)), asn1_keys.PrivateKeyInfo.load(der),
+            asn1_x509.Certificate.load(certificate.public_bytes(Encoding.DER)),
+            asn1_keys.PrivateKeyInfo.load(der),
             certs_to_embed=[asn1_x509.Certificate.load(self.root.public_bytes(Encoding.DER))],
             fixed_dt=self.time or datetime.now(UTC).replace(microsecond=0),
-        )  # fmt: skip
+        )
         return stamper.request_tsa_response(request).dump()
 
 

@@ -20,21 +20,21 @@ class CrashPoints:
 
     def __init__(self, last: int | None, log: int) -> None:
         self.count, self._last, self._log = 0, last, log
-        event.listen(Engine, "commit", lambda _connection: self.comes("before a commit"))
+        event.listen(Engine, "commit", lambda _connection: self.record_point("before a commit"))
         event.listen(Engine, "rollback", lambda _connection: None)
-        event.listen(Engine, "begin", lambda _connection: self.comes("after what was before"))
-        sys.addaudithook(self._seen)
+        event.listen(Engine, "begin", lambda _connection: self.record_point("at the start of a transaction"))
+        sys.addaudithook(self._on_audit_event)
 
-    def _seen(self, name: str, arguments: tuple[object, ...]) -> None:
+    def _on_audit_event(self, name: str, arguments: tuple[object, ...]) -> None:
         if name == "open" and isinstance(arguments[2], int) and arguments[2] & (os.O_WRONLY | os.O_RDWR):
-            self.comes(f"open {arguments[0]}")
+            self.record_point(f"open {arguments[0]}")
         elif name in FILES:
-            self.comes(f"{name} {arguments[0]}")
+            self.record_point(f"{name} {arguments[0]}")
 
-    def comes(self, what: str) -> None:
+    def record_point(self, description: str) -> None:
         self.count += 1
         if self.count == self._last:
-            os.write(self._log, what.encode())
+            os.write(self._log, description.encode())
             os.kill(os.getpid(), signal.SIGKILL)
 
 

@@ -81,14 +81,14 @@ LONG = (
 )
 
 
-def iter_unicode_plane_names(chance: random.Random) -> Iterator[str]:
+def iter_unicode_plane_names(rng: random.Random) -> Iterator[str]:
     """Yield names with a character from each of the 17 Unicode planes, alternately assigned and arbitrary.
 
     Surrogates are excluded: UTF-8 cannot encode them, so they never occur in a database or CSV file.
     """
     for number in count():
         for plane in range(sys.maxunicode // 0x10000 + 1):
-            candidates = [chr(plane * 0x10000 + chance.randrange(0x10000)) for _ in range(200)]
+            candidates = [chr(plane * 0x10000 + rng.randrange(0x10000)) for _ in range(200)]
             candidates = [char for char in candidates if unicodedata.category(char) != "Cs"]
             assigned = (
                 [char for char in candidates if unicodedata.category(char)[0] in "LNS"]
@@ -112,6 +112,6 @@ def iter_hostile_names() -> Iterator[str]:
     yield from iter_unicode_plane_names(random.Random(17))
 
 
-def list_hostile_names(most: int) -> list[str]:
-    """Return the first *most* distinct names."""
-    return list(islice(dict.fromkeys(islice(iter_hostile_names(), most * 2)), most))
+def list_hostile_names(limit: int) -> list[str]:
+    """Return the first *limit* distinct names."""
+    return list(islice(dict.fromkeys(islice(iter_hostile_names(), limit * 2)), limit))

@@ -62,11 +62,13 @@ SIGNATORIES = (
     Signatory("m4", {"ja": "𠮷田出版", "en": "Yoshida Publishing"}, "ja", "publishing", Consent.public, "sha256:" + "04" * 32),
 )  # fmt: skip
 WORKS = (
-    ScheduledWork(("m1",), "青い彗星", {"ja": "青い彗星", "en": "Blue Comet"}, "tv", 2019, ("EIDR:10.5240/XXXX",)),
+    ScheduledWork(
+        ("m1",), "青い彗星", {"ja": "青い彗星", "en": "Blue Comet"}, "tv", 2019, ("EIDR:10.5240/XXXX",)
+    ),
     ScheduledWork(("m1", "m4"), '=LOVE, "the" film\nPart 2', {"en": "=LOVE"}, "film", None),
     ScheduledWork(("m1", "m2"), "二人の庭", {"ja": "二人の庭"}, "tv", 2020),
     ScheduledWork(("m3",), "Chanson secrète", {}, "music", 1999),
     ScheduledWork(("m4",), "限定本", {"ja": "限定本"}, "book", 2001, (), Consent.addressee),
     ScheduledWork(("m1", "m3"), "Duo caché", {}, "music", 2003),
     ScheduledWork(("m4",), "非公表の本", {"ja": "非公表の本"}, "book", 2002, (), Consent.withheld),
-)  # fmt: skip
+)

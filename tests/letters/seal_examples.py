@@ -50,9 +50,13 @@ def render_stub_pdf(projection, schedule, _pictures=(), *, embed=None):
         ):
             stream = canvas._doc.Reference(_Stream(data))
             spec = pdfdoc.PDFDictionary(
-                {"Type": pdfdoc.PDFName("Filespec"), "F": pdfdoc.PDFString(name), "UF": pdfdoc.PDFString(name),
-                 "EF": pdfdoc.PDFDictionary({"F": stream})}
-            )  # fmt: skip
+                {
+                    "Type": pdfdoc.PDFName("Filespec"),
+                    "F": pdfdoc.PDFString(name),
+                    "UF": pdfdoc.PDFString(name),
+                    "EF": pdfdoc.PDFDictionary({"F": stream}),
+                }
+            )
             names += [pdfdoc.PDFString(name), canvas._doc.Reference(spec)]
         tree = pdfdoc.PDFDictionary({"Names": pdfdoc.PDFArray(names)})
         canvas._doc.Catalog.Names = pdfdoc.PDFDictionary({"EmbeddedFiles": tree})
@@ -79,9 +83,12 @@ def make_example_projection(edition=EditionKind.addressee, **changes):
     defaults = {
         "log": {"origin": LOG.name, "vkey": LOG.verifier.vkey},
         "seal": {
-            "subject": get_test_sealer().subject, "fingerprint": get_test_sealer().fingerprint, "self_made": True, "timestamped": False,
+            "subject": get_test_sealer().subject,
+            "fingerprint": get_test_sealer().fingerprint,
+            "self_made": True,
+            "timestamped": False,
         },
-    }  # fmt: skip
+    }
     full = build_full_record(make_letter_content(4, **(defaults | changes)), SIGNATORIES, WORKS, salt=SALT)
     return project_record(full, edition, WORKS)
 
@@ -94,9 +101,12 @@ def make_log_entry(data, projection, schedule, **changes):
         "schedule": digest_bytes(schedule),
     }
     payload = {
-        "reference": projection["reference"], "rehearsal": projection["rehearsal"], "revision": projection["revision"]["digest"],
-        "commitment": projection["commitment"], "editions": {projection["edition"]: digests},
-    }  # fmt: skip
+        "reference": projection["reference"],
+        "rehearsal": projection["rehearsal"],
+        "revision": projection["revision"]["digest"],
+        "commitment": projection["commitment"],
+        "editions": {projection["edition"]: digests},
+    }
     return canonical_json(
         {"v": 1, "kind": "letters:letter:issued", "subject": "i", "payload": payload} | changes
     )

@@ -35,7 +35,7 @@ GOLDEN = Path(__file__).with_name("golden")
 LANGUAGES = (("en",), ("ja",), ("en", "ja"))
 DPI = 32
 """Enough resolution to detect a moved line but not to read it, because only the layout matters."""
-ACROSS = 8
+PAGES_PER_ROW = 8
 
 
 def make_specimen_members(count):
@@ -78,9 +78,12 @@ def render_specimen_certificate():
     """Render a certificate with every chart and the evidence of each sign-off."""
     record, at = make_full_record(members=make_specimen_members(12)), COUNTED["opened_at"]
     evidence = [
-        ["Answer", "approves"], ["Answered by", "架空 直子"], ["Placed", "Nov 3, 2026, 05:00 UTC"],
-        ["On what authority", "Head of Legal"], ["Confirmed for this act with", "Passkey Nov 3, 2026, 05:00 UTC"],
-    ]  # fmt: skip
+        ["Answer", "approves"],
+        ["Answered by", "架空 直子"],
+        ["Placed", "Nov 3, 2026, 05:00 UTC"],
+        ["On what authority", "Head of Legal"],
+        ["Confirmed for this act with", "Passkey Nov 3, 2026, 05:00 UTC"],
+    ]
     stages = [
         {"words": words.in_each(("en", "ja")), "at": None, "here": False} for words in STAGE_LABELS.values()
     ]
@@ -131,12 +134,12 @@ def rasterize_pages(pdf, folder):
     return [Image.open(image_path).convert("L") for image_path in sorted(Path(folder).glob("page-*"))]
 
 
-def build_contact_sheet(shown):
+def build_contact_sheet(pages):
     """Tile the pages into one image with sixteen grey levels, as stored in ``golden/``."""
-    wide, high = shown[0].size
-    montage = Image.new("L", (ACROSS * wide, -(-len(shown) // ACROSS) * high), 255)
-    for number, page in enumerate(shown):
-        montage.paste(page, (number % ACROSS * wide, number // ACROSS * high))
+    width, height = pages[0].size
+    montage = Image.new("L", (PAGES_PER_ROW * width, -(-len(pages) // PAGES_PER_ROW) * height), 255)
+    for number, page in enumerate(pages):
+        montage.paste(page, (number % PAGES_PER_ROW * width, number // PAGES_PER_ROW * height))
     return ImageOps.posterize(montage, 4)
 
 

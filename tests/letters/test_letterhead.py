@@ -1,4 +1,4 @@
-"""Logo, seal and pictures of exhibits: given on a page, printed in the letter, found again by whoever checks it."""
+"""Logo, stamp and exhibit images are uploaded on a page, printed in the letter and checked during verification."""
 
 import io
 from dataclasses import replace
@@ -27,8 +27,8 @@ LOGO = resize_to_png(picture(colour="navy"), (100, 100))
 STILL = resize_to_jpeg(picture(colour="orange"), (100, 100))
 
 
-def illustrated():
-    """A projection that names a logo, a seal and a picture, and its schedule."""
+def make_projection_with_images():
+    """Return a projection with a logo, a stamp and an exhibit image, and its schedule."""
     seal = {
         "subject": "CN=Seal",
         "fingerprint": get_test_sealer().fingerprint,
@@ -36,77 +36,85 @@ def illustrated():
         "timestamped": False,
     }
     log = {"origin": LOG.name, "vkey": LOG.verifier.vkey}
-    given = make_letter_content(4, seal=seal, log=log)
-    given = replace(
-        given,
-        association={**given.association, "logo": describe_image(LOGO), "stamp": describe_image(LOGO)},
-        exhibits=(replace(given.exhibits[0], picture=describe_image(STILL)),),
+    content = make_letter_content(4, seal=seal, log=log)
+    content = replace(
+        content,
+        association={**content.association, "logo": describe_image(LOGO), "stamp": describe_image(LOGO)},
+        exhibits=(replace(content.exhibits[0], picture=describe_image(STILL)),),
         paper="letter",
     )
-    return project_record(build_full_record(given, SIGNATORIES, WORKS, salt=SALT), EditionKind.public, WORKS)
+    return project_record(
+        build_full_record(content, SIGNATORIES, WORKS, salt=SALT), EditionKind.public, WORKS
+    )
 
 
-def checked(pdf, projection, schedule):
+def seal_and_verify(pdf, projection, schedule):
     data = seal_pdf(pdf, get_test_sealer(), reason="Issued", at=AT)
     return verify_bytes(
-        data, certificate_pem=get_test_sealer().pem(), log_vkey=LOG.verifier.vkey,
+        data,
+        certificate_pem=get_test_sealer().pem(),
+        log_vkey=LOG.verifier.vkey,
         proof_text=make_log_proof(make_log_entry(data, projection, schedule)),
-    )  # fmt: skip
+    )
 
 
-def test_a_letter_with_pictures_is_made_again_from_its_record_alone():
-    projection, schedule = illustrated()
+def test_letter_with_images_verifies_from_the_file_alone():
+    projection, schedule = make_projection_with_images()
     pdf = render_letter_pdf(projection, schedule, map(read_image, (LOGO, STILL)))
-    verdict = checked(pdf, projection, schedule)
+    verdict = seal_and_verify(pdf, projection, schedule)
     assert verdict.genuine, [(step.name, str(step.sentence)) for step in verdict.steps]
 
 
-def test_a_picture_that_the_record_does_not_name_is_found_out():
-    projection, schedule = illustrated()
+def test_image_that_differs_from_the_record_fails_verification():
+    projection, schedule = make_projection_with_images()
     pdf = render_letter_pdf(projection, schedule, map(read_image, (LOGO, STILL)))
     other = bytearray(STILL)
     other[len(other) // 2] ^= 1  # a picture of the same size
-    assert checked(pdf.replace(STILL, bytes(other)), projection, schedule).failed == (StepName.record,)
+    assert seal_and_verify(pdf.replace(STILL, bytes(other)), projection, schedule).failed == (
+        StepName.record,
+    )
 
 
-def test_a_picture_that_is_not_handed_over_stops_the_letter():
-    projection, schedule = illustrated()
+def test_rendering_fails_if_a_recorded_image_is_missing():
+    projection, schedule = make_projection_with_images()
     with pytest.raises(ValueError, match="is missing"):
         render_letter_pdf(projection, schedule, [read_image(LOGO)])
 
 
-def test_the_association_gives_its_logo_and_takes_it_away(app):
+def test_administrator_can_upload_and_remove_the_logo(app):
     stage = make_works_scenario()
     names = {"en": "Fictional Content Alliance"}
-    boss = replace(stage.staff, roles=frozenset({Role.administrator}))
-    db.run(members.set_association, boss, names=names, code="FCA", address={}, contact="a@alliance.example")
-    staff = client_with_new_seat(app, boss)
-    where = "/association/letterhead"
-    bad = submit(staff, where, logo=(io.BytesIO(b"%PDF-1.7"), "logo.pdf"))
+    admin = replace(stage.staff, roles=frozenset({Role.administrator}))
+    db.run(members.set_association, admin, names=names, code="FCA", address={}, contact="a@alliance.example")
+    staff = client_with_new_seat(app, admin)
+    path = "/association/letterhead"
+    bad = submit(staff, path, logo=(io.BytesIO(b"%PDF-1.7"), "logo.pdf"))
     assert bad.status_code == 422
     assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(bad.text))
-    assert submit(staff, where, logo=(io.BytesIO(picture()), "logo.png")).status_code == 303
-    shown = staff.get(f"{where}.png")
-    assert shown.mimetype == "image/png"
-    image = next(page(staff.get(where).text).iter("figure"))[0]
-    found = read_image(shown.data)
-    assert (image.get("width"), image.get("height")) == (str(found.width), str(found.height)) == ("144", "96")
-    assert submit(staff, where, no_logo="y").status_code == 303
-    assert staff.get(f"{where}.png").status_code == 404
-    assert client_with_new_seat(app, stage.one).get(where).status_code == 403
+    assert submit(staff, path, logo=(io.BytesIO(picture()), "logo.png")).status_code == 303
+    response = staff.get(f"{path}.png")
+    assert response.mimetype == "image/png"
+    image = next(page(staff.get(path).text).iter("figure"))[0]
+    logo = read_image(response.data)
+    assert (image.get("width"), image.get("height")) == (str(logo.width), str(logo.height)) == ("144", "96")
+    assert submit(staff, path, no_logo="y").status_code == 303
+    assert staff.get(f"{path}.png").status_code == 404
+    assert client_with_new_seat(app, stage.one).get(path).status_code == 403
 
 
-def test_an_exhibit_is_shown_by_itself_or_by_a_still(app):
+def test_exhibit_image_comes_from_its_own_file_or_an_uploaded_still(app):
     stage = make_works_scenario()
-    staff, where = client_with_new_seat(app, stage.staff), f"/campaigns/{stage.campaign_id}/exhibits/new"
+    staff, path = client_with_new_seat(app, stage.staff), f"/campaigns/{stage.campaign_id}/exhibits/new"
     fields = {"title_en": "A clip", "captured_at": "2026-11-01T10:00"}
 
     def add(name, data, **more):
-        given = {
+        uploads = {
             key: (io.BytesIO(value), "a.png") if isinstance(value, bytes) else value
             for key, value in more.items()
         }
-        return submit(staff, where, **{**fields, "title_en": name}, file=(io.BytesIO(data), "a.png"), **given)
+        return submit(
+            staff, path, **{**fields, "title_en": name}, file=(io.BytesIO(data), "a.png"), **uploads
+        )
 
     assert add("picture", picture(), pictured="y").status_code == 303
     assert add("picture, not shown", picture()).status_code == 303
@@ -114,5 +122,5 @@ def test_an_exhibit_is_shown_by_itself_or_by_a_still(app):
     assert add("video with a still", b"video", pictured="y", still=picture(size=(60, 30))).status_code == 303
     wrong = add("video with something", b"video", pictured="y", still=b"text")
     assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(wrong.text))
-    found = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
-    assert [one.picture and one.picture["width"] for one in found] == [300, None, None, 60]
+    exhibits = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
+    assert [exhibit.picture and exhibit.picture["width"] for exhibit in exhibits] == [300, None, None, 60]

@@ -1,4 +1,4 @@
-"""Software that is not ours: letters are PDF/A-3 and PDF/UA-1, before and after sealing, and their seal holds."""
+"""Third-party validators: letters are PDF/A-3 and PDF/UA-1 before and after sealing, and the seal is valid."""
 
 import json
 import os
@@ -31,23 +31,25 @@ from tests.support.tiers import SOAK
 pytestmark = pytest.mark.integration
 
 LETTERS = [
-    ("addressee", ("en", "ja")), ("public", ("ja",)), ("public", ("en",)),
+    ("addressee", ("en", "ja")),
+    ("public", ("ja",)),
+    ("public", ("en",)),
     *([("public", ("en", "ja")), ("addressee", ("ja",)), ("addressee", ("en",))] if SOAK else []),
-]  # fmt: skip
+]
 
 
 @pytest.fixture(scope="module")
 def files(tmp_path_factory):
     """A folder: letters as ``NAME.pdf`` and ``NAME.sealed.pdf``, an archival copy, sealed examples and ``root.pem``."""
     folder = tmp_path_factory.mktemp("letters")
-    with FakeAuthorities() as here:
-        sealer = load_sealer(here.p12(folder / "seal.p12", "open"), "open")
-        (folder / "root.pem").write_text(here.pem())
+    with FakeAuthorities() as authorities:
+        sealer = load_sealer(authorities.p12(folder / "seal.p12", "open"), "open")
+        (folder / "root.pem").write_text(authorities.pem())
         for number, (edition, languages) in enumerate(LETTERS):
             name = f"{edition}.{'-'.join(languages)}"
             few = {} if SOAK else {"members": MEMBERS[:4], "each": 2, "exhibits": 1}
             pdf = render_letter_pdf(*make_sample_letter(languages=languages, edition=edition, **few))
-            authority = None if number else TimestampAuthority(here.url + "tsa")
+            authority = None if number else TimestampAuthority(authorities.url + "tsa")
             if SOAK or not number:
                 (folder / f"{name}.pdf").write_bytes(pdf)
             statuses = collect_letter_statuses(sealer, authority)
@@ -63,20 +65,20 @@ def files(tmp_path_factory):
     return folder
 
 
-def sealed(files):
+def list_sealed_files(files):
     return sorted(files.glob("*.sealed.pdf"))
 
 
-JAVA = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
-"""Half of the processor's time, where a Java program runs for seconds only."""
+JAVA_OPTIONS = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
+"""These halve the CPU time of a Java program that runs for only a few seconds."""
 
 
 def run(*command, **more):
     return subprocess.run(list(map(str, command)), capture_output=True, text=True, check=False, **more)
 
 
-def test_verapdf_finds_nothing(files, tmp_path):
-    """All in one start of its Java. What a file says that it is, it is checked for."""
+def test_verapdf_confirms_pdf_a_3a_and_pdf_ua_1_conformance(files, tmp_path):
+    """One JVM run checks all files, each against the profiles that it declares."""
     kinds = SPECIMENS if SOAK else ("certificate.en-ja", "pictures-us-letter.en-ja")
     for name in kinds:
         (tmp_path / f"{name}.pdf").write_bytes(SPECIMENS[name]())
@@ -86,47 +88,47 @@ def test_verapdf_finds_nothing(files, tmp_path):
     )
     (tmp_path / "long-table.pdf").write_bytes(test_text.render(parse_source(test_text.LONG_TABLE)))
     (tmp_path / "control.pdf").write_bytes(render_stub_pdf(*make_example_projection()))
-    given = [*files.glob("*.pdf"), *tmp_path.glob("*.pdf")]
-    done = run(
+    paths = [*files.glob("*.pdf"), *tmp_path.glob("*.pdf")]
+    process = run(
         require_program("verapdf"),
         "--format",
         "json",
-        *given,
-        env={**os.environ, "JAVA_OPTS": " ".join(JAVA)},
+        *paths,
+        env={**os.environ, "JAVA_OPTS": " ".join(JAVA_OPTIONS)},
     )
-    found = {}
-    for job in json.loads(done.stdout)["report"]["jobs"]:
-        found[Path(job["itemDetails"]["name"]).name] = [
-            (one["profileName"].split()[0], one["details"]["failedChecks"], rules(one))
-            for one in job["validationResult"]
+    results = {}
+    for job in json.loads(process.stdout)["report"]["jobs"]:
+        results[Path(job["itemDetails"]["name"]).name] = [
+            (item["profileName"].split()[0], item["details"]["failedChecks"], list_violations(item))
+            for item in job["validationResult"]
         ]
-    assert any(failed for _, failed, _ in found.pop("control.pdf"))
-    assert len(found) == len(given) - 1
-    assert found == {name: [("PDF/A-3a", 0, []), ("PDF/UA-1", 0, [])] for name in found}
+    assert any(failed for _, failed, _ in results.pop("control.pdf"))
+    assert len(results) == len(paths) - 1
+    assert results == {name: [("PDF/A-3a", 0, []), ("PDF/UA-1", 0, [])] for name in results}
 
 
-def rules(result):
-    """The rules that are broken, for the failed test's message."""
-    return [f"{one['clause']} {one['description']}" for one in result["details"]["ruleSummaries"]]
+def list_violations(result):
+    """Return the violated rules, for the failure message."""
+    return [f"{item['clause']} {item['description']}" for item in result["details"]["ruleSummaries"]]
 
 
-def test_qpdf_finds_nothing(files):
-    for path in sealed(files):
-        done = run(require_program("qpdf"), "--check", path)
-        assert (done.returncode, done.stderr) == (0, ""), done.stdout + done.stderr
-        assert "No syntax or stream encoding errors found" in done.stdout
+def test_qpdf_finds_no_errors_in_sealed_letters(files):
+    for path in list_sealed_files(files):
+        process = run(require_program("qpdf"), "--check", path)
+        assert (process.returncode, process.stderr) == (0, ""), process.stdout + process.stderr
+        assert "No syntax or stream encoding errors found" in process.stdout
 
 
 def test_pdfsig_finds_one_valid_signature_over_the_whole_file(files, tmp_path):
-    for path in sealed(files):
-        told = run(require_program("pdfsig"), path, env={"HOME": str(tmp_path)}).stdout
-        assert told.count("Signature is Valid.") == told.count("Total document signed") == 1
-        assert "Signature #2" not in told
+    for path in list_sealed_files(files):
+        output = run(require_program("pdfsig"), path, env={"HOME": str(tmp_path)}).stdout
+        assert output.count("Signature is Valid.") == output.count("Total document signed") == 1
+        assert "Signature #2" not in output
 
 
 def test_openssl_verifies_the_seal_up_to_its_root(files, tmp_path):
-    """As docs/verifying.md says it: the bytes around the signature, and the signature."""
-    for path in sealed(files):
+    """Follows docs/verifying.md: extract the signed byte range and the signature."""
+    for path in list_sealed_files(files):
         data = path.read_bytes()
         _, start, end, rest = map(int, re.search(rb"/ByteRange \[(\d+) (\d+) (\d+) (\d+)", data).groups())
         (tmp_path / "signed").write_bytes(data[:start] + data[end : end + rest])
@@ -141,6 +143,13 @@ def test_openssl_verifies_the_seal_up_to_its_root(files, tmp_path):
 
 
 def test_pdfbox_verifies_the_seal(files):
-    done = run("java", *JAVA, "-cp", jars(), Path(__file__).with_name("PdfBoxCheck.java"), *sealed(files))
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert sorted(done.stdout.splitlines()) == [f"valid 0 {path}" for path in sealed(files)]
+    process = run(
+        "java",
+        *JAVA_OPTIONS,
+        "-cp",
+        jars(),
+        Path(__file__).with_name("PdfBoxCheck.java"),
+        *list_sealed_files(files),
+    )
+    assert process.returncode == 0, process.stdout + process.stderr
+    assert sorted(process.stdout.splitlines()) == [f"valid 0 {path}" for path in list_sealed_files(files)]

@@ -1,4 +1,4 @@
-"""Everything about a letter in one file, and how the sealing is seen to go on."""
+"""The ZIP bundle of a letter, and progress reporting during sealing."""
 
 import io
 import json
@@ -32,23 +32,26 @@ from tests.letters.world import open_test_installation
 AT = datetime(2026, 11, 20, 9, 41, 7, tzinfo=UTC)
 
 
-def silent(_done: int, _total: int) -> None: ...
+def ignore_progress(_done: int, _total: int) -> None: ...
 
 
-# --- the file, pure -------------------------------------------------------------------------------
+# --- ZIP building - -------------------------------------------------------------------------------
 
 names = st.text(st.sampled_from("ab/-._0"), min_size=1, max_size=12)
 
 
 @given(st.dictionaries(names, st.binary(max_size=50), max_size=8), st.randoms())
-def test_the_same_files_give_the_same_bytes(files, random):
-    """In whatever order they come."""
+def test_zip_is_identical_for_any_order_of_input_files(files, random):
     shuffled = list(files.items())
     random.shuffle(shuffled)
-    one = bundle_archive.build_zip({key: lambda data=data: data for key, data in files.items()}, AT, silent)
-    other = bundle_archive.build_zip({key: lambda data=data: data for key, data in shuffled}, AT, silent)
-    assert one == other
-    with zipfile.ZipFile(io.BytesIO(one)) as archive:
+    first = bundle_archive.build_zip(
+        {key: lambda data=data: data for key, data in files.items()}, AT, ignore_progress
+    )
+    second = bundle_archive.build_zip(
+        {key: lambda data=data: data for key, data in shuffled}, AT, ignore_progress
+    )
+    assert first == second
+    with zipfile.ZipFile(io.BytesIO(first)) as archive:
         assert archive.testzip() is None
         assert archive.namelist() == sorted(files)
         assert {entry.date_time for entry in archive.infolist()} <= {(2026, 11, 20, 9, 41, 6)}
@@ -66,15 +69,16 @@ def test_the_same_files_give_the_same_bytes(files, random):
     ],
 )
 @pytest.mark.asvs("5.3.2")
-def test_names_of_files_are_safe(typed, safe):
+def test_bundle_file_names_are_sanitized(typed, safe):
     assert bundle_archive.sanitize_file_name(typed) == safe
 
 
 @pytest.mark.parametrize(
-    ("name", "ending"), [("shot.PNG", ".png"), ("a.tar.gz", ".gz"), ("x./../y", ""), ("x.p ng", ""), ("", "")]
+    ("name", "extension"),
+    [("shot.PNG", ".png"), ("a.tar.gz", ".gz"), ("x./../y", ""), ("x.p ng", ""), ("", "")],
 )
-def test_endings_of_files_are_plain(name, ending):
-    assert bundle_archive.get_safe_extension(name) == ending
+def test_file_extension_is_lowercased_or_dropped_if_unsafe(name, extension):
+    assert bundle_archive.get_safe_extension(name) == extension
 
 
 # --- from a letter --------------------------------------------------------------------------------
@@ -89,10 +93,10 @@ def house(tmp_path):
 
 @pytest.fixture
 def reserved(database, stage_of, house):
-    """A stage whose letter has its number and waits to be sealed."""
+    """Return a scenario and its letter, which is numbered but not yet sealed."""
     stage = stage_of(3, officers=1)
     for exhibit in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
-        house.files.put(str(exhibit.number).encode())  # as the stage has described it
+        house.files.put(str(exhibit.number).encode())  # the content that the scenario's digests refer to
     stage.open("2/3")
     stage.carry(0, 1)
     stage.countersign()
@@ -100,43 +104,43 @@ def reserved(database, stage_of, house):
     return stage, issue
 
 
-def follower(issue) -> tasks.TaskView:
-    found = db.read(
+def get_seal_task(issue) -> tasks.TaskView:
+    task = db.read(
         lambda s, _a: tasks.find_task_by_key(s, issuance.get_seal_job_key(issue.id)), make_act(Role.auditor)
     )
-    assert found is not None
-    return found
+    assert task is not None
+    return task
 
 
-def test_the_sealing_is_seen_to_go_on_and_ends_with_the_letter(reserved, house, monkeypatch):
+def test_sealing_task_reports_progress_and_links_to_the_letter(reserved, house, monkeypatch):
     stage, issue = reserved
-    assert (follower(issue).state, follower(issue).percent) == (TaskState.waiting, 0)
-    seen = []
+    assert (get_seal_task(issue).state, get_seal_task(issue).percent) == (TaskState.waiting, 0)
+    snapshots = []
 
-    def slow(*given, **more):
-        seen.append(follower(issue))
-        return sealing(*given, **more)
+    def slow(*args, **kwargs):
+        snapshots.append(get_seal_task(issue))
+        return sealing(*args, **kwargs)
 
     sealing = issuance.seal_pdf
     monkeypatch.setattr(issuance, "seal_pdf", slow)
     monkeypatch.setattr("portal.tasks.runner.PROGRESS_INTERVAL", 0)
     app.make_worker(house).drain(stage.staff.at)
-    assert [(one.state, one.step) for one in seen] == [(TaskState.running, 1), (TaskState.running, 3)]
-    assert [one.percent for one in seen] == [27, 72]
-    assert follower(issue).state is TaskState.done
-    assert issue.reference in str(follower(issue).said)
+    assert [(item.state, item.step) for item in snapshots] == [(TaskState.running, 1), (TaskState.running, 3)]
+    assert [item.percent for item in snapshots] == [27, 72]
+    assert get_seal_task(issue).state is TaskState.done
+    assert issue.reference in str(get_seal_task(issue).said)
     assert db.read(tasks.list_own_tasks, stage.staff)[0].onward.path == f"/issues/{issue.id}"
 
 
-def test_the_bundle_holds_everything_and_is_the_same_each_time(reserved, house):
+def test_staff_bundle_is_complete_and_reproducible(reserved, house):
     stage, issue = reserved
     worker = app.make_worker(house)
     with pytest.raises(Conflict):
         db.run(bundle_tasks.enqueue_bundle, stage.staff, issue_id=issue.id)
     worker.drain(stage.staff.at)
-    made = [bundled(stage.staff, issue, worker, house) for _ in range(2)]
-    assert made[0] == made[1]
-    with zipfile.ZipFile(io.BytesIO(made[0])) as archive:
+    bundles = [build_bundle(stage.staff, issue, worker, house) for _ in range(2)]
+    assert bundles[0] == bundles[1]
+    with zipfile.ZipFile(io.BytesIO(bundles[0])) as archive:
         files = {name: archive.read(name) for name in archive.namelist()}
     issued = db.read(letters.get_issue, stage.staff, issue.id)
     for view in issued.editions:
@@ -149,7 +153,7 @@ def test_the_bundle_holds_everything_and_is_the_same_each_time(reserved, house):
         assert json.loads(files[f"{name}/record.{name}.json"]) == projection
     receipts = [json.loads(data) for name, data in files.items() if name.startswith("association/receipts/")]
     assert len(receipts) == 2
-    assert all(verify_logged(one, house.log_key.vkey) for one in receipts)
+    assert all(verify_logged(item, house.log_key.vkey) for item in receipts)
     assert files["association/certificate.pdf"].startswith(b"%PDF")
     assert files["checking/log.vkey"].decode().strip() == house.log_key.vkey
     assert b"BEGIN CERTIFICATE" in files["checking/seal.pem"]
@@ -161,20 +165,20 @@ def test_the_bundle_holds_everything_and_is_the_same_each_time(reserved, house):
     assert "書簡の検証方法" in readme
 
 
-def bundled(staff, issue, worker, house) -> bytes:
-    asked = db.run(bundle_tasks.enqueue_bundle, staff, issue_id=issue.id)
+def build_bundle(staff, issue, worker, house) -> bytes:
+    task_id = db.run(bundle_tasks.enqueue_bundle, staff, issue_id=issue.id)
     worker.drain(staff.at + timedelta(seconds=1))
-    file = db.read(tasks.get_task_file, staff, errand_id=asked)
+    file = db.read(tasks.get_task_file, staff, errand_id=task_id)
     assert file.name == f"{issue.reference}.zip"
     return house.passing.get(file.digest)
 
 
-def test_a_member_gets_what_it_may_pass_on_and_its_own_receipt(reserved, house):
+def test_member_bundle_has_the_public_edition_and_only_its_own_receipt(reserved, house):
     stage, issue = reserved
     worker = app.make_worker(house)
     worker.drain(stage.staff.at)
     member = stage.signatories[stage.member_ids[0]]
-    with zipfile.ZipFile(io.BytesIO(bundled(member, issue, worker, house))) as archive:
+    with zipfile.ZipFile(io.BytesIO(build_bundle(member, issue, worker, house))) as archive:
         files = {name: archive.read(name) for name in archive.namelist()}
     assert {name.partition("/")[0] for name in files} == {
         "README.txt",
@@ -215,23 +219,23 @@ def test_bundles_hold_the_exhibits_that_the_vote_froze(database, stage_of, house
     assert list_files(stage.signatories[stage.member_ids[0]]) == numbers[1:]
 
 
-def test_a_stranger_to_the_vote_gets_nothing(reserved, house):
+def test_member_outside_the_vote_cannot_request_a_bundle(reserved, house):
     stage, issue = reserved
     app.make_worker(house).drain(stage.staff.at)
-    stranger = replace(stage.signatories[stage.member_ids[0]], member_id="f" * 32)
+    outsider = replace(stage.signatories[stage.member_ids[0]], member_id="f" * 32)
     with pytest.raises(NotFound):
-        db.run(bundle_tasks.enqueue_bundle, stranger, issue_id=issue.id)
+        db.run(bundle_tasks.enqueue_bundle, outsider, issue_id=issue.id)
 
 
-def test_the_addressee_edition_is_for_those_who_signed_where_it_is_allowed(reserved, house):
+def test_shared_addressee_edition_is_available_only_to_signers(reserved, house):
     stage, issue = reserved
     worker = app.make_worker(house)
     worker.drain(stage.staff.at)
-    signed, _, silent = stage.signatories.values()
+    signed, _, non_signer = stage.signatories.values()
     with db.transaction() as session:
         allowed = json.dumps({"members_get_addressee_edition": True})
         session.execute(sa.text("UPDATE association SET settings = :allowed"), {"allowed": allowed})
     assert db.read(letters.get_edition, signed, issue_id=issue.id, name="addressee")
     with pytest.raises(NotFound):
-        db.read(letters.get_edition, silent, issue_id=issue.id, name="addressee")
-    assert b"letter.addressee.pdf" not in bundled(silent, issue, worker, house)
+        db.read(letters.get_edition, non_signer, issue_id=issue.id, name="addressee")
+    assert b"letter.addressee.pdf" not in build_bundle(non_signer, issue, worker, house)

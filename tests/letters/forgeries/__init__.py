@@ -71,21 +71,21 @@ ForgeryFunction = Callable[[GenuineLetter], "bytes | ForgedFile | None"]
 
 @dataclass(frozen=True)
 class ForgeryKind:
-    """A kind of forgery. *step* is the first step that fails offline, and *says* is part of its message."""
+    """A kind of forgery. *step* is the first step that fails offline, and *message* is part of its error."""
 
     name: str
     hope: str
     make: ForgeryFunction
-    told: DetectedBy
+    detected_by: DetectedBy
     step: StepName | None
-    says: str
+    message: str
 
 
 KINDS: dict[str, ForgeryKind] = {}
 
 
 def forgery(
-    step: StepName | None, says: str = "", *, told: DetectedBy = DetectedBy.file
+    step: StepName | None, message: str = "", *, detected_by: DetectedBy = DetectedBy.file
 ) -> Callable[[ForgeryFunction], ForgeryFunction]:
     """Register a forgery function. Its docstring must state what the forger hopes for."""
 
@@ -93,7 +93,7 @@ def forgery(
         name = make.__name__.replace("_", " ")
         assert name not in KINDS
         assert make.__doc__
-        KINDS[name] = ForgeryKind(name, make.__doc__, make, told, step, says)
+        KINDS[name] = ForgeryKind(name, make.__doc__, make, detected_by, step, message)
         return make
 
     return add

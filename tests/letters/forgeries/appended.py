@@ -42,7 +42,7 @@ def add_annotation(pdf: bytes, **entries: Any) -> bytes:
 
 
 @appending_forgery
-def one_line_more(letter: GenuineLetter) -> bytes:
+def appended_newline(letter: GenuineLetter) -> bytes:
     """An empty line looks harmless, but changes the digest that the register is searched for."""
     return letter.pdf + b"\n"
 
@@ -133,13 +133,13 @@ def a_script(letter: GenuineLetter) -> bytes:
 
 
 @appending_forgery
-def a_program_to_start(letter: GenuineLetter) -> bytes:
+def launch_action(letter: GenuineLetter) -> bytes:
     """The letter is trusted, so the program that it launches is trusted too."""
     return set_open_action(letter.pdf, make_pdf_dictionary(S=name("/Launch"), F=text("invoice.exe")))
 
 
 @appending_forgery
-def other_metadata(letter: GenuineLetter) -> bytes:
+def altered_metadata(letter: GenuineLetter) -> bytes:
     """The forger controls the title that window captions and search results show."""
 
     def change(writer: Any) -> None:
@@ -149,7 +149,7 @@ def other_metadata(letter: GenuineLetter) -> bytes:
 
 
 @appending_forgery
-def other_metadata_in_xml(letter: GenuineLetter) -> bytes:
+def altered_xmp_metadata(letter: GenuineLetter) -> bytes:
     """Archives file the letter under the date and author in its XMP packet."""
 
     def change(writer: Any) -> None:
@@ -182,13 +182,13 @@ def swapped_pages(letter: GenuineLetter) -> bytes:
 
 
 @appending_forgery
-def a_page_less(letter: GenuineLetter) -> bytes:
+def removed_page(letter: GenuineLetter) -> bytes:
     """Without its first page, the letter demands nothing."""
     return change_pages(letter.pdf, lambda kids, _writer: kids[1:])
 
 
 @appending_forgery
-def a_page_more(letter: GenuineLetter) -> bytes:
+def added_page(letter: GenuineLetter) -> bytes:
     """A page of terms that nobody approved is added at the end."""
 
     def more(kids: list[Any], writer: Any) -> list[Any]:
@@ -200,7 +200,7 @@ def a_page_more(letter: GenuineLetter) -> bytes:
 
 
 @appending_forgery
-def a_page_cut_down(letter: GenuineLetter) -> bytes:
+def cropped_page(letter: GenuineLetter) -> bytes:
     """The page is cropped, so that only its upper half is visible."""
 
     def change(writer: Any) -> None:
@@ -230,7 +230,7 @@ def a_changed_attachment(letter: GenuineLetter) -> bytes:
 
 
 @appending_forgery
-def one_attachment_more(letter: GenuineLetter) -> bytes:
+def added_attachment(letter: GenuineLetter) -> bytes:
     """An annex that nobody approved is attached to the sealed letter."""
 
     def change(writer: Any) -> None:
@@ -246,7 +246,7 @@ def one_attachment_more(letter: GenuineLetter) -> bytes:
 
 
 @appending_forgery
-def attachments_under_each_others_names(letter: GenuineLetter) -> bytes:
+def swapped_attachment_names(letter: GenuineLetter) -> bytes:
     """The attachments' names are swapped, so a program that requests the record gets another file."""
 
     def change(writer: Any) -> None:
@@ -259,7 +259,7 @@ def attachments_under_each_others_names(letter: GenuineLetter) -> bytes:
 
 
 @appending_forgery
-def what_proves_certificates(letter: GenuineLetter) -> bytes:
+def appended_validation_data(letter: GenuineLetter) -> bytes:
     """Validation data (DSS) may be added to a signed PDF, and other content can be smuggled in with it."""
 
     def change(writer: Any) -> None:
@@ -272,7 +272,7 @@ def what_proves_certificates(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.coverage, "has been appended to the letter")
-def an_archival_copy_with_other_words(letter: GenuineLetter) -> ForgedFile:
+def archival_copy_with_altered_content(letter: GenuineLetter) -> ForgedFile:
     """A forger with the log key registers altered content as the validation data of an archival copy."""
     pdf = a_page_painted_over(letter)
     entry = json.loads(

@@ -44,7 +44,7 @@ def add_fake_signatory(projection: Mapping[str, Any]) -> dict[str, Any]:
 
 
 @forgery(StepName.record, "pages do not match")
-def a_changed_record(letter: GenuineLetter) -> bytes:
+def altered_embedded_record(letter: GenuineLetter) -> bytes:
     """The pages are as approved, but programs that read the record find an extra company."""
     edition = letter.own
     return reseal_letter(
@@ -95,7 +95,7 @@ def the_schedule_of_another_letter(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.record, "record or schedule of works is missing")
-def the_record_of_the_whole_letter(letter: GenuineLetter) -> bytes:
+def full_record_embedded(letter: GenuineLetter) -> bytes:
     """A record that claims to be the full one appears more authoritative than a projection."""
     return reseal_letter(
         letter, render_letter_pdf({**letter.own.projection, "kind": "full"}, letter.own.schedule)
@@ -105,7 +105,7 @@ def the_record_of_the_whole_letter(letter: GenuineLetter) -> bytes:
 # --- Detectable only with the log proof ---
 
 
-@forgery(StepName.log, "does not match the issued file", told=DetectedBy.log)
+@forgery(StepName.log, "does not match the issued file", detected_by=DetectedBy.log)
 def a_letter_that_was_never_issued(letter: GenuineLetter) -> bytes:
     """The seal's key was stolen or misused, so every part of the file is valid."""
     return reseal_letter(
@@ -113,7 +113,7 @@ def a_letter_that_was_never_issued(letter: GenuineLetter) -> bytes:
     )
 
 
-@forgery(StepName.log, "does not match the issued file", told=DetectedBy.log)
+@forgery(StepName.log, "does not match the issued file", detected_by=DetectedBy.log)
 def the_wrong_edition(letter: GenuineLetter) -> bytes:
     """The addressee edition claims to be the public one, making all its names appear public."""
     original = letter.own
@@ -123,13 +123,13 @@ def the_wrong_edition(letter: GenuineLetter) -> bytes:
     )
 
 
-@forgery(StepName.log, "does not match the issued file", told=DetectedBy.log)
+@forgery(StepName.log, "does not match the issued file", detected_by=DetectedBy.log)
 def sealed_a_second_time(letter: GenuineLetter) -> bytes:
     """The same letter is sealed again on another date, as by a worker that lost the race."""
     return reseal_letter(letter, letter.own.unsealed)
 
 
-@forgery(StepName.log, "does not match the issued file", told=DetectedBy.log)
+@forgery(StepName.log, "does not match the issued file", detected_by=DetectedBy.log)
 def another_time_stamp(letter: GenuineLetter) -> bytes | None:
     """The timestamp is replaced by one from an unknown authority, dated a year earlier."""
     if not letter.own.projection["seal"]["timestamped"]:
@@ -137,14 +137,14 @@ def another_time_stamp(letter: GenuineLetter) -> bytes | None:
     return add_timestamp(letter.pdf, AT - timedelta(days=365))
 
 
-@forgery(StepName.log, "does not match the issued file", told=DetectedBy.log)
+@forgery(StepName.log, "does not match the issued file", detected_by=DetectedBy.log)
 def the_proof_of_another_letter(letter: GenuineLetter) -> ForgedFile:
     """The proof is valid, and nobody checks which letter it is for."""
     other = next(candidate for candidate in get_genuine_letters() if candidate.name != letter.name)
     return ForgedFile(a_letter_that_was_never_issued(letter), other.proof)
 
 
-@forgery(StepName.log, "not signed", told=DetectedBy.log)
+@forgery(StepName.log, "not signed", detected_by=DetectedBy.log)
 def a_log_of_ones_own(letter: GenuineLetter) -> ForgedFile:
     """Anyone can run a log under the association's name and prove anything with it."""
     from portal.audit.signed_note import Signer
@@ -164,20 +164,20 @@ def _make_forged_proof(letter: GenuineLetter, pdf: bytes, signer: Any) -> str:
 # --- Detectable only with the register ---
 
 
-@forgery(None, told=DetectedBy.register)
+@forgery(None, detected_by=DetectedBy.register)
 def made_with_both_keys(letter: GenuineLetter) -> ForgedFile:
     """A forger with both the seal key and the log key can make a letter with a valid proof."""
     pdf = a_letter_that_was_never_issued(letter)
     return ForgedFile(pdf, _make_forged_proof(letter, pdf, LOG))
 
 
-@forgery(None, told=DetectedBy.register)
+@forgery(None, detected_by=DetectedBy.register)
 def a_letter_that_was_withdrawn(letter: GenuineLetter) -> ForgedFile:
     """The file is genuine, but the association has withdrawn it."""
     return ForgedFile(letter.pdf, registered="withdrawn")
 
 
-@forgery(None, told=DetectedBy.register)
+@forgery(None, detected_by=DetectedBy.register)
 def a_letter_that_was_replaced(letter: GenuineLetter) -> ForgedFile:
     """The file is genuine, but a later letter has superseded it."""
     return ForgedFile(letter.pdf, registered="superseded")

@@ -21,19 +21,29 @@ def make_signatories(count: int) -> tuple[Signatory, ...]:
     """Return fictional signatories that cover every kind of consent."""
     return tuple(
         Signatory(
-            f"m{n}", {"ja": f"株式会社例示{n}製作所", "en": f"Example Works {n}, Inc."}, "ja", ("animation", "music", "games")[n % 3],
-            CONSENTS[n % 4], f"sha256:{n:064x}",
+            f"m{n}",
+            {"ja": f"株式会社例示{n}製作所", "en": f"Example Works {n}, Inc."},
+            "ja",
+            ("animation", "music", "games")[n % 3],
+            CONSENTS[n % 4],
+            f"sha256:{n:064x}",
         )
         for n in range(1, count + 1)
-    )  # fmt: skip
+    )
 
 
 def make_scheduled_works(members: tuple[Signatory, ...], each: int) -> tuple[ScheduledWork, ...]:
     return tuple(
-        ScheduledWork((member.member_id,), f"灯台 {number}", {"ja": f"灯台 {number}", "en": f"Lighthouse {number}"}, "tv", 1990 + number % 30)
+        ScheduledWork(
+            (member.member_id,),
+            f"灯台 {number}",
+            {"ja": f"灯台 {number}", "en": f"Lighthouse {number}"},
+            "tv",
+            1990 + number % 30,
+        )
         for member in members
         for number in range(each)
-    )  # fmt: skip
+    )
 
 
 def make_seal_facts(*, timestamped: bool) -> dict[str, object]:
@@ -63,14 +73,19 @@ def make_issue_entry(editions: dict[EditionKind, SealedEdition], **changes: obje
     """Return the log entry for an issue."""
     projection = next(iter(editions.values())).projection
     payload = {
-        "reference": projection["reference"], "rehearsal": projection["rehearsal"], "revision": projection["revision"]["digest"], "commitment": projection["commitment"],
+        "reference": projection["reference"],
+        "rehearsal": projection["rehearsal"],
+        "revision": projection["revision"]["digest"],
+        "commitment": projection["commitment"],
         "editions": {
             edition.value: {
-                "file": digest_bytes(sealed.pdf), "projection": digest_bytes(canonical_json(sealed.projection)), "schedule": digest_bytes(sealed.schedule),
+                "file": digest_bytes(sealed.pdf),
+                "projection": digest_bytes(canonical_json(sealed.projection)),
+                "schedule": digest_bytes(sealed.schedule),
             }
             for edition, sealed in editions.items()
         },
-    }  # fmt: skip
+    }
     return canonical_json(
         {"v": 1, "kind": "letters:letter:issued", "subject": "i", "payload": payload} | changes
     )

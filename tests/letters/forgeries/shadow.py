@@ -117,7 +117,7 @@ def shadow_replace(letter: GenuineLetter) -> ForgedFile:
 
 
 @forgery(StepName.coverage, "not covered")
-def shadow_replace_by_typeface(letter: GenuineLetter) -> ForgedFile:
+def shadow_replace_by_font(letter: GenuineLetter) -> ForgedFile:
     """After sealing, a font is replaced so that the same character codes show other text."""
 
     def other_letters(pdf: bytes) -> bytes:
@@ -164,7 +164,7 @@ def shadow_hide_and_replace(letter: GenuineLetter) -> ForgedFile:
 
 
 @forgery(StepName.record, "added during sealing")
-def words_that_come_with_the_seal(letter: GenuineLetter) -> ForgedFile:
+def content_hidden_in_the_seal_update(letter: GenuineLetter) -> ForgedFile:
     """The letter is unchanged, but the seal's own update carries alternative content for later use."""
     from unittest.mock import patch
 

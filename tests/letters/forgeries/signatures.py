@@ -47,20 +47,20 @@ def paint_first_page(pdf: bytes) -> dict[int, bytes]:
 
 
 @forgery(StepName.signature, "not signed")
-def no_signed_ranges(letter: GenuineLetter) -> bytes:
+def missing_byte_range(letter: GenuineLetter) -> bytes:
     """Without a byte range, a viewer may skip the comparison and still show the signer's name."""
     return letter.pdf.replace(b"/ByteRange", b"/NoteRange")
 
 
 @forgery(StepName.signature, UNREADABLE)
-def signed_ranges_of_nothing(letter: GenuineLetter) -> bytes:
+def empty_byte_range(letter: GenuineLetter) -> bytes:
     """The signed ranges are empty, so there is nothing for the digest to contradict."""
     original = get_raw_byte_range(letter.pdf)
     return letter.pdf.replace(original, b"/ByteRange [0 0 0 0]".ljust(len(original)))
 
 
 @forgery(StepName.signature, UNREADABLE)
-def signed_ranges_that_are_none(letter: GenuineLetter) -> bytes:
+def invalid_byte_range(letter: GenuineLetter) -> bytes:
     """An invalid range makes a viewer abort validation after it has shown the signer's name."""
     original = get_raw_byte_range(letter.pdf)
     return letter.pdf.replace(original, b"/ByteRange [0 -1 0 -1]".ljust(len(original)))
@@ -85,7 +85,7 @@ def a_signature_without_signer(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.coverage, "not covered")
-def an_update_without_table(letter: GenuineLetter) -> bytes:
+def update_without_xref_table(letter: GenuineLetter) -> bytes:
     """Viewers repair a missing xref table and show the new text, while validators see no new revision."""
     return append_raw_objects(letter.pdf, paint_first_page(letter.pdf), trailer=None, table=False)
 
@@ -198,7 +198,7 @@ def the_seal_of_another_letter(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.signature, "changed after signing")
-def other_words_under_the_old_seal(letter: GenuineLetter) -> bytes:
+def altered_text_with_the_old_seal(letter: GenuineLetter) -> bytes:
     """The letter is rendered again without one name, and the old seal is appended."""
     edition = letter.own
     signatories = edition.projection["signatories"]
@@ -238,7 +238,7 @@ def a_time_stamp_added(letter: GenuineLetter) -> bytes | None:
 
 
 @forgery(StepName.record, "time stamp")
-def a_time_stamp_taken_away(letter: GenuineLetter) -> bytes | None:
+def removed_timestamp(letter: GenuineLetter) -> bytes | None:
     """Without its timestamp, the letter cannot be shown to be older than the forger's."""
     if not letter.own.projection["seal"]["timestamped"]:
         return None
@@ -248,7 +248,7 @@ def a_time_stamp_taken_away(letter: GenuineLetter) -> bytes | None:
 
 
 @forgery(StepName.signature, "not in the format used for the seal")
-def one_certificate_more(letter: GenuineLetter) -> bytes:
+def added_certificate(letter: GenuineLetter) -> bytes:
     """The forger's certificate is included, in the hope that a validator will trust it."""
     signature = parse_cms(letter.pdf)
     signature["content"]["certificates"].append(
@@ -262,14 +262,14 @@ def _seal_as_forger(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.signature, "unexpected trailing data")
-def something_behind_the_signature(letter: GenuineLetter) -> bytes:
+def data_in_signature_padding(letter: GenuineLetter) -> bytes:
     """Data hidden in the signature's padding does not invalidate it."""
     place = get_seal_range(letter.pdf)
     return letter.pdf[: place.end - 5] + b"CAFE" + letter.pdf[place.end - 1 :]
 
 
 @forgery(StepName.coverage, "between the signed byte ranges")
-def the_signature_in_small_letters(letter: GenuineLetter) -> bytes:
+def lowercase_hex_signature(letter: GenuineLetter) -> bytes:
     """Lower-case hex gives a "genuine" file whose digest is not in the register."""
     place = get_seal_range(letter.pdf)
     return letter.pdf[: place.start] + letter.pdf[place.start : place.end].lower() + letter.pdf[place.end :]

@@ -29,19 +29,19 @@ def one_byte_short(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.signature, UNREADABLE)
-def something_in_front(letter: GenuineLetter) -> bytes:
+def prepended_data(letter: GenuineLetter) -> bytes:
     """Viewers search the first thousand bytes for the PDF header, so anything can precede it."""
     return b"<script>alert(1)</script>\n" + letter.pdf
 
 
 @forgery(StepName.signature, UNREADABLE)
-def another_letter_in_front(letter: GenuineLetter) -> bytes:
+def prepended_letter(letter: GenuineLetter) -> bytes:
     """Some parsers read a concatenated file from the start, others from the end."""
     return letter.other.unsealed + letter.pdf
 
 
 @forgery(StepName.coverage, "not covered")
-def another_letter_behind(letter: GenuineLetter) -> bytes:
+def appended_letter(letter: GenuineLetter) -> bytes:
     """The file starts with a genuine sealed letter, but viewers display the appended one."""
     return letter.pdf + letter.other.unsealed
 
@@ -53,7 +53,7 @@ def two_sealed_letters_in_one_file(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.signature, CHANGED)
-def a_table_that_leads_elsewhere(letter: GenuineLetter) -> bytes:
+def redirected_xref_entry(letter: GenuineLetter) -> bytes:
     """No text changes, but the xref entry for the first page's content points to another object."""
     pdf, number = letter.pdf, get_first_content_number(letter.pdf)
     place = re.search(rb"\n%d 0 obj" % number, pdf)
@@ -66,7 +66,7 @@ def a_table_that_leads_elsewhere(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.signature, CHANGED)
-def an_older_table(letter: GenuineLetter) -> bytes:
+def startxref_to_older_revision(letter: GenuineLetter) -> bytes:
     """The final startxref sends viewers to the revision before the seal."""
     places = re.findall(rb"startxref\s+(\d+)", letter.pdf)
     last = letter.pdf.rindex(places[-1])
@@ -74,7 +74,7 @@ def an_older_table(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.signature, UNREADABLE)
-def the_same_number_twice(letter: GenuineLetter) -> bytes:
+def duplicate_object_number(letter: GenuineLetter) -> bytes:
     """An object is duplicated in the signed range. Some viewers use the first, others the last."""
     twice = b"%d 0 obj\n%s\nendobj\n" % (get_first_content_number(letter.pdf), make_raw_stream(PAINT))
     place = letter.pdf.index(b"xref\n")
@@ -82,7 +82,7 @@ def the_same_number_twice(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.signature, CHANGED)
-def another_version(letter: GenuineLetter) -> bytes:
+def altered_pdf_version(letter: GenuineLetter) -> bytes:
     """An older PDF version in the header makes viewers apply older rules."""
     return b"%PDF-1.1" + letter.pdf[8:]
 
@@ -103,6 +103,6 @@ def saved_by_another_program(letter: GenuineLetter) -> bytes:
 
 
 @forgery(StepName.signature, "2 signatures")
-def a_locked_copy(letter: GenuineLetter) -> bytes:
+def encrypted_copy(letter: GenuineLetter) -> bytes:
     """An encrypted file cannot be inspected, so it is trusted."""
     return resave_pdf(letter.pdf, lambda writer: writer.encrypt("owner", ""))

@@ -328,9 +328,16 @@ class LetterMachine(CheckedCampaign):
             field: mention if field == "work" else {"en": f"Clip of {mention}"},
         }
         exhibit = self.attempt(
-            evidence.add_exhibit, self.staff, campaign_id=self.world.campaign_id, captured_at=AT, data=new_id().encode(),
-            file_name="clip.txt", files=self.house.files, addressee_only=private, **fields,
-        )  # fmt: skip
+            evidence.add_exhibit,
+            self.staff,
+            campaign_id=self.world.campaign_id,
+            captured_at=AT,
+            data=new_id().encode(),
+            file_name="clip.txt",
+            files=self.house.files,
+            addressee_only=private,
+            **fields,
+        )
         if exhibit:
             self.exhibit_ids.append(exhibit.id)
 
@@ -350,9 +357,14 @@ class LetterMachine(CheckedCampaign):
     def set_address(self, lines: int) -> None:
         addressee = {**ADDRESSEE, "address": {"en": [f"Floor {number}" for number in range(lines)]}}
         self.attempt(
-            campaigns.update_campaign, self.staff, campaign_id=self.world.campaign_id, title=TITLE,
-            addressee=addressee, summary=TITLE, order_rule="gojuon",
-        )  # fmt: skip
+            campaigns.update_campaign,
+            self.staff,
+            campaign_id=self.world.campaign_id,
+            title=TITLE,
+            addressee=addressee,
+            summary=TITLE,
+            order_rule="gojuon",
+        )
 
     # --- Voting ---
 
@@ -366,8 +378,12 @@ class LetterMachine(CheckedCampaign):
         contents = {"decision": decision, "reason": "Not ours." if decision == "decline" else ""}
         if decision == "approve":
             contents["consents"] = {
-                "text": True, "mandate": True, "naming": naming, "listing": listing, "corrections": allows_corrections,
-            }  # fmt: skip
+                "text": True,
+                "mandate": True,
+                "naming": naming,
+                "listing": listing,
+                "corrections": allows_corrections,
+            }
         if by_telephone:
             accepted = self.record_call(self.attempt, who, **contents)
         else:
@@ -386,18 +402,28 @@ class LetterMachine(CheckedCampaign):
     def record_call(self, run, who: int, **contents):
         """Record what a company said by telephone, and have a colleague confirm it."""
         entry = run(
-            offline.record_offline_answer, self.staff, round_id=self.vote.id, member_id=self.signatories[who].member_id,
-            heard=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, self.now), shown=self.get_shown(who),
-            uploads=[members.EvidenceUpload("note.txt", b"They rang.")], files=self.house.files, key=new_id(), **contents,
-        )  # fmt: skip
+            offline.record_offline_answer,
+            self.staff,
+            round_id=self.vote.id,
+            member_id=self.signatories[who].member_id,
+            heard=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, self.now),
+            shown=self.get_shown(who),
+            uploads=[members.EvidenceUpload("note.txt", b"They rang.")],
+            files=self.house.files,
+            key=new_id(),
+            **contents,
+        )
         return entry and self.require(
             offline.confirm_offline_answer, self.world.colleague, heard_id=entry.id, shown=entry.digest
         )
 
     @step(
-        "open", who=WHO, decision=st.sampled_from(["approve", "approve", "abstain", "decline"]), consents=CONSENTS,
+        "open",
+        who=WHO,
+        decision=st.sampled_from(["approve", "approve", "abstain", "decline"]),
+        consents=CONSENTS,
         by_telephone=st.booleans(),
-    )  # fmt: skip
+    )
     def sign(self, who: int, decision: str, consents, by_telephone: bool) -> None:
         """Answer for a company, or change its answer."""
         self.answer(self.get_active(who), decision, consents, by_telephone)
@@ -434,13 +460,22 @@ class LetterMachine(CheckedCampaign):
         text = self.text.replace(*((plain, with_comma) if plain in self.text else (with_comma, plain)))
         scope, window = {"round_id": self.vote.id}, timedelta(hours=12)
         proposal = self.require(
-            corrections.propose_correction, self.staff, shown=self.get_round().revision_digest, texts={"en": text},
-            reason="A typo.", **scope,
-        )  # fmt: skip
+            corrections.propose_correction,
+            self.staff,
+            shown=self.get_round().revision_digest,
+            texts={"en": text},
+            reason="A typo.",
+            **scope,
+        )
         self.require(
-            corrections.confirm_correction, self.world.colleague, correction_id=proposal.id, shown=proposal.digest,
-            accepted={finding.key for finding in proposal.findings}, window=window, **scope,
-        )  # fmt: skip
+            corrections.confirm_correction,
+            self.world.colleague,
+            correction_id=proposal.id,
+            shown=proposal.digest,
+            accepted={finding.key for finding in proposal.findings},
+            window=window,
+            **scope,
+        )
         self.text, self.now = text, self.now + window
         self.vote.approvals = {who: given for who, given in self.vote.approvals.items() if given.corrections}
 

@@ -34,9 +34,13 @@ def run_histories(database, folder, histories: int) -> None:
     try:
         while (left := histories - counts["histories"]) > 0:
             chosen = settings(
-                max_examples=min(left, HISTORIES_PER_SEED), stateful_step_count=RULES_PER_HISTORY, derandomize=False,
-                database=None, phases=[Phase.generate], report_multiple_bugs=False,
-            )  # fmt: skip
+                max_examples=min(left, HISTORIES_PER_SEED),
+                stateful_step_count=RULES_PER_HISTORY,
+                derandomize=False,
+                database=None,
+                phases=[Phase.generate],
+                report_multiple_bugs=False,
+            )
             run_state_machine_as_test(seed(number)(machine), settings=chosen)
             number += 1
     finally:
@@ -48,11 +52,11 @@ def run_histories(database, folder, histories: int) -> None:
     assert counts["histories with a letter"] >= counts["histories"] / 2
 
 
-def test_campaigns_keep_their_promises(sqlite_database, tmp_path):
+def test_random_campaigns_never_get_stuck_or_disclose_withheld_data(sqlite_database, tmp_path):
     run_histories(sqlite_database, tmp_path, HISTORIES)
 
 
 @pytest.mark.soak
 @ON_POSTGRES
-def test_campaigns_keep_their_promises_on_postgresql(database, tmp_path):
+def test_random_campaigns_never_get_stuck_or_disclose_data_on_postgresql(database, tmp_path):
     run_histories(database, tmp_path, HISTORIES // 5)

@@ -82,8 +82,12 @@ def register_company(session: Session, act: Actor, company: Company) -> Actor:
     """Add a company to the registry and return its signatory."""
     slug = company.english.lower().replace(" ", "-")
     row = members.MemberRow(
-        names=company.names, reading="カイシャ", category="animation", slug=slug, contact_email=f"legal@{slug}.example"
-    )  # fmt: skip
+        names=company.names,
+        reading="カイシャ",
+        category="animation",
+        slug=slug,
+        contact_email=f"legal@{slug}.example",
+    )
     return _add_user(session, act, members.create_member(session, act, row=row).id, [Role.signatory])
 
 

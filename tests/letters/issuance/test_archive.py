@@ -1,4 +1,4 @@
-"""Archival copies: the letter as issued, and behind it what its seal is checked with when nobody answers any more."""
+"""Archival copies: the issued letter, followed by the data needed to validate its seal offline."""
 
 import io
 from dataclasses import replace
@@ -32,13 +32,13 @@ from tests.signoffs.views.test_voting import site  # noqa: F401 - the fixture
 
 @pytest.fixture(scope="module")
 def authorities():
-    with FakeAuthorities() as here:
-        yield here
+    with FakeAuthorities() as server:
+        yield server
 
 
 @pytest.fixture
 def archived(lite, authorities, tmp_path):
-    """(house, issue with its first archival copies, the act that made them)."""
+    """Return the installation, the issue with its first archival copies, and the actor that made them."""
     sealer = load_sealer(authorities.p12(tmp_path / "seal.p12", "open"), "open")
     house = replace(
         open_test_installation(tmp_path / "house", tsa_urls=(authorities.url + "tsa",)), sealer=sealer
@@ -54,15 +54,15 @@ def archived(lite, authorities, tmp_path):
     return house, db.read(service.get_issue, lite.staff, issue.id), later
 
 
-def jobs():
+def list_archive_jobs():
     with db.get_database().readers() as session:
         rows = session.scalars(sa.select(Job).where(Job.kind == archive.ARCHIVE_JOB).order_by(Job.key))
         return [(row.payload["number"], row.run_at) for row in rows]
 
 
-def test_a_copy_is_registered_and_checked_with_and_without_the_register(archived):
+def test_archival_copy_is_registered_and_verifies_online_and_offline(archived):
     house, issue, later = archived
-    (first, planned), (second, renewal) = jobs()
+    (first, planned), (second, renewal) = list_archive_jobs()
     assert (first, planned, second) == (1, later.at, 2)
     assert renewal > later.at + timedelta(days=3000)  # 90 days before the authority's certificate ends
     edition = issue.editions[0]
@@ -79,19 +79,22 @@ def test_a_copy_is_registered_and_checked_with_and_without_the_register(archived
     proofs = [
         db.read(lambda s, _a, n=n: verification.get_log_proof(s, issue.id, copy=n), later) for n in (0, 1)
     ]
-    given = {"certificate_pem": house.sealer.pem(), "log_vkey": house.log_key.vkey}
-    verdict = verify_bytes(copy, proof_text=proofs[1], **given)
+    keys = {"certificate_pem": house.sealer.pem(), "log_vkey": house.log_key.vkey}
+    verdict = verify_bytes(copy, proof_text=proofs[1], **keys)
     assert verdict.genuine, [str(step.sentence) for step in verdict.steps]
     assert f"The {len(copy) - len(letter):,} appended bytes" in str(verdict.steps[2].sentence)
-    assert verify_bytes(letter, proof_text=proofs[0], **given).genuine
+    assert verify_bytes(letter, proof_text=proofs[0], **keys).genuine
     for forged, proof in (
-        (copy, proofs[0]), (copy + b"\n", proofs[1]), (letter, proofs[1]),
-        (copy[:-9] + b"\n" + copy[-8:], proofs[1]), (letter + b"%", proofs[1]),
-    ):  # fmt: skip
-        assert verify_bytes(forged, proof_text=proof, **given).finding is VerificationStatus.altered
+        (copy, proofs[0]),
+        (copy + b"\n", proofs[1]),
+        (letter, proofs[1]),
+        (copy[:-9] + b"\n" + copy[-8:], proofs[1]),
+        (letter + b"%", proofs[1]),
+    ):
+        assert verify_bytes(forged, proof_text=proof, **keys).finding is VerificationStatus.altered
 
 
-def test_a_copy_is_made_once_and_the_next_one_begins_with_it(archived):
+def test_archiving_is_idempotent_and_a_renewal_extends_the_previous_copy(archived):
     house, issue, later = archived
     archive.archive_issue(later, issue_id=issue.id, number=1, house=house)
     assert db.read(service.get_issue, later, issue.id) == issue
@@ -101,14 +104,14 @@ def test_a_copy_is_made_once_and_the_next_one_begins_with_it(archived):
     assert house.files.get(renewed.file_digest).startswith(
         house.files.get(issue.editions[0].copy.file_digest)
     )
-    deaf = replace(house, settings=replace(house.settings, tsa_urls=("http://127.0.0.1:9/",)))
+    unreachable = replace(house, settings=replace(house.settings, tsa_urls=("http://127.0.0.1:9/",)))
     with pytest.raises(TimestampError):  # to be tried again
-        archive.archive_issue(later, issue_id=issue.id, number=3, house=deaf)
+        archive.archive_issue(later, issue_id=issue.id, number=3, house=unreachable)
 
 
 @pytest.fixture(scope="module")
 def sealed(authorities, tmp_path_factory):
-    """A small letter under a seal whose certificate can be asked about, and the sealer."""
+    """Return a small letter and its sealer, whose certificate status can be queried."""
     folder = tmp_path_factory.mktemp("seal")
     sealer = load_sealer(authorities.p12(folder / "seal.p12", "open"), "open")
     stamp = TimestampAuthority(authorities.url + "tsa")
@@ -117,40 +120,43 @@ def sealed(authorities, tmp_path_factory):
     ), sealer
 
 
-def test_the_copy_alone_is_enough_for_somebody_elses_check(sealed, authorities):
-    """Nobody is asked: what the authorities said is in the file, and adding it is no change to the letter."""
-    made = create_archival_pdf(sealed[0], authority=TimestampAuthority(authorities.url + "tsa"))
-    assert made.revocation
-    reader, asked = PdfFileReader(io.BytesIO(made.data)), len(authorities.asked)
+def test_archival_copy_validates_in_pyhanko_without_network_access(sealed, authorities):
+    """The authorities' responses are in the file, and adding them does not count as changing the letter."""
+    archival = create_archival_pdf(sealed[0], authority=TimestampAuthority(authorities.url + "tsa"))
+    assert archival.revocation
+    reader, request_count = PdfFileReader(io.BytesIO(archival.data)), len(authorities.requests)
     context = DocumentSecurityStore.read_dss(reader).as_validation_context(
         {
             "trust_roots": [asn1_x509.Certificate.load(authorities.root.public_bytes(Encoding.DER))],
-            "allow_fetching": False, "revocation_mode": "require",
+            "allow_fetching": False,
+            "revocation_mode": "require",
         }
-    )  # fmt: skip
+    )
     seal = validate_pdf_signature(reader.embedded_signatures[0], context)
     assert (seal.bottom_line, seal.docmdp_ok) == (True, True), seal.pretty_print_details()
     stamp = validate_pdf_timestamp(reader.embedded_timestamp_signatures[0], context)
     assert (stamp.valid, stamp.intact, stamp.trusted) == (True, True, True)
-    assert len(authorities.asked) == asked
+    assert len(authorities.requests) == request_count
 
 
-def test_a_revoked_certificate_is_no_copy(sealed, authorities, monkeypatch):
+def test_archival_copy_of_a_letter_with_a_revoked_seal_is_rejected(sealed, authorities, monkeypatch):
     data, sealer = sealed
-    own = x509.load_der_x509_certificate(sealer.certificate_der).serial_number
-    monkeypatch.setattr(authorities, "revoked", {own})
+    serial = x509.load_der_x509_certificate(sealer.certificate_der).serial_number
+    monkeypatch.setattr(authorities, "revoked", {serial})
     with pytest.raises(CertificateStatusError, match="revoked"):
         create_archival_pdf(data, authority=TimestampAuthority(authorities.url + "tsa"))
 
 
-def test_a_self_made_certificate_names_nobody_to_ask_and_the_copy_says_so(authorities):
-    made = create_archival_pdf(make_sealed_letter()[0], authority=TimestampAuthority(authorities.url + "tsa"))
-    assert not made.revocation
-    view = service.CopyView(1, "", 0, made.stamped_at, made.revocation, 0)
+def test_archival_copy_of_a_self_made_seal_reports_no_revocation_status(authorities):
+    archival = create_archival_pdf(
+        make_sealed_letter()[0], authority=TimestampAuthority(authorities.url + "tsa")
+    )
+    assert not archival.revocation
+    view = service.CopyView(1, "", 0, archival.stamped_at, archival.revocation, 0)
     assert "does not include the revocation status" in str(view.sentence)
 
 
-def test_the_letters_page_offers_the_copy(site):  # noqa: F811
+def test_letter_page_and_bundle_offer_the_archival_copy(site):  # noqa: F811
     stage, house = site.stage, site.app.extensions["rensho-house"]
     stage.open("2/3", deadline=stage.staff.at + timedelta(days=20))
     stage.carry(0, 1)
@@ -161,17 +167,20 @@ def test_the_letters_page_offers_the_copy(site):  # noqa: F811
     assert "Archival copy" not in site.get(stage.staff, page)
     site.get(stage.staff, f"{page}/public/archival.pdf", 404)
     copies = []
-    for one in db.read(archive._list_archive_sources, stage.staff, issue_id=issue.id, number=1):
-        made = ArchivalPdf(
-            house.files.get(one.original) + b"%", stage.staff.at, stage.staff.at + timedelta(days=900), False
+    for source in db.read(archive._list_archive_sources, stage.staff, issue_id=issue.id, number=1):
+        archival = ArchivalPdf(
+            house.files.get(source.original) + b"%",
+            stage.staff.at,
+            stage.staff.at + timedelta(days=900),
+            False,
         )
-        copies.append((one, made, house.files.put(made.data)))
+        copies.append((source, archival, house.files.put(archival.data)))
     db.run(archive._register_copies, stage.staff, issue_id=issue.id, number=1, copies=copies)
     db.run(log.sign_checkpoint, stage.staff, key=house.log_key)
-    shown = site.get(stage.staff, page)
-    assert shown.count("Archival copy (PDF)") == 2
+    html = site.get(stage.staff, page)
+    assert html.count("Archival copy (PDF)") == 2
     client = site.client(stage.staff)
-    assert client.get(f"{page}/public/archival.pdf").data in {made.data for _, made, _ in copies}
+    assert client.get(f"{page}/public/archival.pdf").data in {archival.data for _, archival, _ in copies}
     assert client.get(f"{page}/public/archival.proof").text.startswith("c2sp.org/tlog-proof@v1")
     paths = db.read(tasks.collect_bundle_files, stage.staff, issue_id=issue.id, house=house)[2]
     assert {"public/letter.public.archival.pdf", "checking/letter.archival.tlog-proof"} <= set(paths)

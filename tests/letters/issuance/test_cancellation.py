@@ -89,7 +89,9 @@ def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(stage,
         lambda session, _act: service.list_campaign_issues(session, stage.campaign_id), stage.staff
     )
     assert [(view.id, view.state) for view in listed] == [(second.id, "sealed")]
-    assert [found.issue_id for found in db.read(service.list_issue_references, stage.staff)] == [second.id]
+    assert [reference.issue_id for reference in db.read(service.list_issue_references, stage.staff)] == [
+        second.id
+    ]
     later = system_actor(stage.staff.at + timedelta(minutes=1))
     portal_app.make_worker(house).drain(later.at)
     health = db.read(verification.check_installation_health, later, house=house)
@@ -118,7 +120,7 @@ def test_a_sealed_letter_cannot_be_cancelled(stage, issue, house):
         cancel(stage, issue)
 
 
-def test_a_worker_that_is_already_sealing_registers_nothing(stage, issue, house, monkeypatch):
+def test_letter_cancelled_during_sealing_is_not_registered(stage, issue, house, monkeypatch):
     seal = issuance._seal_with_timestamp_failover
 
     def seal_then_cancel(*args):
@@ -166,7 +168,7 @@ def test_staff_see_that_the_letter_is_waiting_for_a_time_stamp(stage, issue, dat
         assert text in page
 
 
-def test_the_pages_show_the_error_the_exit_and_the_void_number(
+def test_pages_show_the_sealing_error_the_cancel_link_and_the_void_number(
     stage, issue, house, database, tmp_path, monkeypatch
 ):
     fail_to_seal(stage, house, monkeypatch)
@@ -180,13 +182,13 @@ def test_the_pages_show_the_error_the_exit_and_the_void_number(
         assert submit(staff, f"{page}/cancel", reason=REASON).status_code == 303
         assert REASON in staff.get(f"/rounds/{issue.round_id}").text
         assert staff.get(f"{page}/certificate.pdf").status_code == 404
-        anyone = app.test_client()
+        anonymous = app.test_client()
         for client, path, status in (
             (member, page, 200),
             (member, f"/rounds/{issue.round_id}/sign", 200),
-            (anyone, f"/verify/{issue.reference}", 200),
-            (anyone, f"/letters/{issue.reference}", 404),
-            (anyone, f"/api/v1/letters/{issue.reference}", 404),
+            (anonymous, f"/verify/{issue.reference}", 200),
+            (anonymous, f"/letters/{issue.reference}", 404),
+            (anonymous, f"/api/v1/letters/{issue.reference}", 404),
         ):
             response = client.get(path)
             assert (response.status_code, "is void" in response.text) == (status, True), path

@@ -43,7 +43,7 @@ def sign_and_issue(stage, house, act=None):
     )
 
 
-def test_the_last_signature_issues_once_and_moves_the_stage(lite, house):
+def test_last_countersignature_issues_once_and_advances_the_campaign_stage(lite, house):
     lite.open(officers_needed=2)
     lite.carry()
     assert sign_and_issue(lite, house) is None
@@ -54,7 +54,7 @@ def test_the_last_signature_issues_once_and_moves_the_stage(lite, house):
     assert db.read(campaigns.get_campaign, lite.staff, lite.campaign_id).stage == "letter"
 
 
-def test_an_officer_gains_no_other_way_to_issue(lite, house):
+def test_countersign_and_issue_needs_an_officer_step_up_and_a_new_signature(lite, house):
     lite.open()
     lite.carry()
     with pytest.raises(Forbidden):
@@ -77,7 +77,7 @@ def test_the_signature_is_not_recorded_if_issuing_fails(lite, house):
 
 
 @pytest.mark.parametrize("shares_addressee_edition", [False, True])
-def test_everyone_gets_the_edition_that_they_may_see(lite, house, shares_addressee_edition):
+def test_issued_email_attaches_the_edition_each_recipient_may_see(lite, house, shares_addressee_edition):
     choices = {"members_get_addressee_edition": shares_addressee_edition}
     db.run(members.update_association_settings, lite.staff, choices=choices, shown="")
     send(lite)
@@ -110,7 +110,7 @@ def test_everyone_gets_the_edition_that_they_may_see(lite, house, shares_address
 
 @pytest.mark.integration
 @pytest.mark.parametrize("is_same_person", [False, True])
-def test_the_certificate_says_who_sent_and_at_which_level(lite, house, is_same_person):
+def test_certificate_shows_security_level_late_additions_and_sender_overlap(lite, house, is_same_person):
     if is_same_person:
         lite.staff = replace(lite.officers[0], roles=lite.staff.roles | {Role.officer})
     lite.open()

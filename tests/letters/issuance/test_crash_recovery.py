@@ -1,6 +1,6 @@
-"""The process that issues a letter is killed (SIGKILL) at every step from *reserve* to *registered*.
+"""The issuing process is killed (SIGKILL) at every step from reserving to registering.
 
-After the next start there is one registered letter for each edition, whole and checkable, whatever was half-done.
+After a restart, each edition is registered exactly once and is complete and verifiable.
 """
 
 import os
@@ -32,7 +32,7 @@ from tests.support.tiers import SOAK
 
 @pytest.fixture
 def carried(database, stage_of):
-    """A letter that only has to be issued."""
+    """Return a scenario whose letter is ready to issue."""
     stage = stage_of(3, officers=1)
     stage.open("2/3")
     stage.carry(0, 1)
@@ -41,8 +41,8 @@ def carried(database, stage_of):
 
 
 @pytest.fixture
-def copy_of(database, request, tmp_path):
-    """Copies of the database as it is now, one for each kill; none is in use when a process is forked."""
+def copy_database(database, request, tmp_path):
+    """Return a function that copies the database for each kill. No copy is open when a process forks."""
     url = database.url
     database.dispose()  # SQLite writes all of it into the one file
     copies = []
@@ -63,14 +63,14 @@ def copy_of(database, request, tmp_path):
 
 
 def sealing_worker(house):
-    """The portal's worker without its periodic work, which another process may do as well."""
+    """Return the portal's worker without its periodic jobs, which another process may also run."""
     worker = app.make_worker(house)
     worker._schedule = ()
     return worker
 
 
 def issue(url, house, stage):
-    """From *reserve* to a letter with its proof."""
+    """Reserve and seal the letter, then sign a checkpoint."""
     database = db.Database(url)
     db.set_database(database)
     db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
@@ -80,8 +80,8 @@ def issue(url, house, stage):
     database.dispose()
 
 
-def after_the_next_start(url, house, stage):
-    """What is wrong once the portal runs again, and staff press "issue" again where the first press was lost."""
+def restart_and_check(url, house, stage):
+    """Restart, issue again in case the first request was lost, and return the problems found."""
     at = stage.staff.at + queue.LEASE + timedelta(seconds=1)
     database = db.Database(url)
     db.set_database(database)
@@ -95,82 +95,83 @@ def after_the_next_start(url, house, stage):
         db.run(log.sign_checkpoint, system_actor(at), key=house.log_key)
         return [
             *map(str, log_problems),
-            *db.read(lambda session, _act: list(wrong_in(session, house)), system_actor(at)),
+            *db.read(lambda session, _act: list(find_problems(session, house)), system_actor(at)),
         ]
     finally:
         database.dispose()
 
 
-def wrong_in(session, house):
+def find_problems(session, house):
     issues = session.scalars(sa.select(Issue)).all()
     kinds = session.scalars(sa.select(LogEntry.kind).where(LogEntry.kind.startswith("letters:letter:"))).all()
-    if [(one.state, one.reference) for one in issues] != [(IssueState.sealed, "FCA-2026-0001")]:
-        yield f"the letters are {[(one.state.value, one.reference) for one in issues]}"
+    if [(row.state, row.reference) for row in issues] != [(IssueState.sealed, "FCA-2026-0001")]:
+        yield f"the letters are {[(row.state.value, row.reference) for row in issues]}"
     if sorted(kinds) != ["letters:letter:issued", "letters:letter:reserved"]:
         yield f"the log has {kinds}"
     editions = session.scalars(sa.select(Edition)).all()
-    if sorted(one.edition for one in editions) != ["addressee", "public"]:
-        yield f"the editions are {[one.edition for one in editions]}"
+    if sorted(row.edition for row in editions) != ["addressee", "public"]:
+        yield f"the editions are {[row.edition for row in editions]}"
     proof = log.find_inclusion_proof(session, issuance.ISSUED_ENTRY_KIND, issues[0].id) if issues else None
-    for one in editions:
+    for row in editions:
         verdict = verify_bytes(
-            house.files.get(one.file_digest), certificate_pem=house.sealer.pem(),
-            log_vkey=house.log_key.vkey, proof_text=proof.text() if proof else None, render=render_stub_pdf,
-        )  # fmt: skip
+            house.files.get(row.file_digest),
+            certificate_pem=house.sealer.pem(),
+            log_vkey=house.log_key.vkey,
+            proof_text=proof.text() if proof else None,
+            render=render_stub_pdf,
+        )
         if not verdict.genuine:
-            yield f"{one.edition}: {[str(step.sentence) for step in verdict.steps if step.name in verdict.failed]}"
+            yield f"{row.edition}: {[str(step.sentence) for step in verdict.steps if step.name in verdict.failed]}"
     yield from map(str, integrity.verify_log(session, house.log_key).problems)
 
 
 @pytest.fixture
-def killed_at(carried, copy_of, tmp_path, monkeypatch):
-    """Issues the letter in a process that is killed at a moment; gives what is wrong after the next start."""
-    monkeypatch.setattr(
-        issuance, "render_letter_pdf", render_stub_pdf
-    )  # what is on the pages is not the question here
-    # A seal that is valid at the time of the stage.
+def killed_at(carried, copy_database, tmp_path, monkeypatch):
+    """Return a function that kills an issuing process at a given step and reports problems after a restart."""
+    monkeypatch.setattr(issuance, "render_letter_pdf", render_stub_pdf)  # page content is irrelevant here
+    # A seal that is valid at the scenario's time.
     p12 = make_self_made_ca(tmp_path, "Fictional Content Association", passphrase="open", at=carried.staff.at)
     sealer = load_sealer(p12, "open")
 
     def kill(moment):
         house = replace(open_test_installation(tmp_path / new_id()), sealer=sealer)
         mailer.configure_mailer(delivery.create_mailer(house.settings))
-        url = copy_of()
-        killed, told = run_until_crash(lambda: issue(url, house, carried), moment)
-        return killed, told, after_the_next_start(url, house, carried)
+        url = copy_database()
+        killed, report = run_until_crash(lambda: issue(url, house, carried), moment)
+        return killed, report, restart_and_check(url, house, carried)
 
     return kill
 
 
 @pytest.mark.slow
-def test_one_letter_whenever_the_process_is_killed(killed_at):
-    killed, number, wrong = killed_at(None)
-    assert (killed, wrong) == (False, [])
+def test_exactly_one_letter_is_issued_after_a_crash_at_any_step(killed_at):
+    killed, number, problems = killed_at(None)
+    assert (killed, problems) == (False, [])
     last = int(number)
     assert last > 30
     kills = []
-    # To the end, wherever that is: a folder that is there already is not made, so the number varies by a few.
+    # Run until the process survives. Existing folders are not created again, so the step count varies slightly.
     for moment in count(1) if SOAK else range(last // 8, last - 4, last // 4):
-        killed, told, wrong = killed_at(moment)
+        killed, report, problems = killed_at(moment)
         if not killed:
             break
-        kills.append(told)
-        assert wrong == [], f"killed at moment {moment} of about {last}: {told}"
+        kills.append(report)
+        assert problems == [], f"killed at moment {moment} of about {last}: {report}"
     print(len(kills), *kills, sep="\n")
     assert len(kills) >= (last - 4 if SOAK else 4)
 
 
-def test_without_one_transaction_a_letter_would_be_half_registered(killed_at, monkeypatch):
-    """The guard taken out: the editions are committed before the log has its entry, and there the process dies."""
+def test_crash_check_detects_editions_committed_without_their_log_entry(killed_at, monkeypatch):
+    """Control: commit the editions before the log entry, then kill the process."""
     append, parent = log.append, os.getpid()
 
-    def later(session, act, kind, *arguments):
+    def commit_and_die(session, act, kind, *arguments):
         if kind == issuance.ISSUED_ENTRY_KIND and os.getpid() != parent:
             session.commit()
             os.kill(os.getpid(), signal.SIGKILL)
         return append(session, act, kind, *arguments)
 
-    monkeypatch.setattr(log, "append", later)
-    killed, _, wrong = killed_at(None)
+    monkeypatch.setattr(log, "append", commit_and_die)
+    killed, _, problems = killed_at(None)
     assert killed
-    assert "the log has ['letters:letter:reserved']" in wrong
+    assert "the log has ['letters:letter:reserved']" in problems

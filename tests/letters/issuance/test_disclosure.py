@@ -1,4 +1,4 @@
-"""A withheld name or title reaches no edition, register entry or other member, and never surprises anyone."""
+"""A withheld name or title reaches no edition, register entry or other member, and mentions are reported early."""
 
 import json
 from datetime import UTC, datetime, timedelta
@@ -51,9 +51,15 @@ class Campaign:
 
     def add_exhibit(self, title):
         db.run(
-            evidence.add_exhibit, self.staff, campaign_id=self.stage.campaign_id, title={"en": title, "ja": title},
-            captured_at=self.staff.at - timedelta(days=1), data=title.encode(), file_name="clip.txt", files=self.house.files,
-        )  # fmt: skip
+            evidence.add_exhibit,
+            self.staff,
+            campaign_id=self.stage.campaign_id,
+            title={"en": title, "ja": title},
+            captured_at=self.staff.at - timedelta(days=1),
+            data=title.encode(),
+            file_name="clip.txt",
+            files=self.house.files,
+        )
 
     def open(self, rule="2"):
         self.stage.open(rule, deadline=self.staff.at + timedelta(days=7))
@@ -97,7 +103,7 @@ def campaign(tmp_path, database):
         yield Campaign(app)
 
 
-def test_name_without_its_legal_form_is_not_issued(campaign):
+def test_hidden_members_name_without_its_legal_form_blocks_issuing(campaign):
     campaign.add_sentence("第1社も確認しました。")
     campaign.vote()
     with pytest.raises(Conflict, match="第1社"):
@@ -150,7 +156,7 @@ def test_co_owner_cannot_tell_an_unnamed_partner_from_one_that_declined(campaign
         assert [word for word in ("Harbour", "Starfall", "Autumn") if word in schedule] == ["Harbour"]
 
 
-def test_only_member_of_a_required_category_is_warned_and_not_pointed_at(campaign):
+def test_sole_member_of_a_required_category_is_warned_and_not_identified(campaign):
     campaign.vote(
         {
             "kind": "all",

@@ -1,4 +1,4 @@
-"""The letter as it would look now: the real pages, and nothing that could be taken for a letter."""
+"""The draft preview has the real pages, but cannot be mistaken for an issued letter."""
 
 import re
 
@@ -35,56 +35,57 @@ def lite(database, stage_of):
     return stage_of()
 
 
-def texts(pdf):
+def page_texts(pdf):
     """The text of each page, every run of white space as one space."""
     return [" ".join(page.split()) for page in extract_pdf_pages(pdf)]
 
 
-def draft(stage, house, edition="addressee", act=None):
-    made = preview.render_draft(act or stage.staff, round_id=stage.round.id, edition=edition, house=house)
-    return made.pdf
+def render_preview(stage, house, edition="addressee", act=None):
+    result = preview.render_draft(act or stage.staff, round_id=stage.round.id, edition=edition, house=house)
+    return result.pdf
 
 
-def rows(database):
-    """Everything that a draft must leave as it was."""
+def count_rows(database):
+    """Count the rows of the tables that a preview must not change."""
     with database.sessions() as session:
         return [
-            session.scalar(sa.select(sa.func.count()).select_from(one)) for one in (LogEntry, Issue, Edition)
+            session.scalar(sa.select(sa.func.count()).select_from(model))
+            for model in (LogEntry, Issue, Edition)
         ]
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("edition", EDITIONS)
-def test_every_page_says_in_both_languages_that_it_is_a_draft(lite, house, edition):
+def test_every_preview_page_is_marked_as_a_draft_in_both_languages(lite, house, edition):
     lite.open("2/3")
     lite.carry(0, 1)
     lite.countersign()
-    pages = texts(draft(lite, house, edition))
+    pages = page_texts(render_preview(lite, house, edition))
     assert len(pages) > 4
     for page in pages:
         assert "草案 / DRAFT" in page
         assert "This is not a letter" in page
         assert "DRAFT DRAFT" not in page
         assert "正式な書面ではありません" in page
-    whole = " ".join(pages)
-    assert "株式会社第0社" in whole
-    assert "Officer 0" in whole
-    assert "FCA-" not in whole  # no reference
-    assert "/verify" not in whole
+    full_text = " ".join(pages)
+    assert "株式会社第0社" in full_text
+    assert "Officer 0" in full_text
+    assert "FCA-" not in full_text  # no reference
+    assert "/verify" not in full_text
 
 
 @pytest.mark.integration
-def test_it_is_the_letter_but_for_number_seal_and_stamp(lite, house):
+def test_preview_matches_the_issued_letter_except_number_signature_and_watermark(lite, house):
     """What officers see before they sign is what is issued afterwards, page by page."""
     lite.open("2/3")
     lite.carry(0, 1)
     lite.countersign()
-    before = texts(draft(lite, house))
+    before = page_texts(render_preview(lite, house))
     view = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
     issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
     with db.get_database().readers() as session:
         digest = session.scalar(sa.select(Edition.file_digest).where(Edition.edition == "addressee"))
-    after = texts(house.files.get(digest))
+    after = page_texts(house.files.get(digest))
     assert len(before) == len(after)
 
     def body(page):
@@ -98,34 +99,34 @@ def test_it_is_the_letter_but_for_number_seal_and_stamp(lite, house):
 
 
 @pytest.mark.integration
-def test_it_follows_the_answers_while_the_vote_runs(lite, house):
+def test_preview_reflects_the_current_answers_during_the_vote(lite, house):
     lite.open("unanimity")
-    assert "The members that sign will be listed here." in " ".join(texts(draft(lite, house)))
+    assert "The members that sign will be listed here." in " ".join(page_texts(render_preview(lite, house)))
     lite.sign(0)
     lite.sign(1, consents={**CONSENTS, "naming": "addressee"})
-    addressee, public = (" ".join(texts(draft(lite, house, one))) for one in EDITIONS)
+    addressee, public = (" ".join(page_texts(render_preview(lite, house, edition))) for edition in EDITIONS)
     assert "Joined by the following two companies" in addressee
     assert "株式会社第1社" in addressee
     assert "Joined by the following company and by one other member" in public
     assert "株式会社第1社" not in public
     lite.withdraw(0)
-    assert "株式会社第0社" not in " ".join(texts(draft(lite, house)))
+    assert "株式会社第0社" not in " ".join(page_texts(render_preview(lite, house)))
 
 
-def test_checking_it_says_that_it_is_a_draft(lite, house):
+def test_verifying_a_preview_reports_a_draft_and_stores_nothing(lite, house):
     lite.open("2/3")
     lite.carry(0, 1)
-    before = rows(db.get_database())
+    before = count_rows(db.get_database())
     for edition in EDITIONS:
-        checked = verification.check_upload(draft(lite, house, edition), house=house)
+        checked = verification.check_upload(render_preview(lite, house, edition), house=house)
         assert not checked.genuine
         assert checked.verdict.finding == "draft"
         assert checked.verdict.sentence.render("en").startswith("This file is marked as a draft.")
         assert checked.entry is None
-    assert rows(db.get_database()) == before  # nothing of it is registered, numbered or logged
+    assert count_rows(db.get_database()) == before  # nothing of it is registered, numbered or logged
 
 
-def test_a_vote_that_leads_to_no_letter_has_no_draft(lite, house):
+def test_preview_is_rejected_for_ended_votes_unknown_editions_and_members(lite, house):
     lite.open("2/3")
     lite.carry(0, 1)
     db.run(
@@ -135,46 +136,46 @@ def test_a_vote_that_leads_to_no_letter_has_no_draft(lite, house):
         reason="The second demand is too wide.",
     )
     with pytest.raises(Conflict, match="No letter will be issued from this vote"):
-        draft(lite, house)
+        render_preview(lite, house)
     lite.open("2/3")
     with pytest.raises(NotFound):
-        draft(lite, house, "secret")
+        render_preview(lite, house, "secret")
     with pytest.raises(Forbidden):
-        draft(lite, house, act=lite.signatories[lite.member_ids[0]])
+        render_preview(lite, house, act=lite.signatories[lite.member_ids[0]])
     lite.carry(0, 1)
     lite.countersign()
     db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
     with pytest.raises(Conflict, match="already has a reference number"):
-        draft(lite, house)
+        render_preview(lite, house)
 
 
-def test_officers_learn_before_they_sign_that_the_text_names_who_must_not_be(lite, house, monkeypatch):
-    """While the vote runs it may be that the company still agrees; once carried, the letter cannot be issued."""
+def test_preview_of_a_passed_vote_is_rejected_if_it_names_a_hidden_member(lite, house, monkeypatch):
+    """The member may still consent while the vote is open. Once it has passed, the letter cannot be issued."""
     lite.open("2/3")
     real = disclosure.find_disclosures
-    named = Disclosure(EditionKind.public, "sections", TermKind.company, "X", "X", Effect.blocks, ())
-    monkeypatch.setattr(disclosure, "find_disclosures", lambda *_args, **_options: (named,))
+    mention = Disclosure(EditionKind.public, "sections", TermKind.company, "X", "X", Effect.blocks, ())
+    monkeypatch.setattr(disclosure, "find_disclosures", lambda *_args, **_options: (mention,))
     lite.sign(0)
-    draft(lite, house)
+    render_preview(lite, house)
     lite.sign(1)
     lite.round = db.run(signoffs.close_round, lite.staff, round_id=lite.round.id)
     with pytest.raises(Conflict, match="X has not agreed to be named"):
-        draft(lite, house)
+        render_preview(lite, house)
     monkeypatch.setattr(disclosure, "find_disclosures", real)
-    draft(lite, house)
+    render_preview(lite, house)
 
 
 @pytest.mark.integration
-def test_a_long_one_is_set_by_the_worker(lite, house):
+def test_preview_can_be_rendered_as_a_background_task(lite, house):
     lite.open("2/3")
     lite.carry(0, 1)
     act = lite.staff
     assert db.read(preview.count_listed_works, act, round_id=lite.round.id) == 6
-    errand_id = db.run(preview.enqueue_draft, act, round_id=lite.round.id, edition="public")
-    assert db.run(preview.enqueue_draft, act, round_id=lite.round.id, edition="public") == errand_id
+    task_id = db.run(preview.enqueue_draft, act, round_id=lite.round.id, edition="public")
+    assert db.run(preview.enqueue_draft, act, round_id=lite.round.id, edition="public") == task_id
     tasks.make_run_handler({preview.DRAFT_TASK: preview.make_draft_handler(house)})(
-        act, {"errand_id": errand_id}
+        act, {"errand_id": task_id}
     )
-    file = db.read(tasks.get_task_file, act, errand_id=errand_id)
+    file = db.read(tasks.get_task_file, act, errand_id=task_id)
     assert file.name == "draft.revision-1.public.pdf"
-    assert "草案 / DRAFT" in texts(house.passing.get(file.digest))[0]
+    assert "草案 / DRAFT" in page_texts(house.passing.get(file.digest))[0]

@@ -1,8 +1,8 @@
-"""Exactly one letter (invariant 4), with everybody pressing everything at once.
+"""Exactly one letter is issued (invariant 4), whatever runs concurrently.
 
-Each thread waits between its reading and its first writing until the others are there too (or until
-it is clear that a lock keeps them out), so that the race is certain and not lucky. Then each guard is
-taken out in turn, at its own layer, and the invariant that it guards is seen to break.
+Each thread waits between its reads and its first write until the others arrive, or until it is clear that a
+lock blocks them, so the race is deterministic. Each guard is then removed in turn, at its own layer, to show
+that the invariant it protects breaks.
 """
 
 import random
@@ -31,8 +31,8 @@ from tests.letters.world import open_test_installation
 from tests.support.tiers import SOAK
 
 THREADS = 40
-# Seconds that a thread waits for the others where no lock can keep them out: they come, however busy the machine.
-UNLOCKED = 60
+# Seconds to wait for the other threads when no lock can block them. Long enough for a busy machine.
+UNLOCKED_TIMEOUT = 60
 
 
 @pytest.fixture
@@ -42,7 +42,7 @@ def house(tmp_path):
 
 @pytest.fixture
 def carried(database, stage_of):
-    """Six members; four of six needed and given, one officer has countersigned: one press from the issue."""
+    """Return a scenario ready to issue: the required four of six members approved, and an officer countersigned."""
     stage = stage_of(6, officers=1)
     stage.open("2/3")
     stage.carry(0, 1, 2, 3)
@@ -55,10 +55,10 @@ def carried(database, stage_of):
 
 @dataclass
 class Meeting:
-    """Holds each thread before its first write of a transaction until *parties* are there or *patience* is over.
+    """Pause each thread before a transaction's first write until *parties* arrive or *patience* seconds pass.
 
-    With *before*, the write that counts is that of a row of this model. A thread with `mine.after` set
-    to an event writes only once that has happened: who writes first is no luck.
+    With *before*, only a write to that model counts. A thread that sets `mine.after` to an event writes only
+    after the event, which makes the order of writes deterministic.
     """
 
     parties: int
@@ -86,7 +86,7 @@ class Meeting:
             self.met += 1
         after = getattr(self.mine, "after", None)
         if after is not None:
-            after.wait(UNLOCKED)
+            after.wait(UNLOCKED_TIMEOUT)
 
     @contextmanager
     def held(self):
@@ -102,34 +102,38 @@ class Meeting:
             event.remove(Session, "before_flush", self.wait)
 
 
-def together(*presses, sabotaged=False):
-    """Run all presses at once; what each gave, or the refusal it got. Anything else is an error of ours,
-    except where the database was sabotaged and may answer with nonsense."""
-    results = [None] * len(presses)
-    start = threading.Barrier(len(presses))
+def together(*calls, sabotaged=False):
+    """Run the calls concurrently, and return each one's result or PortalError.
 
-    def press(place, what):
+    Any other exception fails the test, unless the database was deliberately *sabotaged*.
+    """
+    results = [None] * len(calls)
+    start = threading.Barrier(len(calls))
+
+    def run(index, call):
         start.wait()
         try:
-            results[place] = what()
-        except PortalError as refused:
-            results[place] = refused
+            results[index] = call()
+        except PortalError as rejection:
+            results[index] = rejection
         except Exception as error:  # kept for the assertion below
-            results[place] = error
+            results[index] = error
 
-    threads = [threading.Thread(target=press, args=(place, what)) for place, what in enumerate(presses)]
+    threads = [threading.Thread(target=run, args=(index, call)) for index, call in enumerate(calls)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join(120)
         assert not thread.is_alive()
-    broken = [one for one in results if isinstance(one, Exception) and not isinstance(one, PortalError)]
+    broken = [
+        result for result in results if isinstance(result, Exception) and not isinstance(result, PortalError)
+    ]
     assert sabotaged or not broken, broken
     return results
 
 
-def everything(database):
-    """What must be one: letters, numbers, log entries; and whether the count they rest on holds."""
+def read_issue_state(database):
+    """Return the issues, the counts of log entries and editions, and whether every issue has its quorum."""
     with database.sessions() as session:
         issues = session.scalars(sa.select(Issue)).all()
         issued = session.scalar(sa.select(sa.func.count()).where(LogEntry.kind == issuance.ISSUED_ENTRY_KIND))
@@ -138,13 +142,15 @@ def everything(database):
         )
         editions = session.scalar(sa.select(sa.func.count()).select_from(Edition))
         positions = session.scalars(sa.select(LogEntry.position).order_by(LogEntry.position)).all()
-        holds = all(tally.get_verdict(session, issue.round_id, issue.reserved_at).reached for issue in issues)
+        has_quorum = all(
+            tally.get_verdict(session, issue.round_id, issue.reserved_at).reached for issue in issues
+        )
         assert positions == list(range(len(positions)))
-        return issues, reserved, issued, editions, holds
+        return issues, reserved, issued, editions, has_quorum
 
 
-def no_lock(monkeypatch):
-    """Take the lock out, at its layer: the row lock of PostgreSQL, the write transaction of SQLite."""
+def disable_locking(monkeypatch):
+    """Disable locking: the row lock on PostgreSQL and the write transaction on SQLite."""
     real = db.lock_row
 
     def unlocked(session, model, key):
@@ -156,11 +162,11 @@ def no_lock(monkeypatch):
         return row
 
     monkeypatch.setattr(db, "lock_row", unlocked)
-    # No transaction at all: each statement for itself, as with the driver's own autocommit.
+    # No transaction at all: each statement commits separately, as with the driver's own autocommit.
     monkeypatch.setattr(db.Database, "begin_write", "SELECT 1")
 
 
-def no_constraints(database):
+def drop_constraints(database):
     with database.write.begin() as connection:
         for name in ("uq_letter_issue_letter", "uq_letter_issue_round", "uq_letter_issue_reference"):
             connection.exec_driver_sql(f"DROP INDEX {name}")
@@ -169,15 +175,15 @@ def no_constraints(database):
 # --- the last hour --------------------------------------------------------------------------------
 
 
-def presses_of(stage, house, chance):
-    """Forty presses of all the buttons there are in the last hour of a campaign."""
+def make_final_actions(stage, house, rng):
+    """Return forty shuffled calls, covering every action possible at the end of a vote."""
     round_id, staff, officer = stage.round.id, stage.staff, stage.officers[0]
 
     def sign():
-        return stage.sign(chance.randrange(6))
+        return stage.sign(rng.randrange(6))
 
     def withdraw():
-        return stage.withdraw(chance.randrange(6))
+        return stage.withdraw(rng.randrange(6))
 
     def close():
         return db.run(signoffs.close_round, staff, round_id=round_id)
@@ -195,68 +201,70 @@ def presses_of(stage, house, chance):
             issuance.seal_issue(officer, issue_id=issue_id, house=house)
 
     kinds = [sign] * 10 + [withdraw] * 4 + [close] * 8 + [countersign] * 8 + [issue] * 8 + [seal] * 2
-    chance.shuffle(kinds)
+    rng.shuffle(kinds)
     return kinds[:THREADS]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40 if SOAK else 2))
-def test_forty_threads_press_every_button_of_the_last_hour(database, stage_of, house, seed):
+def test_forty_concurrent_vote_and_issue_actions_yield_at_most_one_valid_letter(
+    database, stage_of, house, seed
+):
     stage = stage_of(6, officers=1)
     stage.open("2/3")
     for member in range(5):
         stage.sign(member)
-    chance = random.Random(seed)
+    rng = random.Random(seed)
     with Meeting(THREADS, patience=0.05).held():
-        together(*presses_of(stage, house, chance))
-    # Whatever the hour left over is finished in order.
+        together(*make_final_actions(stage, house, rng))
+    # Finish the remaining steps sequentially.
     for member in range(6):
         _try(lambda member=member: stage.sign(member))
     _try(lambda: db.run(signoffs.close_round, stage.staff, round_id=stage.round.id))
     _try(stage.countersign)
     _try(lambda: db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house))
-    issues, reserved, issued, editions, holds = everything(database)
+    issues, reserved, issued, editions, has_quorum = read_issue_state(database)
     with database.sessions() as session:
         state = session.get_one(Round, stage.round.id).state
-        acts = session.scalar(sa.select(sa.func.count()).select_from(Signoff))
-        placed = session.scalar(
+        signoff_count = session.scalar(sa.select(sa.func.count()).select_from(Signoff))
+        entry_count = session.scalar(
             sa.select(sa.func.count()).where(
                 LogEntry.kind.in_(["signoffs:signoff:placed", "signoffs:signoff:withdrawn"])
             )
         )
-    assert acts == placed  # every act has its entry, and only committed acts have one
+    assert signoff_count == entry_count  # exactly the committed sign-offs are logged
     if state is RoundState.carried and issues:
         for issue in issues:
             issuance.seal_issue(stage.staff, issue_id=issue.id, house=house)
-        issues, reserved, issued, editions, holds = everything(database)
+        issues, reserved, issued, editions, has_quorum = read_issue_state(database)
         assert (len(issues), reserved, issued, editions) == (1, 1, 1, 2)
-        assert holds
-    else:  # a withdrawal broke the quorum after it was carried: the letter went back, and none went out
+        assert has_quorum
+    else:  # a withdrawal broke the quorum after it was carried: the letter returned to drafting
         assert (len(issues), issued, editions) == (0, 0, 0)
 
 
-def _try(press):
+def _try(run):
     with suppress(PortalError):
-        press()
+        run()
 
 
 @pytest.mark.asvs("2.3.4")
-def test_forty_presses_of_issue_give_one_letter_one_number_one_entry(database, carried, house):
+def test_forty_concurrent_issue_requests_yield_one_letter_number_and_log_entry(database, carried, house):
     def issue():
         return db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
 
     with Meeting(THREADS, patience=0.05).held():
         results = together(*[issue] * THREADS)
-    assert len({one.id for one in results}) == 1
-    assert {one.reference for one in results} == {"FCA-2026-0001"}
+    assert len({result.id for result in results}) == 1
+    assert {result.reference for result in results} == {"FCA-2026-0001"}
     with Meeting(8, patience=0.05).held():
         together(*[lambda: issuance.seal_issue(carried.staff, issue_id=results[0].id, house=house)] * 8)
-    issues, reserved, issued, editions, holds = everything(database)
-    assert (len(issues), reserved, issued, editions, holds) == (1, 1, 1, 2, True)
+    issues, reserved, issued, editions, has_quorum = read_issue_state(database)
+    assert (len(issues), reserved, issued, editions, has_quorum) == (1, 1, 1, 2, True)
     assert issues[0].state is IssueState.sealed
 
 
-# --- each guard, taken out ------------------------------------------------------------------------
+# --- each guard removed --- ------------------------------------------------------------------------
 
 
 def withdrawal_against_issue(stage, house, *, patience=0.4):
@@ -278,28 +286,30 @@ def withdrawal_against_issue(stage, house, *, patience=0.4):
     return meeting, results
 
 
-def test_a_withdrawal_is_in_time_or_after_the_issue(database, carried, house):
+def test_withdrawal_racing_with_issue_either_blocks_it_or_is_marked_late(database, carried, house):
     _, (withdrawn, issued) = withdrawal_against_issue(carried, house)
     assert withdrawn.signoff.after_number == (not isinstance(issued, PortalError))
-    *_, holds = everything(database)
-    assert holds
+    *_, has_quorum = read_issue_state(database)
+    assert has_quorum
 
 
-def test_without_the_lock_they_would(database, carried, house, monkeypatch):
-    no_lock(monkeypatch)
-    meeting, results = withdrawal_against_issue(carried, house, patience=UNLOCKED)
+def test_without_the_lock_a_racing_withdrawal_yields_a_letter_without_quorum(
+    database, carried, house, monkeypatch
+):
+    disable_locking(monkeypatch)
+    meeting, results = withdrawal_against_issue(carried, house, patience=UNLOCKED_TIMEOUT)
     assert meeting.met == 2
-    assert not any(isinstance(one, PortalError) for one in results)
-    issues, *_, holds = everything(database)
+    assert not any(isinstance(result, PortalError) for result in results)
+    issues, *_, has_quorum = read_issue_state(database)
     assert issues
-    assert not holds  # a letter that names a member who had withdrawn
+    assert not has_quorum  # a letter that names a member who had withdrawn
 
 
-def two_issues(stage, house, database, *, sabotaged=False):
-    """Two presses of issue that have both seen that there is none yet, when the first of them writes.
+def race_two_issues(stage, house, database, *, sabotaged=False):
+    """Run two issue requests that both see no existing letter before either writes.
 
-    The round is frozen and the year has its counter already: else PostgreSQL would let the two writers
-    of these rows through one after the other, and the race would hang on luck.
+    The round is already frozen and the year's counter exists. Otherwise PostgreSQL would serialize the writers
+    of those rows, and the race would depend on timing.
     """
     with database.write.begin() as connection:
         connection.execute(sa.insert(LetterNumber).values(year=2026, last=7))
@@ -308,34 +318,34 @@ def two_issues(stage, house, database, *, sabotaged=False):
     def issue():
         return db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
 
-    with Meeting(2, UNLOCKED, before=LetterNumber).held() as meeting:
+    with Meeting(2, UNLOCKED_TIMEOUT, before=LetterNumber).held() as meeting:
         results = together(issue, issue, sabotaged=sabotaged)
     return meeting, results
 
 
-def test_the_constraints_alone_keep_one_letter(carried, database, house, monkeypatch):
-    no_lock(monkeypatch)
-    meeting, results = two_issues(carried, house, database)
+def test_unique_constraints_prevent_a_second_letter_without_the_lock(carried, database, house, monkeypatch):
+    disable_locking(monkeypatch)
+    meeting, results = race_two_issues(carried, house, database)
     assert meeting.met == 2
-    assert len(issues_in(database)) == 1
-    assert len({one.id for one in results if not isinstance(one, PortalError)}) == 1
+    assert len(list_issues(database)) == 1
+    assert len({result.id for result in results if not isinstance(result, PortalError)}) == 1
 
 
-def test_without_the_constraints_there_would_be_two(carried, database, house, monkeypatch):
-    no_lock(monkeypatch)
-    no_constraints(database)
-    meeting, _ = two_issues(carried, house, database, sabotaged=True)
+def test_without_lock_and_constraints_a_race_yields_two_letters(carried, database, house, monkeypatch):
+    disable_locking(monkeypatch)
+    drop_constraints(database)
+    meeting, _ = race_two_issues(carried, house, database, sabotaged=True)
     assert meeting.met == 2
-    assert len(issues_in(database)) > 1
+    assert len(list_issues(database)) > 1
 
 
-def issues_in(database):
+def list_issues(database):
     with database.sessions() as session:
         return session.scalars(sa.select(Issue)).all()
 
 
-def unseen_withdrawal(stage):
-    """A withdrawal that no use case saw: as a defect elsewhere, or a restored database, might leave one."""
+def insert_withdrawal(stage):
+    """Insert a withdrawal directly, as a bug or a restored database might."""
     with db.transaction() as session:
         last = session.scalars(
             sa.select(Signoff)
@@ -355,31 +365,31 @@ def unseen_withdrawal(stage):
 
 
 @pytest.mark.asvs("2.3.1")
-def test_the_count_is_made_again_when_the_letter_is_reserved(carried, database, house):
-    unseen_withdrawal(carried)
+def test_quorum_is_recounted_when_the_letter_is_reserved(carried, database, house):
+    insert_withdrawal(carried)
     with pytest.raises(PortalError, match="quorum is no longer met"):
         db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
-    assert not everything(database)[0]
+    assert not read_issue_state(database)[0]
 
 
 def test_without_the_recount_a_letter_would_go_out_without_its_quorum(carried, database, house, monkeypatch):
-    unseen_withdrawal(carried)
+    insert_withdrawal(carried)
     real = tally.get_verdict
 
-    def believed(session, round_id, at):
+    def always_reached(session, round_id, at):
         from dataclasses import replace
 
         return replace(real(session, round_id, at), reached=True)
 
-    monkeypatch.setattr(tally, "get_verdict", believed)
+    monkeypatch.setattr(tally, "get_verdict", always_reached)
     db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
     monkeypatch.undo()
-    issues, *_, holds = everything(database)
+    issues, *_, has_quorum = read_issue_state(database)
     assert len(issues) == 1
-    assert not holds
+    assert not has_quorum
 
 
-def test_an_officer_who_presses_twice_signs_once(database, stage_of):
+def test_concurrent_countersign_requests_by_one_officer_sign_once(database, stage_of):
     stage = stage_of(3, officers=1)
     stage.open("2/3", officers_needed=1)
     stage.carry(0, 1)
@@ -389,7 +399,7 @@ def test_an_officer_who_presses_twice_signs_once(database, stage_of):
         assert session.scalar(sa.select(sa.func.count()).select_from(Countersignature)) == 1
 
 
-def test_a_second_result_of_sealing_is_not_registered(carried, database, house):
+def test_sealing_a_sealed_letter_again_changes_nothing(carried, database, house):
     view = db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
     issuance.seal_issue(carried.staff, issue_id=view.id, house=house)
     first = db.read(service.get_issue, carried.staff, view.id)

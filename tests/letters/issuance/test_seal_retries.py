@@ -1,4 +1,4 @@
-"""A letter that has its number becomes a letter: sealing is tried without end, and its trouble is named."""
+"""Sealing a numbered letter is retried indefinitely, and failures are reported."""
 
 from datetime import timedelta
 
@@ -24,7 +24,7 @@ def house(tmp_path):
 
 @pytest.fixture
 def reserved(database, stage_of, house):
-    """A stage whose letter has its number and waits to be sealed."""
+    """Return a scenario whose letter is numbered but not yet sealed."""
     stage = stage_of(3, officers=1)
     stage.open("2/3")
     stage.carry(0, 1)
@@ -33,12 +33,12 @@ def reserved(database, stage_of, house):
     return stage
 
 
-def state() -> IssueState:
+def get_issue_state() -> IssueState:
     with db.get_database().readers() as session:
         return session.scalars(sa.select(Issue.state)).one()
 
 
-def bad(act, house) -> list[str]:
+def list_health_problems(act, house) -> list[str]:
     return [
         str(line)
         for good, line in db.read(verification.check_installation_health, act, house=house)
@@ -46,7 +46,7 @@ def bad(act, house) -> list[str]:
     ]
 
 
-def test_sealing_is_tried_until_it_works(reserved, house, monkeypatch):
+def test_failed_sealing_is_reported_and_retried_until_it_succeeds(reserved, house, monkeypatch):
     def broken(*_args, **_more):
         raise OSError("the disk is full")
 
@@ -56,22 +56,22 @@ def test_sealing_is_tried_until_it_works(reserved, house, monkeypatch):
         for _ in range(queue.MAX_JOB_ATTEMPTS + 2):
             worker.run_once(at)
             at += timedelta(hours=2)
-        assert any("the disk is full" in line for line in bad(system_actor(at), house))
-    assert state() is IssueState.reserved
+        assert any("the disk is full" in line for line in list_health_problems(system_actor(at), house))
+    assert get_issue_state() is IssueState.reserved
     worker.drain(at)
-    assert state() is IssueState.sealed
-    assert bad(system_actor(at), house) == []
+    assert get_issue_state() is IssueState.sealed
+    assert list_health_problems(system_actor(at), house) == []
 
 
-def test_asking_again_for_a_reserved_letter_seals_it_at_once(reserved, house):
+def test_issuing_again_requeues_a_permanently_failed_seal_job(reserved, house):
     worker, at = app.make_worker(house), reserved.staff.at
-    for _ in range(queue.MAX_JOB_ATTEMPTS):  # as in an installation where such jobs were still given up
+    for _ in range(queue.MAX_JOB_ATTEMPTS):  # earlier versions let seal jobs fail permanently
         taken = db.run(queue.claim_job, system_actor(at), owner="x", kinds=(issuance.SEAL_JOB,))
         db.run(queue.fail_job, system_actor(at), taken=taken, owner="x", error="the disk is full")
         at += timedelta(hours=2)
     at = reserved.staff.at + timedelta(hours=1)
     worker.drain(at)
-    assert state() is IssueState.reserved
+    assert get_issue_state() is IssueState.reserved
     db.run(issuance.reserve_issue, reserved.staff, letter_id=reserved.letter_id, house=house)
     worker.drain(at)
-    assert state() is IssueState.sealed
+    assert get_issue_state() is IssueState.sealed

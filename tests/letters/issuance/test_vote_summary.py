@@ -1,4 +1,4 @@
-"""What the record says was counted: from the acts themselves, and equal to the verdict."""
+"""The record's vote summary is computed from the sign-offs and agrees with the verdict."""
 
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
@@ -14,7 +14,7 @@ from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind, ScheduledWork
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, parse_rule
-from tests.letters.pdf.test_certificate import alternatives
+from tests.letters.pdf.test_certificate import extract_alt_texts
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.corrections.test_service import amend
@@ -22,67 +22,70 @@ from tests.signoffs.corrections.test_service import amend
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
 
 
-def act(member, approves, hours):
+def make_signoff(member, approves, hours):
     return SimpleNamespace(member_id=member, approves=approves, at=AT + timedelta(hours=hours))
 
 
-def test_categories_the_largest_first():
+def test_category_summary_lists_the_largest_category_first():
     roll = [
         SimpleNamespace(member_id=n, category=c)
         for n, c in enumerate(["music", "film", "film", "music", "film"])
     ]
-    stand = {0: act(0, True, 1), 1: act(1, False, 1)}
-    assert vote_summary.summarize_categories(roll, stand) == [
+    current = {0: make_signoff(0, True, 1), 1: make_signoff(1, False, 1)}
+    assert vote_summary.summarize_categories(roll, current) == [
         {"category": "film", "approved": 0, "other": 1, "unanswered": 2},
         {"category": "music", "approved": 1, "other": 0, "unanswered": 1},
     ]
 
 
-def test_works_by_kind_and_year():
+def test_works_summary_counts_by_kind_and_year():
     works = [
         ScheduledWork(("m",), "x", {}, kind, year)
         for kind, year in [("tv", 2001), ("film", None), ("tv", 2001), ("film", 1999)]
     ]
     assert vote_summary.summarize_works(works) == [
-        {"kind": "film", "year": 1999, "works": 1}, {"kind": "film", "year": None, "works": 1},
+        {"kind": "film", "year": 1999, "works": 1},
+        {"kind": "film", "year": None, "works": 1},
         {"kind": "tv", "year": 2001, "works": 2},
-    ]  # fmt: skip
+    ]
 
 
-def test_conditions_with_their_parts():
+def test_condition_summary_includes_nested_conditions():
     rule = parse_rule(
         {"kind": "any", "of": [{"kind": "count", "at_least": 2}, {"kind": "declines_at_most", "at_most": 0}]}
     )
     verdict = evaluate_quorum(rule, [Voter("a", "film"), Voter("b", "film")], {"a": VoteChoice.approve})
-    found = vote_summary.summarize_conditions(verdict.conditions, ("en", "ja"))
-    assert [(one["have"], one["need"], one["met"], one["depth"]) for one in found] == [
-        (1, 1, True, 0), (1, 2, False, 1), (0, 0, True, 1),
-    ]  # fmt: skip
-    assert all(set(one["sentence"]) == {"en", "ja"} for one in found)
+    summary = vote_summary.summarize_conditions(verdict.conditions, ("en", "ja"))
+    assert [(item["have"], item["need"], item["met"], item["depth"]) for item in summary] == [
+        (1, 1, True, 0),
+        (1, 2, False, 1),
+        (0, 0, True, 1),
+    ]
+    assert all(set(item["sentence"]) == {"en", "ja"} for item in summary)
 
 
 @pytest.mark.integration
-def test_a_correction_during_the_vote_is_on_record_and_on_the_certificate(database, stage_of, tmp_path):
-    """Approvals of before name another digest than the letter's: the record says why they count."""
+def test_correction_during_the_vote_appears_in_the_record_and_certificate(database, stage_of, tmp_path):
+    """Earlier approvals refer to a different digest from the letter's, so the record explains why they count."""
     lite = stage_of()
     lite.open("1/3")
     lite.sign(0)
-    made = amend(lite)
-    later = lite.at(lite.staff, made.object_until)
+    amendment = amend(lite)
+    later = lite.at(lite.staff, amendment.object_until)
     lite.round = db.run(signoffs.close_round, later, round_id=lite.round.id)
     lite.countersign()
     house = open_test_installation(tmp_path)
     view = db.run(issuance.reserve_issue, later, letter_id=lite.letter_id, house=house)
     record = db.read(letters.get_full_record, lite.staff, view.id)
-    (one,) = record["counted"]["amendments"]
-    assert (one["before"], one["after"]) == (made.before_digest, record["revision"]["digest"])
+    (item,) = record["counted"]["amendments"]
+    assert (item["before"], item["after"]) == (amendment.before_digest, record["revision"]["digest"])
     printed = strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
     assert "Acommawasmissing." in printed
-    assert made.before_digest in printed
+    assert amendment.before_digest in printed
 
 
 @pytest.mark.integration
-def test_an_issued_letter_carries_it_and_its_certificate_shows_it(database, stage_of, tmp_path):
+def test_vote_summary_is_in_the_record_and_certificate_but_not_the_editions(database, stage_of, tmp_path):
     stage = stage_of()
     stage.open()
     stage.carry()
@@ -90,20 +93,18 @@ def test_an_issued_letter_carries_it_and_its_certificate_shows_it(database, stag
     house = open_test_installation(tmp_path)
     view = db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
     record = db.read(letters.get_full_record, stage.staff, view.id)
-    found = record["counted"]
-    assert found["approvals"][-1]["standing"] == record["quorum"]["tally"]["approved"] == 3
-    assert sum(row["approved"] for row in found["categories"]) == 3
-    assert all(one["met"] for one in found["conditions"])
-    assert found["needed"] == 2
+    summary = record["counted"]
+    assert summary["approvals"][-1]["standing"] == record["quorum"]["tally"]["approved"] == 3
+    assert sum(row["approved"] for row in summary["categories"]) == 3
+    assert all(item["met"] for item in summary["conditions"])
+    assert summary["needed"] == 2
     assert "animation" in strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
     for edition in EditionKind:
         assert "counted" not in project_record(record, edition, [])[0]
 
 
 @pytest.mark.integration
-def test_the_certificate_says_of_everybody_on_the_roll_who_answered_what_and_how(
-    database, stage_of, tmp_path
-):
+def test_certificate_lists_the_answer_and_signer_of_every_member_on_the_roll(database, stage_of, tmp_path):
     stage = stage_of(5, officers=1)
     stage.open("1/5")
     stage.sign(1, "decline", reason="長" * 1_990 + "以上。")
@@ -114,13 +115,13 @@ def test_the_certificate_says_of_everybody_on_the_roll_who_answered_what_and_how
         issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=open_test_installation(tmp_path)
     )
     pdf = render_certificate_pdf(db.read(letters.get_full_record, stage.staff, view.id))
-    read = strip_whitespace(extract_pdf_text(pdf, "-raw"))
+    text = strip_whitespace(extract_pdf_text(pdf, "-raw"))
     for number, answer in enumerate(("Approved", "Declined", "Abstained")):
-        assert f"株式会社第{number}社Answer:{answer}Answeredby:Signatory{number}Answeredat:" in read
-    assert read.count("authority:Director") == 3
-    assert read.count("Noanswertothistext") == 2
-    assert read.count("長") >= 1_990
-    *_, territories, stages, timeline = alternatives(pdf)
+        assert f"株式会社第{number}社Answer:{answer}Answeredby:Signatory{number}Answeredat:" in text
+    assert text.count("authority:Director") == 3
+    assert text.count("Noanswertothistext") == 2
+    assert text.count("長") >= 1_990
+    *_, territories, stages, timeline = extract_alt_texts(pdf)
     assert territories.startswith("Territories.")
     assert "21 November 2026: Private outreach" in stages
     assert "Vote 1 passed" in timeline

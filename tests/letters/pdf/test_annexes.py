@@ -35,7 +35,7 @@ def lay_out(part, full, **changes):
     return list(part(letter, read_schedule(schedule)))
 
 
-def test_annex_letters_skip_what_is_not_attached():
+def test_annex_lettering_skips_annexes_that_are_not_attached():
     assert assign_annex_letters(True, True).cite("schedule", "ja") == "別紙B（作品目録）"
     assert assign_annex_letters(False, True).cite("schedule", "en") == "Annex A (Schedule of Works)"
     assert assign_annex_letters(False, False).translations == "A"
@@ -78,7 +78,7 @@ def test_record_omits_details_that_an_exhibit_lacks():
 
 
 @pytest.mark.parametrize("field", ["prompt", "product_version", "work"])
-def test_hidden_member_is_found_in_an_exhibit(field):
+def test_hidden_member_name_is_detected_in_an_exhibit(field):
     name = SECOND.names["en"]
     full = build_record((FIRST, replace(SECOND, consent=schema.Consent.unnamed)), **{field: f"by {name}"})
     assert ("exhibits", name) in editions.find_hidden_mentions(full, schema.EditionKind.public)

@@ -1,4 +1,4 @@
-"""The certificate of approval names everybody, with the digest of each sign-off's evidence."""
+"""The certificate of approval names every member, with the digest of each sign-off's evidence."""
 
 import re
 
@@ -12,60 +12,60 @@ from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, extract_pd
 
 
 @pytest.mark.integration
-def test_everything_is_in_it(tmp_path):
+def test_certificate_lists_all_names_digests_and_the_quorum_rule(tmp_path):
     record = make_full_record()
     pdf = render_certificate_pdf(record)
     check_with_qpdf(pdf, tmp_path)
-    read = strip_whitespace(extract_pdf_text(pdf, "-raw"))
-    for one, (japanese, english, _) in zip(record["signatories"]["named"], MEMBERS, strict=True):
-        assert strip_whitespace(japanese) in read
-        assert strip_whitespace(english) in read
-        assert one["signoff"] in read
+    pdf_text = strip_whitespace(extract_pdf_text(pdf, "-raw"))
+    for signatory, (japanese, english, _) in zip(record["signatories"]["named"], MEMBERS, strict=True):
+        assert strip_whitespace(japanese) in pdf_text
+        assert strip_whitespace(english) in pdf_text
+        assert signatory["signoff"] in pdf_text
     for officer in record["countersignatures"]:
-        assert officer["digest"] in read
-    assert "SilentPictures,Inc." in read
-    assert compute_commitment(record) in read
-    assert digest_of(record) in read
-    assert '{"share":"2/3"}' in read
-    assert record["revision"]["digest"] in read
+        assert officer["digest"] in pdf_text
+    assert "SilentPictures,Inc." in pdf_text
+    assert compute_commitment(record) in pdf_text
+    assert digest_of(record) in pdf_text
+    assert '{"share":"2/3"}' in pdf_text
+    assert record["revision"]["digest"] in pdf_text
 
 
 @pytest.mark.integration
-def test_it_says_by_which_way_staff_recorded_an_approval():
+def test_certificate_shows_the_channel_of_a_staff_recorded_approval():
     record = make_full_record()
-    for one, way in zip(
+    for signatory, channel in zip(
         record["signatories"]["named"], ("telephone", "paper", "mail", "meeting"), strict=False
     ):
-        one["recorded"] = way
-    read = strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
-    for said in ("bytelephone", "onpaper", "bye-mail", "inameeting", "事務局が記録（書面）"):
-        assert said in read
+        signatory["recorded"] = channel
+    pdf_text = strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
+    for expected in ("bytelephone", "onpaper", "bye-mail", "inameeting", "事務局が記録（書面）"):
+        assert expected in pdf_text
 
 
 @pytest.mark.integration
-def test_it_says_that_it_stays_with_the_association():
+def test_every_certificate_page_is_marked_for_the_associations_files():
     for page in extract_pdf_pages(render_certificate_pdf(make_full_record())):
         assert "For the association’s files / 本会保管用" in page
 
 
 @pytest.mark.integration
-def test_rehearsal_is_stamped():
+def test_every_page_of_a_rehearsal_certificate_is_stamped():
     assert all(
         "予行 / REHEARSAL" in page
         for page in extract_pdf_pages(render_certificate_pdf(make_full_record(rehearsal=True)))
     )
 
 
-def test_pure():
+def test_certificate_rendering_is_deterministic():
     assert render_certificate_pdf(make_full_record()) == render_certificate_pdf(make_full_record())
 
 
-def test_an_edition_is_no_ground_for_a_certificate():
+def test_certificate_cannot_be_rendered_from_an_edition():
     with pytest.raises(ValueError, match="full record"):
         render_certificate_pdf(make_projection())
 
 
-# --- pictures ---------------------------------------------------------------------------------------
+# --- charts -- ---------------------------------------------------------------------------------------
 
 COUNTED = {
     "opened_at": "2026-11-01T00:00:00Z",
@@ -84,21 +84,21 @@ COUNTED = {
 }  # fmt: skip
 
 
-def with_pictures(**changes):
+def make_record_with_charts(**changes):
     return {**make_full_record(), "counted": {**COUNTED, **changes}}
 
 
-def alternatives(pdf):
-    """The text alternatives of the figures, as they stand in the structure tree."""
-    found = re.findall(rb"/S/Figure.*?/Alt<FEFF([0-9A-F]+)>", pdf)
-    return [bytes.fromhex(one.decode()).decode("utf-16-be") for one in found]
+def extract_alt_texts(pdf):
+    """Return the figures' alt text from the structure tree."""
+    matches = re.findall(rb"/S/Figure.*?/Alt<FEFF([0-9A-F]+)>", pdf)
+    return [bytes.fromhex(encoded.decode()).decode("utf-16-be") for encoded in matches]
 
 
 @pytest.mark.integration
-def test_the_count_in_pictures(tmp_path):
-    pdf = render_certificate_pdf(with_pictures())
+def test_certificate_charts_show_the_vote_and_have_alt_text(tmp_path):
+    pdf = render_certificate_pdf(make_record_with_charts())
     check_with_qpdf(pdf, tmp_path)
-    quorum, categories, approvals, works = alternatives(pdf)
+    quorum, categories, approvals, works = extract_alt_texts(pdf)
     assert (
         quorum
         == "The conditions of the quorum. at least 2/3 of the roll approve: 12 / 8; one publisher approves: 3 / 1"
@@ -108,43 +108,47 @@ def test_the_count_in_pictures(tmp_path):
     assert "13 Nov: 12" in approvals
     assert "deadline / 期限 15 Nov" in approvals
     assert works.endswith("Television / テレビ: 2014 3; Film / 映画: year not known 2")
-    read = strip_whitespace(extract_pdf_text(pdf, "-raw"))
+    pdf_text = strip_whitespace(extract_pdf_text(pdf, "-raw"))
     for text in ("12/8", "animation", "Approved/承認12", "quorum/定足数8", "Television/テレビ3", "2014"):
-        assert text in read
+        assert text in pdf_text
     assert pdf.count(b"/Placement/Block/BBox[") == 4
 
 
-def test_pictures_are_pure_and_rest_on_the_record_alone():
-    assert render_certificate_pdf(with_pictures()) == render_certificate_pdf(with_pictures())
-    assert render_certificate_pdf(with_pictures()) != render_certificate_pdf(with_pictures(needed=9))
+def test_certificate_charts_depend_only_on_the_record():
+    assert render_certificate_pdf(make_record_with_charts()) == render_certificate_pdf(
+        make_record_with_charts()
+    )
+    assert render_certificate_pdf(make_record_with_charts()) != render_certificate_pdf(
+        make_record_with_charts(needed=9)
+    )
 
 
-def test_a_record_of_before_there_was_a_count_has_no_pictures():
-    assert alternatives(render_certificate_pdf(make_full_record())) == []
+def test_certificate_without_a_vote_summary_has_no_charts():
+    assert extract_alt_texts(render_certificate_pdf(make_full_record())) == []
 
 
-def test_what_was_not_counted_has_no_picture():
-    pdf = render_certificate_pdf(with_pictures(approvals=[], works=[]))
-    assert len(alternatives(pdf)) == 2
+def test_certificate_omits_charts_that_have_no_data():
+    pdf = render_certificate_pdf(make_record_with_charts(approvals=[], works=[]))
+    assert len(extract_alt_texts(pdf)) == 2
 
 
 @pytest.mark.integration
-def test_a_category_that_no_typeface_has_does_not_stop_the_certificate():
+def test_certificate_prints_a_placeholder_for_an_unprintable_category_character():
     rows = [{"category": "出版\U00020000", "approved": 1, "other": 0, "unanswered": 0}]
-    pdf = render_certificate_pdf(with_pictures(categories=rows))
+    pdf = render_certificate_pdf(make_record_with_charts(categories=rows))
     assert "出版?" in strip_whitespace(extract_pdf_text(pdf, "-raw"))
-    assert any("出版\U00020000" in text for text in alternatives(pdf))
+    assert any("出版\U00020000" in text for text in extract_alt_texts(pdf))
 
 
 @pytest.mark.integration
-def test_any_number_of_categories_and_years_stays_on_the_pages(tmp_path):
+def test_certificate_paginates_charts_with_many_categories_and_years(tmp_path):
     rows = [{"category": f"category {n}", "approved": n, "other": 1, "unanswered": 0} for n in range(40)]
-    found = [{"kind": f"kind {n}", "year": 1900 + n * 9, "works": n + 1} for n in range(16)]
-    pdf = render_certificate_pdf(with_pictures(categories=rows, works=found))
+    works = [{"kind": f"kind {n}", "year": 1900 + n * 9, "works": n + 1} for n in range(16)]
+    pdf = render_certificate_pdf(make_record_with_charts(categories=rows, works=works))
     check_with_qpdf(pdf, tmp_path)
-    read = strip_whitespace(extract_pdf_text(pdf, "-raw"))
-    assert "category39" in read
-    assert "kind1516" in read
-    assert len(alternatives(pdf)) == 1 + 3 + 1 + 2
+    pdf_text = strip_whitespace(extract_pdf_text(pdf, "-raw"))
+    assert "category39" in pdf_text
+    assert "kind1516" in pdf_text
+    assert len(extract_alt_texts(pdf)) == 1 + 3 + 1 + 2
     for page in extract_pdf_pages(pdf):
         assert "For the association’s files" in page

@@ -92,13 +92,13 @@ def test_an_agent_for_service_follows_the_japanese_addressee():
         ("本文。", "", "", "本文。以上"),
     ],
 )
-def test_japanese_formulas_stand_in_their_usual_places(text, first, last, expected):
+def test_japanese_salutation_and_closing_are_in_their_conventional_positions(text, first, last, expected):
     blocks = layout_signed_text(LayoutContext(make_record("ja", text, first, last)), "ja")
     texts = [strip_whitespace(block.text) for block in blocks if not isinstance(block, DrawingBlock)]
     assert f"{RECORD['subject']['ja']}{expected}架空コンテンツ連合会".replace(" ", "") in "".join(texts)
 
 
-def test_a_reference_stays_with_its_number():
+def test_line_does_not_break_between_exhibit_and_its_number():
     block = TextLayout("en").build_plain_paragraph("See also Exhibit 1.")
     block.measure(block.style.width("See also Exhibit ") * block.size / 1000)
     assert block._filled(block.style.width("See also Exhibit ")) == ["See also ", "Exhibit 1."]
@@ -115,7 +115,7 @@ def test_the_signature_is_never_alone_on_a_page():
 
 
 @pytest.mark.integration
-def test_american_letter():
+def test_american_letter_has_us_dates_numbered_paragraphs_and_signature_block():
     record = make_record(
         text="Summary.\n\n## Facts\n\nOne.\n\nTwo.\n\n1. Stop. [by 2026-12-18]",
         first="Dear Sir or Madam:",
@@ -127,10 +127,13 @@ def test_american_letter():
     )
     page = "".join(read_pages(record))
     assert_in_order(
-        page, "November 21, 2026", "Dear Sir or Madam: Summary. 1. Facts 1.1 One. 1.2 Two.",
+        page,
+        "November 21, 2026",
+        "Dear Sir or Madam: Summary. 1. Facts 1.1 One. 1.2 Two.",
         "Sincerely, For and on behalf of Fictional Content Alliance A. Mori Aoi Mori Chair November 20, 2026",
-        "Signed electronically", "Contact for replies Ren Ito, Counsel Email: ren@fca.example",
-    )  # fmt: skip
+        "Signed electronically",
+        "Contact for replies Ren Ito, Counsel Email: ren@fca.example",
+    )
     assert "abab" not in page
 
 
@@ -148,7 +151,7 @@ def test_the_prevailing_language_comes_first_and_each_text_is_signed():
 
 @pytest.mark.integration
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_a_letter_bears_each_image_and_a_draft_none(language):
+def test_signature_and_stamp_images_are_in_the_letter_but_not_the_draft(language):
     images = [make_png("navy"), make_png("red")]
     record = make_record(
         language,

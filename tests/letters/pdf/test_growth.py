@@ -1,4 +1,4 @@
-"""A longer schedule costs in proportion, and what is kept between letters changes none of them."""
+"""Rendering cost is linear in the schedule's length, and caches do not affect the output."""
 
 import cProfile
 import pstats
@@ -10,21 +10,21 @@ from tests.bench.letters import example
 from tests.lib.pdf.examples import make_sample_letter
 
 
-def test_every_further_row_takes_the_same_few_calls():
-    def calls(count):
+def test_function_calls_per_schedule_row_are_bounded():
+    def count_calls(count):
         profile = cProfile.Profile()
         profile.runcall(render_letter_pdf, *example(count))
         return pstats.Stats(profile).total_calls
 
-    render_letter_pdf(*example(36))  # faces read
-    few, more, many = map(calls, (400, 1_200, 4_000))
+    render_letter_pdf(*example(36))  # load the fonts
+    few, more, many = map(count_calls, (400, 1_200, 4_000))
     early, late = (more - few) / 800, (many - more) / 2_800
     assert late < 1.2 * early
     assert late < 150
 
 
-def test_every_further_row_takes_little_memory():
-    def most(count):
+def test_each_schedule_row_needs_under_1000_bytes_of_memory():
+    def peak_memory(count):
         letter = example(count)
         tracemalloc.start()
         try:
@@ -34,13 +34,13 @@ def test_every_further_row_takes_little_memory():
             tracemalloc.stop()
 
     render_letter_pdf(*example(36))
-    few, many = map(most, (400, 2_400))
+    few, many = map(peak_memory, (400, 2_400))
     assert (many - few) / 2_000 < 1_000  # bytes
 
 
-def test_a_letter_is_the_same_after_others():
-    """They have its words in other places, sizes and languages, and so other codes for its glyphs."""
-    _load_font_family.cache_clear()  # and with the families all that is kept by them
+def test_letter_bytes_do_not_depend_on_previously_rendered_letters():
+    """The other letter has the same words in other positions, sizes and languages, and so other glyph codes."""
+    _load_font_family.cache_clear()  # also drops everything that the families cache
     first = render_letter_pdf(*make_sample_letter())
     _load_font_family.cache_clear()
     record, schedule = make_sample_letter(languages=("ja", "en"), each=1)

@@ -1,7 +1,7 @@
-"""Whatever a company, a work or a person is called: the letter says exactly that, or is refused with the name named.
+"""Any name of a company, work or person is printed exactly, or rejected with an error that quotes it.
 
-What `pdftotext` gives back is compared without white space, for lines end where the paper does; see `is_read` for
-names that run from right to left. Nothing else is normalised.
+The output of `pdftotext` is compared without white space, because lines wrap. See `contains_name` for
+right-to-left names. Nothing else is normalised.
 """
 
 import re
@@ -35,12 +35,11 @@ from tests.lib.pdf.examples import make_sample_letter, make_schedule_csv
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.tiers import SOAK
 
-ALL = list_hostile_names(500)
-TOGETHER = 25
-"""Names in one letter."""
+HOSTILE_NAMES = list_hostile_names(500)
+NAMES_PER_LETTER = 25
 
-OWN = (str(ROOT), sys.prefix, sys.base_prefix)
-"""Where programs and typefaces are, which are read when they are first needed."""
+ALLOWED_PREFIXES = (str(ROOT), sys.prefix, sys.base_prefix)
+"""Locations of modules and fonts, which are loaded lazily."""
 WATCHED = {
     "open",
     "os.listdir",
@@ -54,7 +53,7 @@ _touched: list[str] | None = None
 
 
 def _hook(event, arguments):
-    if _touched is not None and event in WATCHED and not str(arguments[0]).startswith(OWN):
+    if _touched is not None and event in WATCHED and not str(arguments[0]).startswith(ALLOWED_PREFIXES):
         _touched.append(f"{event} {arguments[0]!r}")
 
 
@@ -62,8 +61,8 @@ sys.addaudithook(_hook)
 
 
 @contextmanager
-def nothing_touched():
-    """Fails if a file is opened, a folder listed, a program started or a network asked."""
+def assert_no_io():
+    """Fail if the block opens a file, lists a folder, starts a program or uses the network."""
     global _touched
     _touched = []
     try:
@@ -73,89 +72,92 @@ def nothing_touched():
         _touched = None
 
 
-def letter(place, given):
-    """A letter with these names as those of companies, works or people."""
+def render_with_names(field, names):
+    """Render a letter that uses the names for companies, works or people."""
     record, schedule = make_sample_letter(languages=("en",), each=1, exhibits=0)
-    if place == "company":
-        one = record["signatories"]["named"][0]
+    if field == "company":
+        template = record["signatories"]["named"][0]
         record["signatories"]["named"] = [
-            {**one, "position": n, "names": {"en": name}, "language": "en"} for n, name in enumerate(given, 1)
+            {**template, "position": n, "names": {"en": name}, "language": "en"}
+            for n, name in enumerate(names, 1)
         ]
-        record["signatories"]["total"] = len(given)
-    elif place == "work":
+        record["signatories"]["total"] = len(names)
+    elif field == "work":
         schedule = make_schedule_csv(
-            [[str(n), "Aoba", "", name, "", "", "tv", "1999", ""] for n, name in enumerate(given, 1)]
+            [[str(n), "Aoba", "", name, "", "", "tv", "1999", ""] for n, name in enumerate(names, 1)]
         )
     else:
-        one = record["countersignatures"][0]
-        record["countersignatures"] = [{**one, "names": {"en": name}} for name in given]
+        template = record["countersignatures"][0]
+        record["countersignatures"] = [{**template, "names": {"en": name}} for name in names]
     return render_letter_pdf(record, schedule)
 
 
-def printed(place, given):
-    """The letter with all of them but those for which it was refused, which are given too."""
-    left, refused = list(given), []
+def render_printable_names(field, names):
+    """Render a letter, dropping each rejected name. Return the PDF, the printed names and the rejected names."""
+    accepted, rejected = list(names), []
     while True:
         try:
-            with nothing_touched():
-                return letter(place, left), left, refused
+            with assert_no_io():
+                return render_with_names(field, accepted), accepted, rejected
         except (MissingGlyphError, UnprintableTextError, BlockTooTallError) as error:
-            (named,) = [name for name in left if error.text in {name, name.strip(), *name.split("\n")}]
-            left.remove(named)
-            refused.append(named)
+            (named,) = [name for name in accepted if error.text in {name, name.strip(), *name.split("\n")}]
+            accepted.remove(named)
+            rejected.append(named)
 
 
-def is_read(name, body):
-    """Whether a name stands in the text that pdftotext gives back.
+def contains_name(name, body):
+    """Return whether the output of pdftotext contains the name.
 
-    Of one that runs from right to left it marks the direction, and puts brackets and numbers where it thinks best: of
-    such a name each word is looked for.
+    For right-to-left text, pdftotext adds direction marks and moves brackets and numbers, so each word of such a
+    name is searched for separately.
     """
     if has_right_to_left(name):
         return all(word in body for word in re.findall(r"[\u0590-\u06ff]+", name))
     return strip_whitespace(name) in strip_whitespace(body)
 
 
-def body_of(pdf):
-    """All pages as they were drawn, and once more as they stand on paper, which is where Arabic is read from."""
+def extract_body(pdf):
+    """Return the text in drawing order and again in reading order, which Arabic needs."""
     pages = [page.partition("\n")[2] for page in extract_pdf_text(pdf, "-raw").split("\f")]
     return "\n".join((*pages, extract_pdf_text(pdf)))
 
 
-def test_there_are_five_hundred_of_every_kind():
-    assert len(set(ALL)) == 500
-    assert {ord(char) >> 16 for name in ALL for char in name} == set(range(17))
-    assert max(map(len, ALL)) == 10_000
+def test_hostile_name_corpus_has_500_names_from_all_unicode_planes():
+    assert len(set(HOSTILE_NAMES)) == 500
+    assert {ord(char) >> 16 for name in HOSTILE_NAMES for char in name} == set(range(17))
+    assert max(map(len, HOSTILE_NAMES)) == 10_000
 
 
 @pytest.mark.integration
 @pytest.mark.slow
 @pytest.mark.hostile
-@pytest.mark.parametrize("place", ["company", "work", "person"])
-def test_a_name_is_printed_as_it_is_or_refused_by_name(place):
-    letter(place, PLAIN)  # reads the typefaces
-    wrong, count = [], 0
-    some = ALL if SOAK else ALL[("company", "work", "person").index(place) :: 15]
-    for begin in range(0, len(some), TOGETHER):
-        pdf, left, refused = printed(place, some[begin : begin + TOGETHER])
-        count += len(left) + len(refused)
-        body = body_of(pdf)
-        wrong += [name[:80] for name in left if not is_read(name, body)]
-    assert count == len(some)
-    assert wrong == []
+@pytest.mark.parametrize("field", ["company", "work", "person"])
+def test_hostile_name_is_printed_exactly_or_quoted_in_the_error(field):
+    render_with_names(field, PLAIN)  # load the fonts
+    misprinted, count = [], 0
+    sample = HOSTILE_NAMES if SOAK else HOSTILE_NAMES[("company", "work", "person").index(field) :: 15]
+    for start in range(0, len(sample), NAMES_PER_LETTER):
+        pdf, accepted, rejected = render_printable_names(field, sample[start : start + NAMES_PER_LETTER])
+        count += len(accepted) + len(rejected)
+        body = extract_body(pdf)
+        misprinted += [name[:80] for name in accepted if not contains_name(name, body)]
+    assert count == len(sample)
+    assert misprinted == []
 
 
 @pytest.mark.hostile
-def test_words_of_pdf_in_a_name_break_no_seal():
-    """They stand uncompressed in the file's title, outline and metadata, where programs look for a signature."""
+def test_pdf_keywords_in_names_do_not_break_seal_verification():
+    """Names are uncompressed in the title, outline and metadata, where programs search for a signature."""
     everything = " ".join(pattern.format("x") for pattern in PDF)
     headed = [
         {"id": "a", "heading": everything, "blocks": [{"id": "b", "kind": "paragraph", "text": everything}]}
     ]
     names_ = {"en": everything, "ja": everything}
     projection, schedule = make_example_projection(
-        subject=names_, sections={"en": headed, "ja": headed}, association={"names": names_, "address": {}, "contact": everything}
-    )  # fmt: skip
+        subject=names_,
+        sections={"en": headed, "ja": headed},
+        association={"names": names_, "address": {}, "contact": everything},
+    )
     data = seal_pdf(render_letter_pdf(projection, schedule), get_test_sealer(), reason=everything, at=AT)
     proof = make_log_proof(make_log_entry(data, projection, schedule))
     verdict = verify_bytes(
@@ -167,8 +169,8 @@ def test_words_of_pdf_in_a_name_break_no_seal():
 # --- before the letter has its number -------------------------------------------------------------
 
 
-def call(stage, name):
-    """Give the officer a name, verified by the association, past the checks of the pages."""
+def rename_officer(stage, name):
+    """Set the officer's name and verified name directly, bypassing form validation."""
     with db.transaction() as session:
         for table, column, key in (
             ("person", "name", "id = :id"),
@@ -187,15 +189,15 @@ def carried(sqlite_database, stage_of):
 
 
 @pytest.mark.parametrize("name", ["試験 花子𠀀", "Hanako \u202enekihS"])
-def test_an_officer_whose_name_cannot_be_printed_is_told_before_signing(carried, name):
-    call(carried, name)
+def test_officer_with_an_unprintable_name_cannot_countersign(carried, name):
+    rename_officer(carried, name)
     with pytest.raises(PortalError, match="character that cannot be printed"):
         carried.countersign()
 
 
-def test_no_number_is_taken_for_a_letter_that_cannot_be_printed(carried, tmp_path, monkeypatch):
-    """A name may have been signed with before there was a check: the letter would be sealed never, and try for ever."""
-    call(carried, "試験 花子𠀀")
+def test_no_number_is_reserved_for_a_letter_with_an_unprintable_officer_name(carried, tmp_path, monkeypatch):
+    """The signature may predate the check. Sealing would then fail and be retried forever."""
+    rename_officer(carried, "試験 花子𠀀")
     monkeypatch.setattr("portal.signoffs.countersign._require_printable", lambda _texts: None)
     carried.countersign()
     house = open_test_installation(tmp_path / "house")

@@ -1,4 +1,4 @@
-"""The letter's own words: both languages, dates, numbers."""
+"""The letter's fixed labels, dates and numbers in both languages."""
 
 import re
 from datetime import date
@@ -25,23 +25,23 @@ from portal.lib.pdf.text.font_fallback import require_renderable
 
 
 @pytest.mark.parametrize("key", sorted(WORDS))
-def test_both_languages_with_the_same_blanks(key):
+def test_label_is_printable_in_both_languages_with_the_same_placeholders(key):
     texts = WORDS[key]
     assert set(texts) == {"en", "ja"}
-    blanks = [set(re.findall(r"{(\w+)}", text)) for text in texts.values()]
-    assert blanks[0] == blanks[1]
+    placeholders = [set(re.findall(r"{(\w+)}", text)) for text in texts.values()]
+    assert placeholders[0] == placeholders[1]
     for language, text in texts.items():
         require_renderable(text, "serif-bold", language)
         require_renderable(text, "sans", language)
 
 
-def test_every_word_is_used():
+def test_every_pdf_label_is_used():
     source = "".join(
         path.read_text(encoding="utf-8")
         for path in (ROOT / "portal/letters/pdf").glob("*.py")
         if path.name != "labels.py"
     )
-    built = (
+    dynamic_prefixes = (
         "edition_",
         "language_",
         "check_",
@@ -50,11 +50,11 @@ def test_every_word_is_used():
         "verdict_",
         "part_",
         "recorded_",
-    )  # keys put together
+    )  # keys built at run time
     unused = [
         key
         for key in WORDS
-        if f'"{key}"' not in source and f"'{key}'" not in source and not key.startswith(built)
+        if f'"{key}"' not in source and f"'{key}'" not in source and not key.startswith(dynamic_prefixes)
     ]
     assert unused == []
 
@@ -68,58 +68,58 @@ def test_every_word_is_used():
         (date(2020, 1, 2), "2 January 2020", "2020年1月2日", "令和2年1月2日"),
     ],
 )
-def test_dates(day, english, japanese, era):
+def test_dates_are_formatted_in_english_japanese_and_reiwa_style(day, english, japanese, era):
     assert format_western_date(day, "en") == english
     assert format_western_date(day, "ja") == japanese
     assert format_reiwa_date(day) == era
 
 
-def test_the_era_stands_where_the_letter_is_japanese_too():
+def test_letter_date_includes_the_era_only_if_the_letter_has_japanese():
     day = date(2026, 11, 21)
     assert format_letter_date(day, "en", ["en"]) == "21 November 2026"
     assert format_letter_date(day, "en", ["en", "ja"]) == "21 November 2026 (令和8年11月21日)"
     assert format_letter_date(day, "ja", ["ja"]) == "2026年11月21日（令和8年11月21日）"
 
 
-def test_instants_are_said_in_utc_whatever_they_are_written_in():
+def test_timestamps_are_formatted_in_utc_for_any_input_offset():
     assert format_utc_time("2026-10-01T03:04:05Z", "en") == "1 October 2026, 03:04 UTC"
     assert format_utc_time("2026-10-01T03:04:05+09:00", "en") == "30 September 2026, 18:04 UTC"
     assert format_utc_time("2026-10-01T03:04:05Z", "ja") == "2026年10月1日 03:04（協定世界時）"
 
 
-def test_said_once_where_both_languages_say_the_same():
+def test_label_joins_the_letters_languages_and_falls_back_to_english():
     assert multilingual_label("reference", ["en", "ja"]) == "Reference / 文書番号"
     assert multilingual_label("reference", ["ja"]) == "文書番号"
     assert label("reference", "fr") == "Reference"
 
 
-def test_kinds():
+def test_work_kinds_are_translated_and_unknown_kinds_are_unchanged():
     assert get_work_kind_label("TV", "ja") == "テレビ"
     assert get_work_kind_label("puppet show", "ja") == "puppet show"
     assert all(set(names) == {"en", "ja"} for names in KINDS.values())
 
 
-def test_numbers():
+def test_count_has_a_thousands_separator():
     assert format_count(2030) == "2,030"
 
 
 @pytest.mark.parametrize(
-    ("tag", "language", "called"),
+    ("tag", "language", "expected"),
     [
         ("en", "ja", "英語"),
         ("ja", "en", "Japanese"),
         ("fr", "ja", "フランス語"),
-        ("fr", "fr", "French"),  # the letter's own words are English where it has none of its own
+        ("fr", "fr", "French"),  # labels fall back to English
         ("zh-Hant", "en", "Chinese"),
         ("tlh", "en", "tlh"),
     ],
 )
-def test_languages_of_a_letter_have_names(tag, language, called):
-    assert get_language_name(tag, language) == called
-    require_renderable(called, "serif", language)
+def test_language_name_is_localized_or_falls_back_to_the_tag(tag, language, expected):
+    assert get_language_name(tag, language) == expected
+    require_renderable(expected, "serif", language)
 
 
-def test_a_part_says_its_language():
+def test_part_title_names_its_language():
     assert [get_part_title(tag) for tag in ("en", "ja", "fr", "tlh")] == [
         "English text",
         "日本語正文",
@@ -146,7 +146,7 @@ def test_a_part_says_its_language():
         ),
     ],
 )
-def test_the_addressee_is_addressed_once(office, person, english, japanese):
+def test_addressee_block_has_one_japanese_honorific_and_a_bold_first_line(office, person, english, japanese):
     record = {
         "languages": ["en", "ja"],
         "addressee": {

@@ -1,4 +1,4 @@
-"""The letter on paper: all of it there, as approved, and nothing that its edition does not show."""
+"""The letter PDF contains everything that was approved, and nothing that its edition hides."""
 
 import hashlib
 import io
@@ -24,12 +24,12 @@ from tests.lib.pdf.examples import (
 from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, extract_pdf_text, strip_whitespace
 
 
-def letter(**options):
+def render_sample(**options):
     return render_letter_pdf(*make_sample_letter(**options))
 
 
-def texts(record):
-    """Every string of the record that a reader of the letter must find on paper."""
+def iter_printed_strings(record):
+    """Yield every string of the record that must appear in the PDF."""
     for language in record["languages"]:
         yield record["subject"][language]
         for section in record["sections"][language]:
@@ -48,7 +48,7 @@ def texts(record):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("languages", [("en",), ("ja",), ("en", "ja"), ("ja", "en")])
-def test_everything_approved_is_on_paper_as_it_was_approved(languages, tmp_path):
+def test_pdf_contains_all_approved_text_unchanged(languages, tmp_path):
     record, schedule = make_sample_letter(languages=languages)
     pdf = render_letter_pdf(record, schedule)
     check_with_qpdf(pdf, tmp_path)
@@ -57,24 +57,24 @@ def test_everything_approved_is_on_paper_as_it_was_approved(languages, tmp_path)
         page.split("\n", 1)[-1] if number else page
         for number, page in enumerate(extract_pdf_pages(pdf, "-raw"))
     )
-    read = strip_whitespace(without_furniture(body))
-    for text in texts(record):
+    pdf_text = strip_whitespace(without_furniture(body))
+    for text in iter_printed_strings(record):
         for line in text.split("\n"):
-            assert strip_whitespace(line) in read, line
+            assert strip_whitespace(line) in pdf_text, line
 
 
 def without_furniture(text):
-    """Running heads and feet stand between the two halves of a paragraph that a page cuts."""
-    furniture = ("Page ", "Addressee edition", "宛先版", "FCA-2026-0001   ")
-    lines = [line for line in text.split("\n") if not line.startswith(furniture)]
+    """Remove page headers and footers, which interrupt a paragraph that spans two pages."""
+    prefixes = ("Page ", "Addressee edition", "宛先版", "FCA-2026-0001   ")
+    lines = [line for line in text.split("\n") if not line.startswith(prefixes)]
     return "\n".join(line for line in lines if not line.endswith("ページ"))
 
 
 @pytest.mark.integration
-def test_every_name_comes_back_in_both_scripts_and_in_order():
-    read = strip_whitespace(extract_pdf_text(letter(languages=("en",)), "-raw"))
+def test_member_names_are_printed_in_both_scripts_and_in_order():
+    pdf_text = strip_whitespace(extract_pdf_text(render_sample(languages=("en",)), "-raw"))
     entries = [f"{n}{english}{japanese}" for n, (japanese, english, _) in enumerate(MEMBERS, 1)]
-    positions = [read.index(strip_whitespace(entry)) for entry in entries]
+    positions = [pdf_text.index(strip_whitespace(entry)) for entry in entries]
     assert positions == sorted(positions)
 
 
@@ -82,18 +82,18 @@ def test_every_name_comes_back_in_both_scripts_and_in_order():
 @pytest.mark.parametrize(
     "name", ["株式会社", "髙橋", "山﨑", "𠮷田", "Café", "One <Two> & Sons LLC", "ナイト〈夜〉"]
 )
-def test_characters_that_have_gone_wrong_in_print(name):
-    assert name in extract_pdf_text(letter())
+def test_rare_kanji_accents_and_brackets_are_printed_intact(name):
+    assert name in extract_pdf_text(render_sample())
 
 
 @pytest.mark.integration
-def test_every_work_once():
+def test_schedule_lists_every_work_and_the_total():
     record, schedule = make_sample_letter(each=9)
-    read = strip_whitespace(extract_pdf_text(render_letter_pdf(record, schedule), "-raw"))
+    pdf_text = strip_whitespace(extract_pdf_text(render_letter_pdf(record, schedule), "-raw"))
     for row in make_work_rows([(english, japanese) for japanese, english, _ in MEMBERS], 9):
-        assert read.count(strip_whitespace(f"{row[0]}{row[3]}")) >= 1
-    assert "109works" in read
-    assert "Seven Lanterns — 七つの灯籠".replace(" ", "") in read
+        assert pdf_text.count(strip_whitespace(f"{row[0]}{row[3]}")) >= 1
+    assert "109works" in pdf_text
+    assert "Seven Lanterns — 七つの灯籠".replace(" ", "") in pdf_text
 
 
 @pytest.mark.integration
@@ -104,7 +104,7 @@ def test_an_unnamed_member_counts_and_appears_nowhere():
     text = extract_pdf_text(pdf)
     assert "nine companies and by three other members not named in this edition" in " ".join(text.split())
     assert "以下の9社のほか、名称を記載しない3者" in strip_whitespace(text)
-    streams = decoded(pdf)
+    streams = decompress_pdf(pdf)
     for japanese, english, _ in hidden:
         assert english.encode() not in streams
         assert japanese.encode() not in streams
@@ -118,28 +118,28 @@ def test_an_approval_that_staff_recorded_is_printed_as_such(tmp_path):
     record["signatories"]["named"][2]["recorded"] = True
     pdf = render_letter_pdf(record, make_schedule_csv([]))
     check_with_qpdf(pdf, tmp_path)
-    read = extract_pdf_text(pdf)
-    assert f"{MEMBERS[2][1]} *" in read
-    assert read.count("*") == 4  # The mark and its note, in both languages.
-    assert "recorded by our staff" in " ".join(read.split())
-    assert "当団体の事務局が記録" in read
+    pdf_text = extract_pdf_text(pdf)
+    assert f"{MEMBERS[2][1]} *" in pdf_text
+    assert pdf_text.count("*") == 4  # The mark and its note, in both languages.
+    assert "recorded by our staff" in " ".join(pdf_text.split())
+    assert "当団体の事務局が記録" in pdf_text
     assert "*" not in extract_pdf_text(plain)
 
 
-def decoded(pdf):
-    """Every byte of the file with its streams unpacked."""
+def decompress_pdf(pdf):
+    """Return the file's bytes followed by its decompressed streams."""
     reader = PdfFileReader(io.BytesIO(pdf))
     out = [pdf]
     for reference in reader.xrefs.explicit_refs_in_revision(0):
-        found = reader.get_object(reference)
-        if hasattr(found, "data"):
-            out.append(found.data)
+        obj = reader.get_object(reference)
+        if hasattr(obj, "data"):
+            out.append(obj.data)
     return b"".join(out)
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("named", "total", "said"),
+    ("named", "total", "expected"),
     [
         (12, 12, "Joined by the following 12 companies"),
         (1, 1, "Joined by the following company"),
@@ -147,9 +147,9 @@ def decoded(pdf):
         (0, 12, "Joined by 12 members not named in this edition"),
     ],
 )
-def test_the_count_in_words(named, total, said):
+def test_signatory_sentence_counts_named_and_unnamed_members(named, total, expected):
     record = make_projection(members=MEMBERS[:named], total=total, schedule=make_schedule_csv([]))
-    assert said in extract_pdf_text(render_letter_pdf(record, make_schedule_csv([])))
+    assert expected in extract_pdf_text(render_letter_pdf(record, make_schedule_csv([])))
 
 
 @pytest.mark.integration
@@ -168,7 +168,7 @@ def test_demands_stay_with_their_numbers_and_deadlines():
 
 
 @pytest.mark.integration
-def test_no_heading_is_stranded():
+def test_no_heading_is_left_at_the_bottom_of_a_page():
     headings = {"Who we are", "What has happened", "The law", "What we ask", "Reservation and talks"}
     for fill in range(0, 60, 2):
         record, schedule = make_sample_letter(languages=("en",))
@@ -181,8 +181,8 @@ def test_no_heading_is_stranded():
 
 
 @pytest.mark.integration
-def test_each_page_says_which_it_is_of_how_many():
-    pages = extract_pdf_pages(letter())
+def test_every_page_shows_page_number_reference_and_edition():
+    pages = extract_pdf_pages(render_sample())
     for number, page in enumerate(pages, 1):
         assert f"Page {number} of {len(pages)}" in page or f"{number} / {len(pages)} ページ" in page
         assert "FCA-2026-0001" in page
@@ -190,30 +190,30 @@ def test_each_page_says_which_it_is_of_how_many():
 
 
 @pytest.mark.integration
-def test_both_parts_begin_a_page_and_say_which_language_prevails():
-    pages = extract_pdf_pages(letter(languages=("ja", "en")))
+def test_bilingual_letter_repeats_the_addressee_and_states_the_prevailing_language():
+    pages = extract_pdf_pages(render_sample(languages=("ja", "en")))
     english = next(page for page in pages if "Re:" in page and "Who we are" in page)
     assert "Example Motion Labs, Inc." in english
     text = strip_whitespace("".join(pages))
     assert strip_whitespace("相違がある場合は、日本語の正文が優先します。") in text
     assert strip_whitespace("the Japanese text prevails.") in text
-    assert "prevails" not in extract_pdf_text(letter(languages=("en",)))
+    assert "prevails" not in extract_pdf_text(render_sample(languages=("en",)))
 
 
 @pytest.mark.integration
-def test_a_rehearsal_says_so_on_every_page_and_in_its_metadata():
-    pdf = letter(rehearsal=True)
+def test_rehearsal_is_marked_on_every_page_and_in_the_metadata():
+    pdf = render_sample(rehearsal=True)
     for page in extract_pdf_pages(pdf):
         assert "予行 / REHEARSAL" in page
         assert "This is not a letter" in page
     assert "REHEARSAL" in PdfFileReader(io.BytesIO(pdf)).trailer["/Info"]["/Title"]
-    assert "REHEARSAL" not in extract_pdf_text(letter())
+    assert "REHEARSAL" not in extract_pdf_text(render_sample())
 
 
 @pytest.mark.integration
-def test_the_rehearsals_mark_is_not_mixed_into_the_text():
+def test_rehearsal_watermark_does_not_interrupt_the_extracted_text():
     plain, stamped = (
-        strip_whitespace(extract_pdf_text(letter(rehearsal=flag, languages=("en",)), "-raw"))
+        strip_whitespace(extract_pdf_text(render_sample(rehearsal=flag, languages=("en",)), "-raw"))
         for flag in (False, True)
     )
     for paragraph in (
@@ -226,7 +226,7 @@ def test_the_rehearsals_mark_is_not_mixed_into_the_text():
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("seal", "said"),
+    ("seal", "expected"),
     [
         (
             {"self_made": True, "timestamped": False},
@@ -235,16 +235,16 @@ def test_the_rehearsals_mark_is_not_mixed_into_the_text():
         ({"self_made": False, "timestamped": True}, ["carries a third party’s timestamp"]),
     ],
 )
-def test_the_last_page_says_what_the_seal_is_and_is_not(seal, said):
+def test_last_page_states_whether_the_seal_is_self_made_or_timestamped(seal, expected):
     record, schedule = make_sample_letter(languages=("en",))
     record["seal"] |= seal
     last = strip_whitespace(extract_pdf_pages(render_letter_pdf(record, schedule))[-1])
-    for words in said:
-        assert strip_whitespace(words) in last
+    for phrase in expected:
+        assert strip_whitespace(phrase) in last
     assert ("issuedbyus" in last) == seal["self_made"]
 
 
-def test_the_record_and_the_schedule_are_embedded_as_they_are():
+def test_record_and_schedule_are_embedded_unchanged():
     record, schedule = make_sample_letter(edition="public")
     root = PdfFileReader(io.BytesIO(render_letter_pdf(record, schedule))).root
     names = root["/Names"]["/EmbeddedFiles"]["/Names"]
@@ -254,23 +254,27 @@ def test_the_record_and_the_schedule_are_embedded_as_they_are():
     assert names[3]["/EF"]["/F"].data == schedule
 
 
-def test_same_projection_same_bytes_in_another_process():
+def test_pdf_bytes_are_identical_across_processes():
     code = (
         "import hashlib; from tests.lib.pdf.examples import make_sample_letter; from portal.letters.pdf.letter import render_letter_pdf;"
         "print(hashlib.sha256(render_letter_pdf(*make_sample_letter(rehearsal=True))).hexdigest())"
     )
-    seen = set()
+    digests = set()
     for seed, epoch in (("0", "1"), ("4242", "1795219200")):
         env = {"PYTHONHASHSEED": seed, "SOURCE_DATE_EPOCH": epoch, "TZ": "Asia/Tokyo", "PATH": ""}
-        done = subprocess.run(
+        result = subprocess.run(
             [sys.executable, "-c", code],
-            capture_output=True, text=True, check=True, env=env, cwd=ROOT,
-        )  # fmt: skip
-        seen.add(done.stdout.strip())
-    assert seen == {hashlib.sha256(letter(rehearsal=True)).hexdigest()}
+            capture_output=True,
+            text=True,
+            check=True,
+            env=env,
+            cwd=ROOT,
+        )
+        digests.add(result.stdout.strip())
+    assert digests == {hashlib.sha256(render_sample(rehearsal=True)).hexdigest()}
 
 
-def test_another_projection_other_bytes():
+def test_changed_projection_changes_the_pdf_bytes():
     record, schedule = make_sample_letter()
     first = render_letter_pdf(record, schedule)
     record["signatories"]["named"][0]["names"]["en"] += "."
@@ -282,7 +286,7 @@ MARKUP = '<b>A</b> & <img src="/etc/passwd"/> {x} %s (\\) ]]>'
 
 @pytest.mark.integration
 @pytest.mark.asvs("1.1.2", "1.3.5")
-def test_markup_in_names_and_texts_is_text():
+def test_markup_in_names_and_text_is_printed_literally():
     record, schedule = make_sample_letter(languages=("en",))
     record["signatories"]["named"][0]["names"] = {"en": MARKUP, "ja": MARKUP}
     record["sections"]["en"][0]["blocks"][0]["text"] = MARKUP
@@ -306,7 +310,7 @@ def test_markup_in_names_and_texts_is_text():
 @pytest.mark.parametrize(
     "where", ["member", "text", "addressee", "title", "association", "officer", "exhibit", "log"]
 )
-def test_what_cannot_be_printed_stops_the_letter_with_the_string_named(where, bad, kind):
+def test_unprintable_text_raises_an_error_that_quotes_it(where, bad, kind):
     record, schedule = make_sample_letter()
     if where == "member":
         record["signatories"]["named"][3]["names"]["en"] = bad
@@ -341,8 +345,7 @@ def test_very_long_names_are_wrapped_and_complete():
 
 
 @pytest.mark.integration
-def test_little_is_needed():
-    """What a record may leave empty, the letter does without."""
+def test_letter_renders_with_optional_record_fields_empty():
     record = make_projection(languages=("en",), schedule=make_schedule_csv([]), exhibits=0)
     record["addressee"] = {
         "names": {"en": "Example Motion Labs, Inc."},
@@ -356,7 +359,7 @@ def test_little_is_needed():
     assert "Annex B" not in text
 
 
-def test_another_layout_or_schedule_is_refused():
+def test_unknown_layout_or_malformed_schedule_is_rejected():
     record, schedule = make_sample_letter()
     with pytest.raises(ValueError, match="version 99"):
         render_letter_pdf(record | {"layout": 99}, schedule)
@@ -365,7 +368,7 @@ def test_another_layout_or_schedule_is_refused():
 
 
 @pytest.mark.shared
-def test_real_names_and_titles_come_back(shared_data):
+def test_real_member_names_and_titles_can_be_extracted_from_the_pdf(shared_data):
     import csv
 
     members = list(csv.DictReader((shared_data / "catalogue/members.csv").open(encoding="utf-8")))
@@ -387,24 +390,24 @@ def test_real_names_and_titles_come_back(shared_data):
                 )
     schedule = make_schedule_csv(rows)
     named = [(member["name_ja"], member["name_en"], member["category"]) for member in members]
-    read = strip_whitespace(
+    pdf_text = strip_whitespace(
         extract_pdf_text(
             render_letter_pdf(make_projection(members=named, schedule=schedule, rehearsal=True), schedule),
             "-raw",
         )
     )
     for japanese, english, _ in named:
-        assert strip_whitespace(japanese) in read
-        assert strip_whitespace(english) in read
-    # A title that stands on one line comes back whole; a wrapped one has its neighbours' lines between.
-    whole = sum(strip_whitespace(title) in read for row in rows for title in row[3:5])
-    assert whole > 0.97 * sum(len(row[3:5]) for row in rows)
+        assert strip_whitespace(japanese) in pdf_text
+        assert strip_whitespace(english) in pdf_text
+    # A one-line title is extracted intact. A wrapped one is interleaved with adjacent columns.
+    intact = sum(strip_whitespace(title) in pdf_text for row in rows for title in row[3:5])
+    assert intact > 0.97 * sum(len(row[3:5]) for row in rows)
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_a_line_is_read_back_character_by_character_with_its_own_spaces(language):
-    """Justification widens no gap so far that a reader takes it for a space."""
+def test_justified_lines_are_extracted_without_extra_spaces(language):
+    """Justification must not widen a gap so far that a PDF reader takes it for a space."""
     record, schedule = make_sample_letter(languages=(language,))
     headings = {section["heading"] for section in record["sections"][language]}
     text = "\n".join(block["text"] for section in record["sections"][language] for block in section["blocks"])
@@ -420,7 +423,7 @@ MARKED = (
 )
 
 
-def marked(**changes):
+def make_letter_with_footnotes(**changes):
     record, schedule = make_sample_letter(**changes)
     for language in record["languages"]:
         record["sections"][language][0]["blocks"][0]["text"] = MARKED
@@ -429,10 +432,10 @@ def marked(**changes):
 
 
 @pytest.mark.integration
-def test_emphasis_and_footnotes_are_set_and_come_back_in_a_sane_order(tmp_path):
-    pdf = render_letter_pdf(*marked())
+def test_emphasis_and_footnotes_are_rendered_in_reading_order(tmp_path):
+    pdf = render_letter_pdf(*make_letter_with_footnotes())
     check_with_qpdf(pdf, tmp_path)
-    assert pdf == render_letter_pdf(*marked())
+    assert pdf == render_letter_pdf(*make_letter_with_footnotes())
     first, second, *_ = extract_pdf_pages(pdf, "-raw")
     assert "We write for all of our members.¹ A star: * and a note²." in first
     assert first.index("note²") < first.index("The law") < first.index("¹ Named overleaf, see there.")
@@ -440,17 +443,26 @@ def test_emphasis_and_footnotes_are_set_and_come_back_in_a_sane_order(tmp_path):
     assert "Stop.³" in second  # numbered through the letter, at the foot of their own page
     assert second.index("Stop.³") < second.index("³ At once.")
     japanese = next(page for page in extract_pdf_pages(pdf, "-raw") if "差出人" in page)
-    assert "¹ Named overleaf" in japanese  # each language counts for itself
+    assert "¹ Named overleaf" in japanese  # numbering restarts for each language
 
 
 @pytest.mark.integration
-def test_on_whose_behalf_stands_at_the_end_of_the_first_section():
+def test_coalition_sentence_ends_the_first_section():
     record, schedule = make_sample_letter()
     record["coalition"] = {
-        "total": 12, "named": 12, "categories": [{"en": "games", "ja": "ゲーム"}],
-        "flagships": [{"names": {"en": "Aoba *Animation*", "ja": "あおば"}, "works": [{"title": "硝子の港", "titles": {}}]}],
-    }  # fmt: skip
+        "total": 12,
+        "named": 12,
+        "categories": [{"en": "games", "ja": "ゲーム"}],
+        "flagships": [
+            {
+                "names": {"en": "Aoba *Animation*", "ja": "あおば"},
+                "works": [{"title": "硝子の港", "titles": {}}],
+            }
+        ],
+    }
     text = strip_whitespace(extract_pdf_text(render_letter_pdf(record, schedule), "-raw"))
-    said = "approved by 12 members of the association, among them Aoba *Animation* (“硝子の港”). They work in games."
-    assert text.index("HarbourofGlass") < text.index(strip_whitespace(said)) < text.index("Whathashappened")
+    expected = "approved by 12 members of the association, among them Aoba *Animation* (“硝子の港”). They work in games."
+    assert (
+        text.index("HarbourofGlass") < text.index(strip_whitespace(expected)) < text.index("Whathashappened")
+    )
     assert strip_whitespace("本書は、あおば（『硝子の港』）を含む12会員が承認しました。") in text

@@ -22,15 +22,22 @@ MEMBERS = (SIGNATORIES[0], replace(SIGNATORIES[1], category=""))
 def build_record(works=(), rule="gojuon", members=MEMBERS, **addressee):
     letter = make_letter_content(2)
     letter = replace(
-        letter, languages=("de",), prevails="de", delivery={}, has_schedule=False, subject={"de": "Zoll"},
-        sections={"de": []}, quorum={**letter.quorum, "sentence": {"de": "Two thirds."}},
-        order={**letter.order, "rule": rule}, addressee={"names": {"ja": "財務省", "en": "Ministry"}, **addressee},
-    )  # fmt: skip
+        letter,
+        languages=("de",),
+        prevails="de",
+        delivery={},
+        has_schedule=False,
+        subject={"de": "Zoll"},
+        sections={"de": []},
+        quorum={**letter.quorum, "sentence": {"de": "Two thirds."}},
+        order={**letter.order, "rule": rule},
+        addressee={"names": {"ja": "財務省", "en": "Ministry"}, **addressee},
+    )
     return schema.build_full_record(letter, members, works, salt=SALT)
 
 
 @pytest.mark.integration
-def test_german_letter_without_schedule():
+def test_german_letter_without_schedule_has_local_date_and_no_english_page_labels():
     full = build_record(rule="category", recipients=["Dr. Muster"])
     pdf = render_letter_pdf(*editions.project_record(full, schema.EditionKind.addressee, ()))
     first, rest = extract_pdf_text(pdf).split("\f", 1)
@@ -41,7 +48,7 @@ def test_german_letter_without_schedule():
     assert all(text in rest for text in ("Annex A: Exhibits", "A clip", "To send this letter."))
 
 
-def test_dates_fall_back_to_iso():
+def test_local_dates_fall_back_to_iso_format():
     dates = format_local_dates(date(2026, 3, 1), ("en-GB", "ja", "fr", "qqq", "my"))
     assert dates == {"fr": "1 mars 2026", "qqq": "2026-03-01", "my": "2026-03-01"}
 
@@ -57,7 +64,7 @@ def test_hidden_names_are_found_among_recipients(part):
     assert editions.find_hidden_mentions(full, schema.EditionKind.public) == ((part, "Kissho Kobo"),)
 
 
-def test_works_need_a_schedule():
+def test_works_are_rejected_for_a_letter_without_a_schedule():
     works = [schema.ScheduledWork(("m1",), "Title", {}, "film")]
     with pytest.raises(ValueError, match="without a schedule"):
         build_record(works)

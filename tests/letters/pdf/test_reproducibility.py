@@ -1,7 +1,7 @@
-"""Letters that were issued stay what they are: the same record gives the same document, version after version.
+"""The same record renders to the same document in every version.
 
-Verification renders an old letter's record anew and compares; a change that moves a comma in all letters makes
-every one of them "not the registered pages". Whoever means such a change raises `record.LAYOUT` and keeps the old one.
+Verification renders an issued letter's record again and compares the pages, so any layout change would make
+every issued letter fail. For a deliberate change, increase `record.LAYOUT` and keep the old layout.
 """
 
 import hashlib
@@ -17,7 +17,7 @@ from tests.lib.pdf.examples import make_sample_letter, make_schedule_csv
 
 
 def document_digest(pdf):
-    """Over every object with its streams unpacked: what another zlib packs otherwise is the same document."""
+    """Hash every object with its streams decompressed, so that the zlib version does not matter."""
     reader = PdfFileReader(io.BytesIO(pdf))
     digest = hashlib.sha256()
     for ref in sorted(reader.xrefs.explicit_refs_in_revision(0), key=lambda ref: ref.idnum):
@@ -36,7 +36,7 @@ def document_digest(pdf):
         ({"each": 30}, "650812a2e88e34cb537818965a73e7effc0645d78568bd634c609c03962de799"),  # a long table
     ],
 )
-def test_a_letter_is_the_document_it_was(options, digest):
+def test_layout_3_is_frozen(options, digest):
     record, schedule = make_sample_letter(**options)
     assert document_digest(render_letter_pdf({**record, "layout": 3}, schedule)) == digest
 

@@ -1,4 +1,4 @@
-"""How members stand in the list of names and over their works: by their scripts, and however many they are."""
+"""Layout of the signatory list and the schedule's owner headings, for any script and number of members."""
 
 import re
 
@@ -12,7 +12,7 @@ from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.support.tiers import SOAK
 
 
-def in_one_script(count, **more):
+def render_single_script_names(count, **more):
     members = [(f"Studio {number} SA",) * 2 + ("film",) for number in range(1, count + 1)]
     return render_letter_pdf(
         {**make_projection(languages=("en",), members=members), **more}, make_schedule_csv([])
@@ -20,17 +20,17 @@ def in_one_script(count, **more):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("count", "across"), [(12, 1), (37, 2)])
-def test_names_in_one_script_stand_in_one_column_and_many_in_two(count, across):
-    text = extract_pdf_text(in_one_script(count, layout=4), "-layout")
+@pytest.mark.parametrize(("count", "columns"), [(12, 1), (37, 2)])
+def test_single_script_names_use_one_column_or_two_for_long_lists(count, columns):
+    text = extract_pdf_text(render_single_script_names(count, layout=4), "-layout")
     assert re.findall(r"(\d+) +Studio \1 SA", text) == [str(number + 1) for number in range(count)]
-    assert max(line.count("Studio ") for line in text.splitlines()) == across
+    assert max(line.count("Studio ") for line in text.splitlines()) == columns
     assert "Latin" not in text
-    assert "Latin" in extract_pdf_text(in_one_script(count, layout=3))
+    assert "Latin" in extract_pdf_text(render_single_script_names(count, layout=3))
 
 
 @pytest.mark.integration
-def test_the_list_is_true_for_associations_and_prints_signers_but_no_voting_rule():
+def test_signatory_list_covers_associations_and_signers_but_omits_the_quorum():
     record = make_projection(members=[("甲社", "A Ltd.", "film"), ("乙協会", "B Guild", "music")], exhibits=0)
     record |= {"presentation": {"signatories": "signers", "spelling": "us"}, "schedule": None}
     signer = {"name": "Kana Mori", "title": {"en": "Counsel", "ja": "法務部長"}, "date": "2026-11-18"}
@@ -40,7 +40,7 @@ def test_the_list_is_true_for_associations_and_prints_signers_but_no_voting_rule
         "legal_language": "ko",
     }
     record["signatories"]["named"][1]["kind"] = "association"
-    read = strip_whitespace(extract_pdf_text(render_letter_pdf(record, b""), "-raw"))
+    pdf_text = strip_whitespace(extract_pdf_text(render_letter_pdf(record, b""), "-raw"))
     for text in (
         "Joined by the following two companies and organizations",
         "A Ltd. 주식회사 한빛 Kana Mori, Counsel November 18, 2026",
@@ -48,20 +48,20 @@ def test_the_list_is_true_for_associations_and_prints_signers_but_no_voting_rule
         "賛同会員（以下の2社・団体）",
         "甲社 주식회사 한빛 法務部長 Kana Mori 2026年11月18日",
     ):
-        assert strip_whitespace(text) in read
-    assert "Quorum" not in read
+        assert strip_whitespace(text) in pdf_text
+    assert "Quorum" not in pdf_text
 
 
 @pytest.mark.integration
-def test_a_long_list_is_printed_once():
+def test_long_signatory_list_is_printed_once_in_a_bilingual_letter():
     members = [(f"Studio {number} SA",) * 2 + ("film",) for number in range(61)]
     text = extract_pdf_text(render_letter_pdf(make_projection(members=members), make_schedule_csv([])))
     assert text.count("Studio 60 SA") == 1
     assert "英語の文面の後に掲げる61社" in strip_whitespace(text)
 
 
-def of_a_chinese_member(layout):
-    """Its name is in Latin letters, so that only its work can bring a Chinese typeface in."""
+def render_chinese_member(layout):
+    """The member's name is in Latin script, so only its work can require a Chinese font."""
     schedule = make_schedule_csv(
         [["1", "Haijiao Ltd.", "Haijiao Ltd.", "海角之骨", "", "", "film", "2020", ""]]
     )
@@ -70,14 +70,14 @@ def of_a_chinese_member(layout):
     return render_letter_pdf({**record, "layout": layout}, schedule)
 
 
-def test_the_works_of_a_chinese_member_have_chinese_forms():
-    assert b"DroidSansFallback" in of_a_chinese_member(4)
-    assert b"DroidSansFallback" not in of_a_chinese_member(3)
+def test_works_of_a_chinese_member_use_a_chinese_font_from_layout_4():
+    assert b"DroidSansFallback" in render_chinese_member(4)
+    assert b"DroidSansFallback" not in render_chinese_member(3)
 
 
-def test_layout_4_is_the_document_it_was():
-    made = in_one_script(37, layout=4), of_a_chinese_member(4)
-    assert [document_digest(one)[:32] for one in made] == [
+def test_layout_4_signatory_list_is_frozen():
+    pdfs = render_single_script_names(37, layout=4), render_chinese_member(4)
+    assert [document_digest(pdf)[:32] for pdf in pdfs] == [
         "c7863b16adcee93f04cad4d55507d540",
         "f058fa0fafb3a3ed5cb8f1db8ac5a203",
     ]
@@ -88,6 +88,10 @@ def test_layout_4_is_the_document_it_was():
 def test_the_largest_letter_has_every_member_and_every_work():
     """2,000 members; 100,000 works in the soak."""
     each = 2_500 if SOAK else 5
-    read = strip_whitespace(extract_pdf_text(render_specimen_letter(2_000, ("en", "ja"), each=each), "-raw"))
-    assert [name for name, _, _ in make_specimen_members(2_000) if strip_whitespace(name) not in read] == []
-    assert len(re.findall(r"硝子の港第\d+期", read)) == 40 * each
+    pdf_text = strip_whitespace(
+        extract_pdf_text(render_specimen_letter(2_000, ("en", "ja"), each=each), "-raw")
+    )
+    assert [
+        name for name, _, _ in make_specimen_members(2_000) if strip_whitespace(name) not in pdf_text
+    ] == []
+    assert len(re.findall(r"硝子の港第\d+期", pdf_text)) == 40 * each

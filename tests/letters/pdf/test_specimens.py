@@ -1,6 +1,6 @@
-"""Every kind of letter still looks as it did when somebody last looked at every page of it.
+"""Each specimen letter matches its golden image.
 
-A change that is meant is drawn anew (`tests.letters.specimens`) and looked at.
+After a deliberate change, regenerate the images (`tests.letters.specimens`) and inspect every page.
 """
 
 import re
@@ -14,51 +14,53 @@ from tests.lib.pdf.poppler import extract_pdf_text
 from tests.support.programs import require_program
 
 BLOCK = 6
-"""Pixels of a square whose grey is compared: another version of the renderer smooths letters otherwise."""
-MOST = 40
-"""Steps of grey out of 255 by which a square may differ; a line of text that moved by a line gives 60 and more."""
+"""Side, in pixels, of the blocks that are compared. Anti-aliasing differs between renderer versions."""
+MAX_DIFFERENCE = 40
+"""Grey levels out of 255 by which a block may differ. Text that moves by one line gives 60 or more."""
 
 
-def differs(one, other):
-    """How many steps the most different squares of two pictures are apart."""
-    small = (max(1, one.width // BLOCK), max(1, one.height // BLOCK))
-    apart = ImageChops.difference(*(each.resize(small, Image.Resampling.BOX) for each in (one, other)))
-    return apart.getextrema()[1]
+def max_difference(first, second):
+    """Return the largest difference in grey level between corresponding blocks of two images."""
+    small = (max(1, first.width // BLOCK), max(1, first.height // BLOCK))
+    difference = ImageChops.difference(
+        *(image.resize(small, Image.Resampling.BOX) for image in (first, second))
+    )
+    return difference.getextrema()[1]
 
 
-def overfull(pdf):
-    """Words that stand outside the type area, as poppler finds them."""
-    found = []
+def find_overflowing_words(pdf):
+    """Return the words that Poppler finds outside the text area."""
+    words = []
     for page in extract_pdf_text(pdf, "-bbox", "-l", "30").split("<page ")[1:]:
-        wide = float(re.search(r'width="([\d.]+)"', page)[1])
-        left = (wide - WIDTH) / 2
-        found += [
+        page_width = float(re.search(r'width="([\d.]+)"', page)[1])
+        left = (page_width - WIDTH) / 2
+        words += [
             word
             for low, high, word in re.findall(r'xMin="([\d.]+)".*?xMax="([\d.]+)"[^>]*>(.*?)</word>', page)
-            if float(low) < left - 1 or float(high) > wide - left + 1
+            if float(low) < left - 1 or float(high) > page_width - left + 1
         ]
-    return found
+    return words
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("name", SPECIMENS)
-def test_it_looks_as_it_did(name, tmp_path):
+def test_specimen_matches_its_golden_image_and_stays_within_the_margins(name, tmp_path):
     require_program("pdftoppm")
     pdf = SPECIMENS[name]()
-    assert overfull(pdf) == []
-    now, then = (
+    assert find_overflowing_words(pdf) == []
+    actual, golden = (
         build_contact_sheet(rasterize_pages(pdf, tmp_path)),
         Image.open(GOLDEN / f"{name}.png").convert("L"),
     )
-    assert now.size == then.size, "it has other pages than it had"
-    if differs(now, then) > MOST:
-        now.save(tmp_path / "now.png")
+    assert actual.size == golden.size, "the page count or size has changed"
+    if max_difference(actual, golden) > MAX_DIFFERENCE:
+        actual.save(tmp_path / "now.png")
         pytest.fail(f"{name} looks different; see {tmp_path / 'now.png'}, drawn with {DPI} dots an inch")
 
 
-def test_a_line_that_moved_is_seen():
-    then = Image.open(GOLDEN / "members-12.en.png").convert("L")
-    moved = then.copy()
-    moved.paste(then.crop((40, 100, 240, 200)), (40, 100 + 15 * DPI // 72))  # one line lower
-    assert differs(then, then) == 0
-    assert differs(moved, then) > MOST
+def test_image_comparison_detects_text_moved_by_one_line():
+    golden = Image.open(GOLDEN / "members-12.en.png").convert("L")
+    moved = golden.copy()
+    moved.paste(golden.crop((40, 100, 240, 200)), (40, 100 + 15 * DPI // 72))  # one line lower
+    assert max_difference(golden, golden) == 0
+    assert max_difference(moved, golden) > MAX_DIFFERENCE

@@ -18,7 +18,7 @@ def make_works(count):
     return [ScheduledWork(("a",), f"作品 {number}", {}, "film") for number in range(count)]
 
 
-def test_the_sample_is_small_and_has_the_longest_title():
+def test_works_sample_is_small_and_includes_the_longest_title():
     longest = ScheduledWork(("a",), "x" * 300, {}, "film")
     sample = layout.sample_works([*make_works(500), longest, *make_works(500)])
     assert longest in sample
@@ -80,8 +80,13 @@ def test_printed_fields_are_checked_on_entry(sqlite_database, stage_of):
     assert list_rejected_fields(members.create_member, staff, row=row) == ["category"]
     for lines in (["𠀀"], ["Office"] * 31, ["long " * 400]):
         addressee = {"names": bad, "office": bad, "person": bad, "address": {"en": lines}}
-        assert list_rejected_fields(campaigns.create_campaign, staff, title={"en": "Case"}, summary={}, addressee=addressee) == [
-            "addressee_en", "office_en", "person_en", "address",
-        ]  # fmt: skip
+        assert list_rejected_fields(
+            campaigns.create_campaign, staff, title={"en": "Case"}, summary={}, addressee=addressee
+        ) == [
+            "addressee_en",
+            "office_en",
+            "person_en",
+            "address",
+        ]
         details = {"names": bad, "code": "FCA", "address": {"ja": lines}, "contact": "office@fca.example"}
         assert list_rejected_fields(members.set_association, staff, **details) == ["name_en", "address_ja"]

@@ -48,7 +48,7 @@ def test_a_letter_published_without_names_cannot_mention_a_member(portal):
         portal.open()
 
 
-def test_publishing_against_the_choice_of_nothing_needs_a_confirmation(portal):
+def test_publishing_a_letter_not_drafted_for_publication_needs_confirmation(portal):
     choose(portal, "nothing")
     staff, issue = portal.stage.staff, portal.issue()
     page, until = f"/issues/{issue.id}", staff.at + timedelta(days=1)
@@ -63,7 +63,7 @@ def test_publishing_against_the_choice_of_nothing_needs_a_confirmation(portal):
     assert db.read(letters.get_issue, staff, issue.id).published_at
 
 
-def test_an_earlier_letter_that_names_members_against_its_text_needs_a_confirmation(portal, monkeypatch):
+def test_publishing_names_against_the_letters_own_text_needs_confirmation(portal, monkeypatch):
     choose(portal, "letter")
     monkeypatch.setattr("portal.letters.preflight.publication.apply_publication_choice", lambda full, _: full)
     staff, issue = portal.stage.staff, portal.issue()

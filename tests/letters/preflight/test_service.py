@@ -52,7 +52,7 @@ def test_an_address_that_is_too_tall_stops_the_vote_and_links_to_the_settings(po
         portal.open()
 
 
-def test_a_round_opened_without_the_preflight_takes_no_number_that_cannot_be_sealed(portal):
+def test_layout_error_blocks_issuing_if_the_round_opened_without_preflight(portal):
     configure_preflight(None)
     portal.update(Association, 1, address=TALL_ADDRESS)
     portal.carry()
@@ -65,7 +65,7 @@ def test_a_round_opened_without_the_preflight_takes_no_number_that_cannot_be_sea
     assert count_issues(portal) == 0
 
 
-def test_a_member_in_the_text_is_a_warning_until_it_stays_unnamed(portal):
+def test_mentioned_member_is_a_warning_until_the_vote_passes_without_its_consent(portal):
     mention(portal, "Company 2, Inc.")
     for page in portal.list_pages_before_the_vote():
         assert "mentions Company 2, Inc." in page
@@ -78,7 +78,7 @@ def test_a_member_in_the_text_is_a_warning_until_it_stays_unnamed(portal):
         portal.reserve()
 
 
-def test_a_deadline_that_passed_during_the_vote_must_be_accepted(portal):
+def test_demand_deadline_that_passed_during_the_vote_must_be_accepted_to_issue(portal):
     portal.carry()
     portal.stage.countersign()
     due = datetime.combine(date.fromisoformat(DUE), time(3), UTC)
@@ -90,7 +90,7 @@ def test_a_deadline_that_passed_during_the_vote_must_be_accepted(portal):
     assert portal.reserve(late, accept_overdue=True).reference.endswith("-0001")
 
 
-def test_a_deadline_that_had_passed_when_the_vote_opened_is_a_warning(portal):
+def test_demand_deadline_that_passed_before_the_vote_is_only_a_warning(portal):
     past = str(portal.stage.staff.at.date() - timedelta(days=2))
     portal.stage.publish(change=lambda _code, text: text.replace(DUE, past))
     portal.carry()
@@ -128,7 +128,7 @@ def test_no_vote_opens_on_a_supplement_to_a_withdrawn_letter(portal, monkeypatch
         portal.open("1")
 
 
-def test_officers_are_told_if_the_certificate_has_expired(portal):
+def test_expired_seal_certificate_is_a_blocking_preflight_finding(portal):
     portal.carry()
     expired = replace(portal.stage.staff, at=portal.house.sealer.not_after + timedelta(days=1))
     assert ("seal", True) in {(finding.code, finding.blocking) for finding in portal.check(expired)}

@@ -20,14 +20,14 @@ def build(text="Nothing.", works=WORKS, **changes):
 
 
 def list_effects(full, works=WORKS, **options):
-    return [(found.edition, found.effect) for found in find_disclosures(full, works, **options)]
+    return [(finding.edition, finding.effect) for finding in find_disclosures(full, works, **options)]
 
 
-def test_finding_has_its_place_and_owner():
-    (found,) = find_disclosures(build("KISSHO KOBO agrees."), WORKS)
-    assert (found.edition, found.effect, found.member_ids) == ("public", Effect.blocks, ("m2",))
-    assert (found.part, found.section_id, found.language) == ("sections", "facts", "en")
-    assert "KISSHO KOBO agrees." in found.message.render("en")
+def test_disclosure_finding_reports_its_location_and_member():
+    (finding,) = find_disclosures(build("KISSHO KOBO agrees."), WORKS)
+    assert (finding.edition, finding.effect, finding.member_ids) == ("public", Effect.blocks, ("m2",))
+    assert (finding.part, finding.section_id, finding.language) == ("sections", "facts", "en")
+    assert "KISSHO KOBO agrees." in finding.message.render("en")
 
 
 def test_withheld_title_blocks_the_editions_that_do_not_list_it():
@@ -42,24 +42,24 @@ def test_title_only_warns_if_a_co_owner_did_not_sign():
     assert {effect for _, effect in list_effects(build("“Blue Comet”", works), works)} == {Effect.warns}
 
 
-def test_addressee_and_contact_are_searched():
+def test_addressee_and_contact_are_searched_for_hidden_names():
     full = build(options={"contact": {"name": "Ren Aoki, Kissho Kobo"}})
     full["addressee"] |= {"address": {"en": ["1 Aoba Street"]}}
     full["others"] = {"m8": {"en": "Aoba Inc."}, "m9": full["addressee"]["names"]}
     full["subject"] = {"en": full["addressee"]["names"]["en"]}
-    found = {(found.part, found.effect) for found in find_disclosures(full, WORKS)}
-    assert found == {("contact", Effect.blocks), ("addressee", Effect.warns)}
+    finding = {(finding.part, finding.effect) for finding in find_disclosures(full, WORKS)}
+    assert finding == {("contact", Effect.blocks), ("addressee", Effect.warns)}
 
 
 @pytest.mark.parametrize("field", ["title", "note", "url", "prompt", "product_version", "work"])
-def test_exhibit_loses_the_field_and_its_image(field):
+def test_public_edition_omits_an_exhibit_field_and_image_that_name_a_hidden_member(field):
     text = "https://example.org/kissho-kobo"
     full = build(
         works=(),
         exhibits=(replace(EXHIBIT, **{field: {"en": text} if field in {"title", "note"} else text}),),
     )
-    (found,) = find_disclosures(full, ())
-    assert (found.effect, found.exhibit, found.field) == (Effect.omitted, 1, field)
+    (finding,) = find_disclosures(full, ())
+    assert (finding.effect, finding.exhibit, finding.field) == (Effect.omitted, 1, field)
     (public,) = project_record(full, EditionKind.public, ())[0]["exhibits"]
     assert "kissho" not in json.dumps(public)
     assert "picture" not in public

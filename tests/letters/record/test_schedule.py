@@ -1,4 +1,4 @@
-"""The sealed schedule carries no formulas from layout 5, and still gives back the true titles."""
+"""From layout 5, the sealed schedule escapes formulas, and the original titles can still be recovered."""
 
 import csv
 import io
@@ -31,7 +31,7 @@ def read_cells(data):
     ("layout", "expected"),
     [(4, TITLES), (5, ("'=SUM(A1)", "'+Anima", "'-Zero-", "'@Home", "''=Quoted", "'Tis Spring"))],
 )
-def test_only_new_letters_escape_their_schedule(monkeypatch, layout, expected):
+def test_schedule_formulas_are_escaped_only_from_layout_5(monkeypatch, layout, expected):
     monkeypatch.setattr(schema, "LAYOUT", layout)
     member = replace(SIGNATORIES[0], consent=schema.Consent.public)
     works = [schema.ScheduledWork((member.member_id,), title, {}, "tv") for title in TITLES]
@@ -42,7 +42,7 @@ def test_only_new_letters_escape_their_schedule(monkeypatch, layout, expected):
 
 
 @given(st.text("'=+-@＝ \u3000\t\r\n\",a", min_size=1, max_size=5))
-def test_every_column_is_escaped_reversibly(text):
+def test_every_schedule_column_is_escaped_reversibly(text):
     row = ScheduleRow(1, (text,), (text,), text, text, text, text, None, (text,))
     data = write_schedule([row], escaped=True)
     assert not any(cell.lstrip().startswith(tuple("=+-@＝")) for cell in read_cells(data)[0])
@@ -51,7 +51,7 @@ def test_every_column_is_escaped_reversibly(text):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("layout", [4, 5])
-def test_the_pdf_prints_the_true_titles(layout):
+def test_pdf_prints_schedule_titles_unescaped(layout):
     record, _ = make_sample_letter(languages=("en",), each=1, exhibits=0)
     pdf = render_letter_pdf({**record, "layout": layout}, write_schedule(ROWS, escaped=layout == 5))
     text = extract_pdf_text(pdf)
@@ -59,7 +59,7 @@ def test_the_pdf_prints_the_true_titles(layout):
 
 
 @pytest.mark.parametrize("escaped", [False, True])
-def test_the_workbook_has_the_true_titles_as_text(escaped):
+def test_schedule_workbook_has_unescaped_titles_as_text(escaped):
     workbook = build_schedule_workbook(write_schedule(ROWS, escaped=escaped), AT, escaped=escaped)
     sheet = zipfile.ZipFile(io.BytesIO(workbook)).read("xl/worksheets/sheet1.xml").decode()
     assert [title for title in TITLES if f"<t>{title}</t>" not in sheet] == []

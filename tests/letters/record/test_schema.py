@@ -1,4 +1,4 @@
-"""What an edition shows, and above all what it does not."""
+"""What each edition shows and, above all, what it hides."""
 
 import csv
 import io
@@ -24,15 +24,15 @@ from portal.letters.record.schema import (
 from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
 
 
-def record(signatories=SIGNATORIES, works=WORKS, others=None, **changes):
+def make_record(signatories=SIGNATORIES, works=WORKS, others=None, **changes):
     return build_full_record(
         make_letter_content(len(signatories), **changes), signatories, works, salt=SALT, others=others
     )
 
 
 @pytest.mark.parametrize("edition", list(EditionKind))
-def test_no_edition_has_what_was_counted(edition):
-    """When somebody answered, and how a category of two stands, stays with the association."""
+def test_editions_omit_the_vote_summary(edition):
+    """Answer times and the results of small categories are for the association only."""
     full = build_full_record(
         make_letter_content(len(SIGNATORIES)),
         SIGNATORIES,
@@ -44,22 +44,22 @@ def test_no_edition_has_what_was_counted(edition):
     projection, _ = project_record(full, edition, WORKS)
     assert "counted" not in projection
     assert "secret" not in json.dumps(projection)
-    assert set(projection) == set(project_record(record(), edition, WORKS)[0])
-    assert projection["commitment"] != compute_commitment(record())
+    assert set(projection) == set(project_record(make_record(), edition, WORKS)[0])
+    assert projection["commitment"] != compute_commitment(make_record())
 
 
-def test_without_a_count_the_record_is_as_it_was():
-    assert "counted" not in record()
+def test_record_without_a_vote_summary_has_no_counted_key():
+    assert "counted" not in make_record()
 
 
 @pytest.mark.parametrize("edition", list(EditionKind))
-def test_what_staff_recorded_is_marked(edition):
-    """Of whom an edition names it says so, and not by which way; of the others nothing."""
-    by_phone = tuple(replace(one, recorded="telephone") for one in SIGNATORIES[:3])
-    full = record((*by_phone, *SIGNATORIES[3:]))
-    assert [one.get("recorded") for one in full["signatories"]["named"]] == [*["telephone"] * 3, None]
+def test_editions_mark_staff_recorded_approvals_without_the_channel(edition):
+    """Only members named in the edition are marked."""
+    by_phone = tuple(replace(member, recorded="telephone") for member in SIGNATORIES[:3])
+    full = make_record((*by_phone, *SIGNATORIES[3:]))
+    assert [member.get("recorded") for member in full["signatories"]["named"]] == [*["telephone"] * 3, None]
     projection, _ = project_record(full, edition, WORKS)
-    marks = [one.get("recorded") for one in projection["signatories"]["named"]]
+    marks = [member.get("recorded") for member in projection["signatories"]["named"]]
     assert marks == ([True, True, None] if edition is EditionKind.addressee else [True, None])
     assert "telephone" not in json.dumps(projection)
 
@@ -68,32 +68,38 @@ def titles(schedule):
     return [row.title for row in read_schedule(schedule, escaped=True)]
 
 
-def test_addressee_edition():
-    projection, schedule = project_record(record(), EditionKind.addressee, WORKS)
+def test_addressee_edition_has_public_and_addressee_only_names_and_works():
+    projection, schedule = project_record(make_record(), EditionKind.addressee, WORKS)
     named = projection["signatories"]["named"]
-    assert [(one["position"], one["names"]["en"]) for one in named] == [
-        (1, "Takahashi Eizo Inc."), (2, "Kissho Kobo"), (3, "Yoshida Publishing"),
-    ]  # fmt: skip
+    assert [(member["position"], member["names"]["en"]) for member in named] == [
+        (1, "Takahashi Eizo Inc."),
+        (2, "Kissho Kobo"),
+        (3, "Yoshida Publishing"),
+    ]
     assert projection["signatories"]["total"] == 4
     assert titles(schedule) == ["青い彗星", '=LOVE, "the" film\nPart 2', "二人の庭", "限定本"]
     assert projection["schedule"] == {
-        "digest": digest_bytes(schedule), "works": 4, "rows": 4, "by_kind": {"book": 1, "film": 1, "tv": 2},
-    }  # fmt: skip
+        "digest": digest_bytes(schedule),
+        "works": 4,
+        "rows": 4,
+        "by_kind": {"book": 1, "film": 1, "tv": 2},
+    }
 
 
-def test_public_edition():
-    projection, schedule = project_record(record(), EditionKind.public, WORKS)
-    assert [one["names"]["en"] for one in projection["signatories"]["named"]] == [
-        "Takahashi Eizo Inc.", "Yoshida Publishing",
-    ]  # fmt: skip
-    assert [one["position"] for one in projection["signatories"]["named"]] == [1, 2]
+def test_public_edition_has_only_public_names_and_works():
+    projection, schedule = project_record(make_record(), EditionKind.public, WORKS)
+    assert [member["names"]["en"] for member in projection["signatories"]["named"]] == [
+        "Takahashi Eizo Inc.",
+        "Yoshida Publishing",
+    ]
+    assert [member["position"] for member in projection["signatories"]["named"]] == [1, 2]
     assert projection["signatories"]["total"] == 4
     assert titles(schedule) == ["青い彗星", '=LOVE, "the" film\nPart 2']
     assert (projection["kind"], projection["edition"]) == ("projection", "public")
 
 
-def test_the_form_of_a_projection():
-    full = record()
+def test_projection_has_exactly_the_expected_keys():
+    full = make_record()
     for edition in EditionKind:
         projection, _ = project_record(full, edition, WORKS)
         assert set(projection) == {
@@ -102,13 +108,18 @@ def test_the_form_of_a_projection():
             "exhibits", "countersignatures", "mandate", "log", "seal", "verify_url", "commitment",
         }  # fmt: skip
         assert set(projection["signatories"]["named"][0]) == {
-            "position", "names", "language", "category", "consent", "signoff",
-        }  # fmt: skip
+            "position",
+            "names",
+            "language",
+            "category",
+            "consent",
+            "signoff",
+        }
         assert json.loads(canonical_json(projection)) == projection
 
 
 def test_both_editions_commit_to_the_full_record_and_neither_has_the_salt():
-    full = record()
+    full = make_record()
     commitments = set()
     for edition in EditionKind:
         projection, _ = project_record(full, edition, WORKS)
@@ -121,21 +132,21 @@ def test_both_editions_commit_to_the_full_record_and_neither_has_the_salt():
         compute_commitment(build_full_record(make_letter_content(4), SIGNATORIES, WORKS, salt="6b" * 32))
         not in commitments
     )
-    assert compute_commitment(record(date="2026-11-22")) not in commitments
+    assert compute_commitment(make_record(date="2026-11-22")) not in commitments
 
 
-def test_full_record_has_everybody_and_everything():
-    full = record()
-    assert [one["member"] for one in full["signatories"]["named"]] == ["m1", "m2", "m3", "m4"]
+def test_full_record_has_all_signatories_and_works():
+    full = make_record()
+    assert [member["member"] for member in full["signatories"]["named"]] == ["m1", "m2", "m3", "m4"]
     assert full["schedule"]["works"] == 7
     assert full["schedule"]["digest"] == digest_bytes(build_schedule_csv(WORKS, SIGNATORIES, escaped=True))
     assert full["kind"] == "full"
     assert full["edition"] is None
 
 
-def test_the_record_is_of_these_works():
+def test_projecting_with_different_works_is_rejected():
     with pytest.raises(ValueError, match="not the works"):
-        project_record(record(), EditionKind.public, WORKS[1:])
+        project_record(make_record(), EditionKind.public, WORKS[1:])
 
 
 RULE = {"kind": "all", "of": [{"kind": "members", "members": ["m1", "m3", "m9"]}]}
@@ -145,54 +156,56 @@ SENTENCE = {
 }
 
 
-def test_must_haves_of_the_rule_are_not_a_way_round():
+def test_quorum_rule_does_not_reveal_hidden_required_members():
     quorum = make_letter_content(4).quorum | {"rule": RULE, "sentence": SENTENCE}
-    full = record(works=(), quorum=quorum, others={"m9": {"en": "Nobody Films", "ja": "無名映画"}})
+    full = make_record(works=(), quorum=quorum, others={"m9": {"en": "Nobody Films", "ja": "無名映画"}})
     projection, _ = project_record(full | {"layout": 4}, EditionKind.addressee, ())
     data = canonical_json(projection).decode()
     for secret in ("Étoile", "Nobody", "無名", '"m1"', '"m3"', '"m9"'):
         assert secret not in data
     assert projection["quorum"]["rule"]["of"][0]["members"] == [
-        "Takahashi Eizo Inc.", "a member not named here", "a member not named here",
-    ]  # fmt: skip
+        "Takahashi Eizo Inc.",
+        "a member not named here",
+        "a member not named here",
+    ]
     assert projection["quorum"]["sentence"] == {
         "en": "Takahashi Eizo Inc., a member not named here and a member not named here have approved.",
         "ja": "株式会社髙橋映像、ここに名を掲げない会員、ここに名を掲げない会員が承認した。",
     }
 
 
-def test_a_name_within_a_longer_shown_name_is_let_be():
+def test_hidden_name_inside_a_longer_visible_name_is_not_redacted():
     signatories = (
         replace(SIGNATORIES[0], names={"en": "Sun Film Works"}),
         replace(SIGNATORIES[2], names={"en": "Sun"}),
     )
     quorum = make_letter_content(2).quorum | {"sentence": {"en": "Sun Film Works and Sun.", "ja": "。"}}
     projection, _ = project_record(
-        record(signatories, (), quorum=quorum) | {"layout": 4}, EditionKind.public, ()
+        make_record(signatories, (), quorum=quorum) | {"layout": 4}, EditionKind.public, ()
     )
     assert projection["quorum"]["sentence"]["en"] == "Sun Film Works and a member not named here."
 
 
 def test_a_hidden_member_is_found_by_its_legal_name():
     hidden = replace(SIGNATORIES[0], consent=Consent.unnamed, details={"legal_name": "주식회사 한빛"})
-    full = record((hidden,), (), subject={"en": "On 주식회사 한빛", "ja": "件名"})
+    full = make_record((hidden,), (), subject={"en": "On 주식회사 한빛", "ja": "件名"})
     assert find_hidden_mentions(full, EditionKind.addressee) == (("subject", "주식회사 한빛"),)
 
 
-def test_typed_mentions_are_found():
+def test_hidden_member_names_in_the_letter_text_are_detected():
     sections = {
         language: [
             {"id": "facts", "heading": "h", "blocks": [{"id": "p1", "kind": "paragraph", "text": text}]}
         ]
         for language, text in (("en", "As Étoile Musique and Takahashi Eizo Inc. saw"), ("ja", "吉祥工房"))
     }
-    full = record(sections=sections)
+    full = make_record(sections=sections)
     assert find_hidden_mentions(full, EditionKind.public) == (
         ("sections", "Étoile Musique"),
         ("sections", "吉祥工房"),
     )
     assert find_hidden_mentions(full, EditionKind.addressee) == (("sections", "Étoile Musique"),)
-    assert find_hidden_mentions(record(), EditionKind.public) == ()
+    assert find_hidden_mentions(make_record(), EditionKind.public) == ()
 
 
 @pytest.mark.parametrize(
@@ -208,17 +221,17 @@ def test_typed_mentions_are_found():
     ],
 )
 @pytest.mark.asvs("2.2.3")
-def test_contradictions_are_refused(signatories, works, changes, message):
+def test_inconsistent_record_input_is_rejected(signatories, works, changes, message):
     with pytest.raises(ValueError, match=message):
-        record(signatories, works, **changes)
+        make_record(signatories, works, **changes)
 
 
-def test_bad_salt_is_refused():
+def test_invalid_record_salt_is_rejected():
     with pytest.raises(ValueError, match="salt"):
         build_full_record(make_letter_content(4), SIGNATORIES, WORKS, salt="x")
 
 
-# --- nobody unnamed leaves a trace ----------------------------------------------------------------
+# --- hidden members leave no trace ----------------------------------------------------------------
 
 
 @st.composite
@@ -230,47 +243,63 @@ def coalitions(draw):
         )
     )
     signatories = tuple(
-        Signatory(f"id-{n}-", {"ja": f"会社{n}号", "en": f"Company-{n}-Inc"}, "ja", "tv", consent, f"sha256:{n:064x}")
+        Signatory(
+            f"id-{n}-",
+            {"ja": f"会社{n}号", "en": f"Company-{n}-Inc"},
+            "ja",
+            "tv",
+            consent,
+            f"sha256:{n:064x}",
+        )
         for n, consent in enumerate(consents)
-    )  # fmt: skip
+    )
     listing = st.sampled_from([Consent.public, Consent.addressee, Consent.withheld])
     owners = st.lists(
-        st.sampled_from(signatories), min_size=1, max_size=3, unique_by=lambda one: one.member_id
+        st.sampled_from(signatories), min_size=1, max_size=3, unique_by=lambda member: member.member_id
     )
     works = tuple(
-        ScheduledWork(tuple(one.member_id for one in draw(owners)), f"<題名{n}>", {"en": f"<Title {n}>"}, "tv", 2000 + n,
-                      (f"<id {n}>",), draw(listing))
+        ScheduledWork(
+            tuple(member.member_id for member in draw(owners)),
+            f"<題名{n}>",
+            {"en": f"<Title {n}>"},
+            "tv",
+            2000 + n,
+            (f"<id {n}>",),
+            draw(listing),
+        )
         for n in range(draw(st.integers(0, 10)))
-    )  # fmt: skip
-    must = draw(st.lists(st.sampled_from(signatories), unique_by=lambda one: one.member_id))
-    return signatories, works, must
+    )
+    required = draw(st.lists(st.sampled_from(signatories), unique_by=lambda member: member.member_id))
+    return signatories, works, required
 
 
 @given(coalitions(), st.sampled_from(EditionKind))
-def test_who_is_not_shown_is_nowhere_in_the_bytes(coalition, edition):
-    signatories, works, must = coalition
+def test_hidden_members_and_works_leave_no_trace_in_an_edition(coalition, edition):
+    signatories, works, required = coalition
     quorum = make_letter_content(len(signatories)).quorum | {
-        "rule": {"must": [one.member_id for one in must]},
-        "sentence": {language: "、".join(one.names[language] for one in must) for language in ("en", "ja")},
+        "rule": {"must": [member.member_id for member in required]},
+        "sentence": {
+            language: "、".join(member.names[language] for member in required) for language in ("en", "ja")
+        },
     }
-    projection, schedule = project_record(record(signatories, works, quorum=quorum), edition, works)
+    projection, schedule = project_record(make_record(signatories, works, quorum=quorum), edition, works)
     data = (canonical_json(projection) + schedule).decode()
     shown = {"addressee": {"public", "addressee"}, "public": {"public"}}[edition]
-    for one in signatories:
-        assert one.member_id not in data
-        visible = one.consent in shown
-        for trace in (*one.names.values(), one.signoff):
+    for member in signatories:
+        assert member.member_id not in data
+        visible = member.consent in shown
+        for trace in (*member.names.values(), member.signoff):
             assert (trace in data) is visible
-    visible_ids = {one.member_id for one in signatories if one.consent in shown}
+    visible_ids = {member.member_id for member in signatories if member.consent in shown}
     for work in works:
         visible = work.consent in shown and set(work.owners) <= visible_ids
         for trace in (work.title, work.titles["en"], *work.identifiers):
             assert (trace in data) is visible
     assert projection["signatories"]["total"] == len(signatories)
     named = projection["signatories"]["named"]
-    assert [one["position"] for one in named] == list(range(1, len(named) + 1))
-    order = [one.names["en"] for one in signatories if one.consent in shown]
-    assert [one["names"]["en"] for one in named] == order
+    assert [member["position"] for member in named] == list(range(1, len(named) + 1))
+    order = [member.names["en"] for member in signatories if member.consent in shown]
+    assert [member["names"]["en"] for member in named] == order
     assert [row.number for row in read_schedule(schedule)] == list(
         range(1, projection["schedule"]["rows"] + 1)
     )
@@ -279,7 +308,7 @@ def test_who_is_not_shown_is_nowhere_in_the_bytes(coalition, edition):
 # --- the schedule ---------------------------------------------------------------------------------
 
 
-def test_the_schedule_as_bytes():
+def test_schedule_csv_has_the_expected_header_and_quoting():
     lines = build_schedule_csv(WORKS[:2], SIGNATORIES).decode().split("\r\n")
     assert lines == [
         "number,owners_en,owners_ja,title,title_ja,title_en,kind,year,identifiers",
@@ -300,15 +329,21 @@ plain = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="|\x
 @given(
     st.lists(
         st.builds(
-            ScheduleRow, number=st.integers(1, 10**6), owners_en=st.lists(plain, min_size=1, max_size=3).map(tuple),
-            owners_ja=st.lists(plain, min_size=1, max_size=3).map(tuple), title=plain | st.just("=1+1") | st.just("\r"),
-            title_ja=plain, title_en=plain, kind=plain, year=st.none() | st.integers(1800, 2100),
+            ScheduleRow,
+            number=st.integers(1, 10**6),
+            owners_en=st.lists(plain, min_size=1, max_size=3).map(tuple),
+            owners_ja=st.lists(plain, min_size=1, max_size=3).map(tuple),
+            title=plain | st.just("=1+1") | st.just("\r"),
+            title_ja=plain,
+            title_en=plain,
+            kind=plain,
+            year=st.none() | st.integers(1800, 2100),
             identifiers=st.lists(plain, max_size=3).map(tuple),
         ),
         max_size=6,
     )
-)  # fmt: skip
-def test_the_schedule_gives_everything_back(rows):
+)
+def test_schedule_csv_round_trips(rows):
     data = write_schedule(rows)
     assert read_schedule(data) == tuple(rows)
     assert write_schedule(read_schedule(data)) == data
@@ -318,7 +353,7 @@ def test_the_schedule_gives_everything_back(rows):
 @pytest.mark.parametrize(
     "data", [b"", b"a,b\r\n", b"\xff", write_schedule(()) + b"1,2\r\n", write_schedule(()) + b'"']
 )
-def test_other_files_are_no_schedule(data):
+def test_malformed_schedule_csv_is_rejected(data):
     with pytest.raises(ValueError):
         read_schedule(data)
 
@@ -327,46 +362,56 @@ COALITION = {
     "categories": True,
     "flagships": [
         {"member": "m3", "works": [{"title": "Chanson secrète", "titles": {}}]},
-        {"member": "m4", "works": [{"title": "限定本", "titles": {"ja": "限定本"}}, {"title": "非公表の本", "titles": {}}]},
+        {
+            "member": "m4",
+            "works": [{"title": "限定本", "titles": {"ja": "限定本"}}, {"title": "非公表の本", "titles": {}}],
+        },
         {"member": "m2", "works": [{"title": "二人の庭", "titles": {"ja": "二人の庭"}}]},
         {"member": "m9", "works": []},
     ],
-}  # fmt: skip
+}
 
 
-def test_of_those_it_speaks_for_an_edition_says_only_what_it_may_show():
+def test_coalition_summary_has_only_what_the_edition_may_show():
     """m3 is unnamed and m9 did not approve; m2 and one book of m4 are for the addressee alone."""
-    full = record(coalition=COALITION, others={"m9": {"en": "Silent Pictures"}})
-    said = {edition: project_record(full, edition, WORKS)[0]["coalition"] for edition in EditionKind}
-    assert {edition: (one["total"], one["named"]) for edition, one in said.items()} == {
-        EditionKind.addressee: (4, 3), EditionKind.public: (4, 2),
-    }  # fmt: skip
-    ships = {
-        edition: [
-            (ship["names"]["en"], [work["title"] for work in ship["works"]]) for ship in one["flagships"]
-        ]
-        for edition, one in said.items()
+    full = make_record(coalition=COALITION, others={"m9": {"en": "Silent Pictures"}})
+    coalitions_by_edition = {
+        edition: project_record(full, edition, WORKS)[0]["coalition"] for edition in EditionKind
     }
-    assert ships == {
+    assert {
+        edition: (coalition["total"], coalition["named"])
+        for edition, coalition in coalitions_by_edition.items()
+    } == {
+        EditionKind.addressee: (4, 3),
+        EditionKind.public: (4, 2),
+    }
+    flagships = {
+        edition: [
+            (flagship["names"]["en"], [work["title"] for work in flagship["works"]])
+            for flagship in coalition["flagships"]
+        ]
+        for edition, coalition in coalitions_by_edition.items()
+    }
+    assert flagships == {
         EditionKind.addressee: [("Kissho Kobo", ["二人の庭"]), ("Yoshida Publishing", ["限定本"])],
         EditionKind.public: [("Yoshida Publishing", [])],
     }
-    for one in said.values():
-        text = json.dumps(one, ensure_ascii=False)
-        assert "music" not in text  # the field of the unnamed one alone
+    for coalition in coalitions_by_edition.values():
+        text = json.dumps(coalition, ensure_ascii=False)
+        assert "music" not in text  # only the unnamed member is in this category
         assert "Étoile" not in text
         assert "m3" not in text
-        assert [words["ja"] for words in one["categories"]] == ["アニメーション", "出版"]
+        assert [labels["ja"] for labels in coalition["categories"]] == ["アニメーション", "出版"]
 
 
-def test_a_record_without_a_coalition_is_as_it_was():
-    assert "coalition" not in record()
+def test_record_without_a_coalition_has_no_coalition_key():
+    assert "coalition" not in make_record()
 
 
 @pytest.mark.parametrize(
     "typed", ["Étoile *Musique* agrees.", "We agree.^[So does Étoile Musique.]", "Éto^[1]ile Musique agrees."]
 )
-def test_marks_do_not_hide_a_name_that_was_typed(typed):
+def test_hidden_name_is_detected_despite_emphasis_or_footnote_markup(typed):
     parts = [{"id": "a", "heading": "A", "blocks": [{"id": "p1", "kind": "paragraph", "text": typed}]}]
-    full = record(sections={"en": parts, "ja": parts})
+    full = make_record(sections={"en": parts, "ja": parts})
     assert ("sections", "Étoile Musique") in find_hidden_mentions(full, EditionKind.addressee)

@@ -1,4 +1,4 @@
-"""What the issued letter's page offers to staff works, also from a tab that is out of date."""
+"""The actions on an issued letter's page work, even from a stale browser tab."""
 
 from portal.letters import service as letters
 from tests.application.small_app import client_of, submit
@@ -7,7 +7,7 @@ from tests.letters.register import test_signers_after_issue
 issued = test_signers_after_issue.issued  # the fixture
 
 
-def test_only_those_who_may_withdraw_the_letter_are_offered_to(issued):
+def test_withdraw_letter_action_is_offered_to_staff_but_not_officers(issued):
     path = f"/issues/{issued.issue.id}"
     assert f"{path}/withdraw" in client_of(issued.app, issued.stage.staff).get(path).text
     assert f"{path}/withdraw" not in client_of(issued.app, issued.stage.officers[0]).get(path).text

@@ -44,8 +44,8 @@ def issue_letter(stage, house, *signers):
 
 def merge(stage, twin, kept):
     ids = {"twin_id": stage.member_ids[twin], "kept_id": stage.member_ids[kept]}
-    shown = db.read(member_merge.preview_member_merge, stage.staff, **ids).digest
-    db.run(member_merge.merge_members, stage.staff, shown=shown, **ids)
+    preview_digest = db.read(member_merge.preview_member_merge, stage.staff, **ids).digest
+    db.run(member_merge.merge_members, stage.staff, shown=preview_digest, **ids)
 
 
 def signatory(stage, number):
@@ -75,17 +75,19 @@ def add_outsider(stage):
 def test_the_survivor_of_a_chain_of_merges_keeps_the_letter(stage, house, database, tmp_path):
     issue, (receipt, foreign) = issue_letter(stage, house, 0, 3)
     add_outsider(stage)
-    heir = signatory(stage, -1)
+    survivor = signatory(stage, -1)
     with pytest.raises(NotFound):
-        db.read(service.get_issue, heir, issue.id)
+        db.read(service.get_issue, survivor, issue.id)
     merge(stage, 0, 1)
     merge(stage, 1, -1)
-    assert [found.issue_id for found in db.read(service.list_issue_references, heir)] == [issue.id]
-    for act, signoff_id in ((heir, foreign), (signatory(stage, 2), receipt)):
+    assert [reference.issue_id for reference in db.read(service.list_issue_references, survivor)] == [
+        issue.id
+    ]
+    for act, signoff_id in ((survivor, foreign), (signatory(stage, 2), receipt)):
         with pytest.raises(NotFound):
             db.read(signoffs.get_receipt, act, signoff_id=signoff_id)
     with small_app(tmp_path, database) as app:
-        client, vote = client_of(app, heir), f"/rounds/{issue.round_id}"
+        client, vote = client_of(app, survivor), f"/rounds/{issue.round_id}"
         for path in (f"/signoffs/{receipt}", f"{vote}/withdraw", f"/issues/{issue.id}/name"):
             assert client.get(path).status_code == 200, path
         assert f"/issues/{issue.id}" in client.get("/", follow_redirects=True).text
@@ -94,17 +96,17 @@ def test_the_survivor_of_a_chain_of_merges_keeps_the_letter(stage, house, databa
         document = stage.withdraw(-1).document
     assert verify_receipt(document)
     assert document["act"]["member"]["id"] == stage.member_ids[0]
-    assert document["act"]["merged_into"] == heir.member_id
+    assert document["act"]["merged_into"] == survivor.member_id
 
 
-def test_a_company_that_signed_under_both_entries_takes_both_back_at_once(stage, house):
+def test_merged_company_removes_name_and_approval_for_both_entries_at_once(stage, house):
     issue, receipts = issue_letter(stage, house, 0, 1, 2)
     merge(stage, 0, 1)
-    heir = signatory(stage, 1)
-    ballot = db.read(signoffs.get_ballot, heir, round_id=issue.round_id)
+    survivor = signatory(stage, 1)
+    ballot = db.read(signoffs.get_ballot, survivor, round_id=issue.round_id)
     assert {signoff.id for signoff in ballot.acts} == set(receipts[:2])
 
-    db.run(supplements.withdraw_name, heir, issue_id=issue.id)
+    db.run(supplements.withdraw_name, survivor, issue_id=issue.id)
     page = db.read(service.preview_public_letter, stage.staff, issue_id=issue.id)
     assert [names["en"] for names in page.sequel.backers] == ["Company 2, Inc."]
 
@@ -123,10 +125,10 @@ def test_only_the_survivors_users_inherit_the_addressee_edition(stage, house):
     )
     issue, _ = issue_letter(stage, house, 0)
     merge(stage, 0, 1)
-    heir = signatory(stage, 1)
-    by_link = replace(heir, grant=SimpleNamespace(round_id=issue.round_id))
+    survivor = signatory(stage, 1)
+    by_link = replace(survivor, grant=SimpleNamespace(round_id=issue.round_id))
     readers = [
         db.read(service.may_read_edition, act, issue.id, "addressee")
-        for act in (heir, by_link, signatory(stage, 2))
+        for act in (survivor, by_link, signatory(stage, 2))
     ]
     assert readers == [True, False, False]

@@ -81,7 +81,7 @@ def find_panel(html):
     return lxml.html.fromstring(html).get_element_by_id("issued")
 
 
-def opens(client, path):
+def is_accessible(client, path):
     response = client.get(path, follow_redirects=True)
     return response.status_code == 200 and response.request.path != "/sign-in"
 
@@ -105,31 +105,33 @@ def test_link_without_code_shows_only_what_is_public(issued):
 
 def test_every_page_offered_after_issue_opens_with_a_code(issued):
     issued.run(letters.publish_issue)
-    member, here = client_with(issued.app, enter(issued.token)), f"/issues/{issued.issue.id}"
+    member, issue_path = client_with(issued.app, enter(issued.token)), f"/issues/{issued.issue.id}"
     letter_page = f"/rounds/{issued.issue.round_id}/sign"
     panel = find_panel(member.get(letter_page).text)
     offered = panel.xpath(".//a/@href")
-    assert {f"{here}/public/letter.pdf", f"{here}/name", f"/rounds/{issued.issue.round_id}/withdraw"} < set(
-        offered
-    )
+    assert {
+        f"{issue_path}/public/letter.pdf",
+        f"{issue_path}/name",
+        f"/rounds/{issued.issue.round_id}/withdraw",
+    } < set(offered)
     for path in offered:
         response = member.get(path)
         assert response.status_code == 200, path
         if response.mimetype == "text/html" and not path.startswith("/letters/"):
-            onward = set(lxml.html.fromstring(response.text).xpath("//main//a/@href | //nav//a/@href"))
-            assert letter_page in onward, path
-            assert [link for link in onward if not opens(member, link)] == []
-    assert opens(member, submit(member, f"{here}/bundle", on=here).location)
+            links = set(lxml.html.fromstring(response.text).xpath("//main//a/@href | //nav//a/@href"))
+            assert letter_page in links, path
+            assert [link for link in links if not is_accessible(member, link)] == []
+    assert is_accessible(member, submit(member, f"{issue_path}/bundle", on=issue_path).location)
 
     public_page = f"/letters/{issued.issue.reference}"
     assert "Company 0" in member.get(public_page).text
-    assert submit(member, f"{here}/name").location == letter_page
+    assert submit(member, f"{issue_path}/name").location == letter_page
     assert "Company 0" not in issued.app.test_client().get(public_page).text
-    assert f"{here}/name" not in member.get(letter_page).text
+    assert f"{issue_path}/name" not in member.get(letter_page).text
 
     withdrawal = f"/rounds/{issued.issue.round_id}/withdraw"
     form = lxml.html.fromstring(member.get(withdrawal).text).xpath("//main//form")[0]
-    assert opens(member, member.post(withdrawal, data=dict(form.form_values())).location)
+    assert is_accessible(member, member.post(withdrawal, data=dict(form.form_values())).location)
     assert issued.run(letters.get_addenda, name="public").gone == 1
 
 
@@ -157,9 +159,9 @@ def test_end_of_embargo_and_withdrawal_are_each_emailed_once(issued):
     issued.run(letters.withdraw_issue, reason=REASON)
     with pytest.raises(Conflict):
         issued.run(letters.withdraw_issue, reason=REASON)
-    told = list_recipients("letters/issued")
-    assert list_recipients("letters/published") == list_recipients("letters/withdrawn") == told
-    assert {EMAIL, SILENT} < set(told)
+    recipients = list_recipients("letters/issued")
+    assert list_recipients("letters/published") == list_recipients("letters/withdrawn") == recipients
+    assert {EMAIL, SILENT} < set(recipients)
     context = dict(list_mail("letters/withdrawn"))[EMAIL]
     subject, body = render_email("letters/withdrawn", "en", context, get_mailer())
     assert issued.issue.reference in subject
@@ -186,8 +188,8 @@ def test_withdrawal_ends_the_vote_on_a_supplement(issued, is_carried):
 
 
 def test_supplement_asks_the_known_signer_of_a_company_that_never_answered(issued):
-    staff, here = client_of(issued.app, issued.stage.staff), f"/issues/{issued.issue.id}"
-    review = submit(staff, f"{here}/joining", on=f"{here}/supplements").location
+    staff, issue_path = client_of(issued.app, issued.stage.staff), f"/issues/{issued.issue.id}"
+    review = submit(staff, f"{issue_path}/joining", on=f"{issue_path}/supplements").location
     form = next(form for form in lxml.html.fromstring(staff.get(review).text).forms if "seen" in form.inputs)
     before = list_recipients("signoffs/request")
     assert staff.post(review, data={**dict(form.form_values()), "send": "1"}).status_code == 303

@@ -1,4 +1,4 @@
-"""A later letter takes the place of an earlier one: whoever checks that is told where to look."""
+"""A later letter supersedes an earlier one, and verification points to the successor."""
 
 from datetime import timedelta
 
@@ -37,7 +37,7 @@ def two_letters(stage, house):
     return first, issued(stage, house, 2)
 
 
-def test_verdict_and_log_name_the_later_letter(database, stage_of, tmp_path):
+def test_verdict_and_log_of_a_superseded_letter_name_its_successor(database, stage_of, tmp_path):
     stage, house = stage_of(), open_test_installation(tmp_path / "house")
     first, second = two_letters(stage, house)
     for old, new in ((second, first.reference), (first, first.reference), (first, "FCA-2026-0099")):
@@ -47,8 +47,8 @@ def test_verdict_and_log_name_the_later_letter(database, stage_of, tmp_path):
         service.withdraw_issue, stage.staff, issue_id=first.id, reason="Wider.", successor=second.reference
     )
     checked = verification.check_upload(house.files.get(first.editions[0].file_digest), house=house)
-    told = checked.as_json("en")
-    assert (told["genuine"], told["finding"], told["superseded_by"]) == (
+    result = checked.as_json("en")
+    assert (result["genuine"], result["finding"], result["superseded_by"]) == (
         False,
         "superseded",
         second.reference,
@@ -58,7 +58,7 @@ def test_verdict_and_log_name_the_later_letter(database, stage_of, tmp_path):
     assert second.reference.encode() in entry.data
 
 
-def test_staff_choose_it_on_the_page(tmp_path, database, stage_of):
+def test_staff_can_select_a_successor_when_withdrawing_a_letter(tmp_path, database, stage_of):
     with small_app(tmp_path, database) as app:
         stage = stage_of()
         first, second = two_letters(stage, app.extensions["rensho-house"])

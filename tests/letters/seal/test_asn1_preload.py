@@ -1,11 +1,11 @@
-"""ASN.1 types are whole before a thread sees them: two officers may issue in the first second of a process."""
+"""ASN.1 types are initialized before threads use them, since two officers may issue as soon as a process starts."""
 
 import subprocess
 import sys
 
 import pytest
 
-UNFILLED = """
+LIST_UNINITIALIZED_TYPES = """
 import importlib, sys
 importlib.import_module(sys.argv[1])
 from asn1crypto import core
@@ -16,17 +16,21 @@ print(len(kinds), [kind.__qualname__ for kind in kinds if kind not in core._SETU
 
 
 @pytest.mark.parametrize("module", ["portal.letters.seal.signer", "portal.letters.verification.signature"])
-def test_every_type_has_its_tables_once_the_module_is_imported(module):
-    """In a process of its own, as the tests before this one have used the types already."""
-    told = subprocess.run(
-        [sys.executable, "-c", UNFILLED, module], capture_output=True, text=True, check=True, timeout=60
+def test_importing_the_module_initializes_all_asn1_types(module):
+    """Uses a subprocess, because earlier tests have already initialized the types."""
+    output = subprocess.run(
+        [sys.executable, "-c", LIST_UNINITIALIZED_TYPES, module],
+        capture_output=True,
+        text=True,
+        check=True,
+        timeout=60,
     ).stdout
-    count, unfilled = told.split(maxsplit=1)
+    count, uninitialized = output.split(maxsplit=1)
     assert int(count) > 200
-    assert unfilled.strip() == "[]"
+    assert uninitialized.strip() == "[]"
 
 
-def test_a_seals_certificate_is_read_to_its_end_before_threads_share_it():
+def test_seal_certificate_is_fully_parsed_before_threads_share_it():
     from tests.letters.seal_examples import get_test_sealer
 
     assert get_test_sealer().signer.signing_cert._native is not None

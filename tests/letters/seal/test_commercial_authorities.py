@@ -97,7 +97,7 @@ def test_credentials_in_the_url_are_sent_and_never_shown(tsa, read_settings, cap
     assert "s3cret" not in f"{caplog.text}{denied.value}{failed.value}{settings!r}"
 
 
-def test_the_account_goes_only_to_the_first_authority(tsa, read_settings):
+def test_credentials_are_sent_only_to_the_first_timestamp_authority(tsa, read_settings):
     with CommercialAuthority() as other:
         tsa.errors = [(307, {"Location": other.url})]
         settings = read_settings(f"{tsa.url} {other.url}", **ACCOUNT)
@@ -106,7 +106,7 @@ def test_the_account_goes_only_to_the_first_authority(tsa, read_settings):
     assert "s3cret" not in repr(settings)
 
 
-def test_a_log_anchor_uses_the_account(tsa, read_settings):
+def test_log_anchor_uses_the_timestamp_authority_credentials(tsa, read_settings):
     (anchor,) = open_installation(read_settings("", RENSHO_LOG_ANCHORS=tsa.url, **ACCOUNT)).attesters
     anchor.ask(None, type("Checkpoint", (), {"text": "checkpoint"}))
     assert (anchor.name, tsa.authorizations) == ("127.0.0.1", [BASIC])
@@ -125,13 +125,15 @@ def test_a_log_anchor_uses_the_account(tsa, read_settings):
         ("https://tsa.example", {"RENSHO_TSA_CERTIFICATE": __file__}),
     ],
 )
-def test_invalid_settings_are_rejected_without_quoting_them(read_settings, urls, env):
+def test_invalid_timestamp_settings_are_rejected_without_quoting_secrets(read_settings, urls, env):
     with pytest.raises(InvalidSettingError, match="RENSHO_TSA") as error:
         read_settings(urls, **env)
     assert "s3cret" not in str(error.value)
 
 
-def test_a_client_certificate_is_presented(tsa, read_settings, tmp_path, monkeypatch):
+def test_client_certificate_is_presented_to_the_timestamp_authority(
+    tsa, read_settings, tmp_path, monkeypatch
+):
     key, pem = get_rsa_key("tsa"), serialization.Encoding.PEM
     names = x509.SubjectAlternativeName([x509.DNSName("localhost")])
     identity, root = tmp_path / "identity.pem", tmp_path / "root.pem"
@@ -158,7 +160,9 @@ def test_a_client_certificate_is_presented(tsa, read_settings, tmp_path, monkeyp
 
 
 @pytest.mark.parametrize("address", ["10.0.0.1", "127.0.0.1"])
-def test_an_authority_entered_in_the_browser_must_be_public(read_settings, monkeypatch, address):
+def test_timestamp_authority_entered_in_the_browser_must_have_a_public_address(
+    read_settings, monkeypatch, address
+):
     tried, settings = resolves_to(monkeypatch, address), read_settings("http://tsa.example")
     with pytest.raises(PortalError, match="not on the public internet"):
         timestamps.check_authority(replace(settings, is_tsa_public_only=True))
@@ -177,7 +181,7 @@ def seal(authority, example=None):
 
 
 @pytest.mark.parametrize("path", ["modified", "key-identifier"])
-def test_less_common_responses_seal_verify_and_archive(tsa, path):
+def test_uncommon_timestamp_responses_can_be_sealed_verified_and_archived(tsa, path):
     projection, schedule = make_example_projection()
     projection["seal"]["timestamped"] = True
     tsa.time = AT + timedelta(hours=1)
@@ -189,7 +193,7 @@ def test_less_common_responses_seal_verify_and_archive(tsa, path):
     assert copy.stamp_ends > datetime.now(UTC)
 
 
-def test_a_token_that_would_not_fit_in_the_seal_is_rejected(tsa, monkeypatch):
+def test_timestamp_token_too_large_for_the_seal_is_rejected(tsa, monkeypatch):
     monkeypatch.setattr(timestamps, "MAX_TOKEN_BYTES", 100)
     with pytest.raises(timestamps.TimestampError, match="too large"):
         seal(timestamps.TimestampAuthority(tsa.url))
@@ -198,7 +202,7 @@ def test_a_token_that_would_not_fit_in_the_seal_is_rejected(tsa, monkeypatch):
 # --- Rate limits ---
 
 
-def test_the_total_wait_is_limited(tsa, waits):
+def test_total_wait_for_a_rate_limited_timestamp_authority_is_limited(tsa, waits):
     tsa.errors = [(429, {})] * 5
     with pytest.raises(timestamps.AuthorityBusyError):
         seal(timestamps.TimestampAuthority(tsa.url))
@@ -226,7 +230,7 @@ def run_seal_job(lite, tsa, tmp_path):
     return run
 
 
-def test_short_waits_are_sat_out_and_long_ones_reschedule_the_job(tsa, waits, run_seal_job):
+def test_short_retry_after_is_waited_for_and_a_long_one_reschedules_the_job(tsa, waits, run_seal_job):
     tsa.errors = [(429, {"Retry-After": "600"}), (429, {"Retry-After": "2"}), (503, {"Retry-After": "3"})]
     assert run_seal_job(0) == run_seal_job(599) == []
     assert run_seal_job.error == "No time stamp: 127.0.0.1: HTTP status 429"

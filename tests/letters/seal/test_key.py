@@ -1,4 +1,4 @@
-"""A seal that cannot be used is noticed before anybody signs, and no letter gets a number that nothing would follow."""
+"""An unusable seal is detected before anyone signs, and no number is reserved for a letter that cannot be sealed."""
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -19,15 +19,15 @@ from tests.signoffs.stage import AT
 from tests.signoffs.views.test_voting import site  # noqa: F401 - the fixture
 
 
-def house_with(tmp_path, ends) -> Installation:
-    """A house whose seal's certificate is valid until *ends*."""
-    with FakeAuthorities() as here:
-        p12 = here.p12(tmp_path / "seal.p12", "open", ends=ends)
+def make_installation(tmp_path, ends) -> Installation:
+    """Return an installation whose seal certificate is valid until *ends*."""
+    with FakeAuthorities() as authorities:
+        p12 = authorities.p12(tmp_path / "seal.p12", "open", ends=ends)
     return replace(open_test_installation(tmp_path / "house"), sealer=load_sealer(p12, "open"))
 
 
-def test_no_number_is_taken_for_a_letter_that_cannot_be_sealed(lite, tmp_path):
-    house = house_with(tmp_path, AT - timedelta(days=1))
+def test_expired_seal_certificate_blocks_reserving_and_sealing(lite, tmp_path):
+    house = make_installation(tmp_path, AT - timedelta(days=1))
     lite.open("2/3")
     lite.carry(0, 1)
     lite.countersign()
@@ -37,11 +37,11 @@ def test_no_number_is_taken_for_a_letter_that_cannot_be_sealed(lite, tmp_path):
         assert session.scalars(sa.select(LetterNumber)).all() == []
     good = open_test_installation(tmp_path / "good")
     view = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=good)
-    with pytest.raises(SealKeyError, match="expired on"):  # the job says so, and is tried again
+    with pytest.raises(SealKeyError, match="expired on"):  # the job reports this and is retried
         issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
 
 
-def test_a_renewed_key_is_the_one_that_the_letter_names(lite, tmp_path):
+def test_letter_records_the_seal_key_renewed_after_reservation(lite, tmp_path):
     lite.open("2/3")
     lite.carry(0, 1)
     lite.countersign()
@@ -51,7 +51,7 @@ def test_a_renewed_key_is_the_one_that_the_letter_names(lite, tmp_path):
         letter_id=lite.letter_id,
         house=open_test_installation(tmp_path / "old"),
     )
-    house = house_with(tmp_path, None)
+    house = make_installation(tmp_path, None)
     issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
     (first, _second) = db.read(
         lambda session, _act: issuance.build_issue_view(session, session.get_one(issuance.Issue, view.id)),
@@ -60,20 +60,19 @@ def test_a_renewed_key_is_the_one_that_the_letter_names(lite, tmp_path):
     assert first.projection["seal"]["fingerprint"] == house.sealer.fingerprint
 
 
-def test_health_tells_of_a_lost_file_and_of_the_end(tmp_path):
-    house = house_with(tmp_path, datetime(2027, 3, 1, tzinfo=UTC))
+def test_seal_health_reports_upcoming_expiry_and_a_missing_key_file(tmp_path):
+    house = make_installation(tmp_path, datetime(2027, 3, 1, tzinfo=UTC))
     at = datetime(2027, 2, 20, tzinfo=UTC)
-    assert [(good, str(said)) for good, said in verification.check_seal_health(house, at)] == [
+    assert [(good, str(message)) for good, message in verification.check_seal_health(house, at)] == [
         (False, "The seal certificate expires in 9 days.")
     ]
     (tmp_path / "seal.p12").unlink()
-    ((good, said),) = verification.check_seal_health(house, at)
+    ((good, message),) = verification.check_seal_health(house, at)
     assert not good
-    assert "not found" in str(said)
+    assert "not found" in str(message)
 
 
-def test_staff_reads_it_before_a_vote_opens(site, tmp_path):  # noqa: F811
-    """The site's own key is the self-made one; its file is taken away."""
+def test_missing_seal_file_is_reported_before_a_vote_opens(site, tmp_path):  # noqa: F811
     path = f"/drafts/{site.stage.letter_id}/rounds/new"
     assert "Seal file" not in site.get(site.stage.staff, path)
     (tmp_path / "data/keys/seal.p12").unlink()

@@ -60,7 +60,7 @@ def validate_offline(data, *roots):
 
 
 @pytest.mark.parametrize("supplied", [0, 1, 2])
-def test_the_letter_and_its_copy_validate_offline(ca, page, timestamps, authority, supplied):
+def test_sealed_letter_and_archival_copy_validate_offline(ca, page, timestamps, authority, supplied):
     letter = seal(page, ca.load(*(ca.issuing, ca.root)[:supplied]), authority)
     assert SealedPdf(letter).differs_from(page) is None
     status = validate_offline(letter, ca.root, timestamps.root)
@@ -73,7 +73,7 @@ def test_the_letter_and_its_copy_validate_offline(ca, page, timestamps, authorit
     assert validate_offline(copy.data, ca.root, timestamps.root).bottom_line
 
 
-def test_an_outage_does_not_prevent_sealing_and_nothing_is_claimed(ca, page, authority):
+def test_crl_outage_allows_sealing_without_revocation_data_but_not_archiving(ca, page, authority):
     ca.down = {".crl"}
     letter = seal(page, ca.load(), authority)
     assert not contains_seal_status(letter)
@@ -91,7 +91,7 @@ def test_a_revoked_seal_is_detected_even_if_the_root_is_unavailable(ca, page, au
         create_archival_pdf(letter, authority=authority)
 
 
-def test_a_certificate_without_its_issuer_is_not_a_root(ca, page, authority):
+def test_certificate_without_its_issuer_is_not_treated_as_a_root(ca, page, authority):
     ca.down = {".crt"}
     letter = seal(page, ca.load())
     with pytest.raises(CertificateStatusError, match="incomplete"):
@@ -101,14 +101,14 @@ def test_a_certificate_without_its_issuer_is_not_a_root(ca, page, authority):
     ).revocation
 
 
-def test_a_copy_can_be_renewed_after_the_seal_has_expired(ca, page, authority, monkeypatch):
+def test_archival_copy_can_be_renewed_after_the_seal_has_expired(ca, page, authority, monkeypatch):
     first = create_archival_pdf(seal(page, ca.load()), authority=authority)
     ca.down = {".crl"}  # A CA stops publishing the status of expired certificates.
     monkeypatch.setattr(long_term, "_has_expired", lambda _signed_data: True)
     assert create_archival_pdf(first.data, authority=authority).revocation
 
 
-def test_a_false_claim_in_the_register_is_not_repeated(ca, page, authority):
+def test_registered_revocation_claim_is_dropped_if_the_file_lacks_seal_status(ca, page, authority):
     """Earlier versions recorded revocation data for copies that hold only the timestamp authority's."""
     ca.down = {".crl"}
     copy = service.CopyView(1, "", 0, AT, True, 0)
@@ -142,7 +142,7 @@ def _add_unknown_key(_writer, store):
     "forge",
     [_add_unlisted_stream, _list_page_content, _make_drawable, _refer_from_elsewhere, _add_unknown_key],
 )
-def test_the_store_cannot_carry_content(ca, page, monkeypatch, forge):
+def test_content_hidden_in_the_document_security_store_is_detected(ca, page, monkeypatch, forge):
     def embed(writer, statuses):
         embed_statuses(writer, statuses)
         forge(writer, writer.root["/DSS"])

@@ -1,4 +1,4 @@
-"""The seal's key in a PKCS#11 token: it seals there, cannot be taken out, and what is wrong is said plainly."""
+"""A seal key in a PKCS#11 token signs there and cannot be extracted. Configuration errors are explained."""
 
 import os
 import subprocess
@@ -37,7 +37,7 @@ TOKENS = {
 
 @pytest.fixture(scope="module")
 def token(tmp_path_factory):
-    """The place of a key with its certificate; the module has the other `TOKENS` too."""
+    """Return a token that holds a key and its certificate. The module also has the other `TOKENS`."""
     module, folder = softhsm(), tmp_path_factory.mktemp("token")
     (folder / "tokens").mkdir()
     (folder / "conf").write_text(f"directories.tokendir = {folder}/tokens\nlog.level = ERROR\n")
@@ -56,17 +56,17 @@ def token(tmp_path_factory):
                 "1357",
             ]
             subprocess.run(command, check=True, capture_output=True)
-        here, library = FakeAuthorities(), pkcs11.lib(str(module))
+        authorities, library = FakeAuthorities(), pkcs11.lib(str(module))
         for name, keys in TOKENS.items():
             with library.get_token(token_label=name).open(rw=True, user_pin=PIN) as session:
                 for key in keys:
-                    fill(session, key, here, curve=name != "Seal", certified=name != "Bare")
-        (folder / "root.pem").write_text(here.pem())
+                    generate_key(session, key, authorities, curve=name != "Seal", certified=name != "Bare")
+        (folder / "root.pem").write_text(authorities.pem())
         yield Pkcs11Token(module, PIN, "Seal")
 
 
-def fill(session, label, here, *, curve, certified):
-    """A key made in the token, and its certificate."""
+def generate_key(session, label, authorities, *, curve, certified):
+    """Generate a key in the token and, if *certified*, store its certificate."""
     if curve:
         named = {Attribute.EC_PARAMS: encode_named_curve_parameters("secp256r1")}
         parameters = session.create_domain_parameters(pkcs11.KeyType.EC, named, local=True)
@@ -83,28 +83,31 @@ def fill(session, label, here, *, curve, certified):
         )
         key = load_der_public_key(encode_rsa_public_key(public))
     if certified:
-        certificate = here._certificate(f"Seal {label}", key)
+        certificate = authorities._certificate(f"Seal {label}", key)
         session.create_object(
             {
-                Attribute.CLASS: ObjectClass.CERTIFICATE, Attribute.CERTIFICATE_TYPE: pkcs11.CertificateType.X_509,
-                Attribute.TOKEN: True, Attribute.LABEL: "its name is no help", Attribute.SUBJECT: certificate.subject.public_bytes(),
+                Attribute.CLASS: ObjectClass.CERTIFICATE,
+                Attribute.CERTIFICATE_TYPE: pkcs11.CertificateType.X_509,
+                Attribute.TOKEN: True,
+                Attribute.LABEL: "its name is no help",
+                Attribute.SUBJECT: certificate.subject.public_bytes(),
                 Attribute.VALUE: certificate.public_bytes(Encoding.DER),
             }
-        )  # fmt: skip
+        )
 
 
-def root():
-    """The root's certificate in a file: no token of these holds it."""
+def root_certificate_path():
+    """Return the path of the root certificate, which none of the tokens holds."""
     return Path(os.environ["SOFTHSM2_CONF"]).with_name("root.pem")
 
 
-def test_a_key_that_requires_the_pin_for_each_signature_seals(token):
-    check_sealer(load_token_sealer(replace(token, token="Strict"), root()), AT)
+def test_token_key_that_requires_the_pin_for_each_signature_can_seal(token):
+    check_sealer(load_token_sealer(replace(token, token="Strict"), root_certificate_path()), AT)
 
 
 @pytest.mark.parametrize("name", ["Seal", "Curve"])
-def test_a_key_in_a_token_seals(token, name):
-    sealer = load_token_sealer(replace(token, token=name), root())
+def test_rsa_and_ec_token_keys_produce_a_valid_seal(token, name):
+    sealer = load_token_sealer(replace(token, token=name), root_certificate_path())
     assert (sealer.subject, len(sealer.chain_der)) == ("CN=Seal letters", 1)
     assert sealer.problem(AT) is None
     facts = {
@@ -123,7 +126,7 @@ def test_a_key_in_a_token_seals(token, name):
     ] == [StepOutcome.passed] * 4, [str(step.sentence) for step in verdict.steps]
 
 
-def test_the_key_cannot_be_taken_out(token):
+def test_token_key_cannot_be_extracted(token):
     with pkcs11_signer._open_session(token) as (_session, key):
         assert key[Attribute.SENSITIVE]
         assert not key[Attribute.EXTRACTABLE]
@@ -132,7 +135,7 @@ def test_the_key_cannot_be_taken_out(token):
 
 
 @pytest.mark.parametrize(
-    ("changes", "said"),
+    ("changes", "message"),
     [
         ({"module": "/nowhere.so"}, "Cannot load /nowhere.so .* as a PKCS#11 module"),
         ({"module": "/etc/passwd"}, "Cannot load .* as a PKCS#11 module"),
@@ -144,17 +147,17 @@ def test_the_key_cannot_be_taken_out(token):
         ({"token": "Bare"}, "No certificate for the seal key"),
     ],
 )
-def test_what_is_wrong_is_said(token, changes, said):
-    with pytest.raises(SealKeyError, match=said):
+def test_token_misconfiguration_raises_a_specific_error(token, changes, message):
+    with pytest.raises(SealKeyError, match=message):
         load_token_sealer(replace(token, **changes))
 
 
-def test_one_of_several_keys_is_chosen_by_its_name(token):
+def test_token_key_is_selected_by_label(token):
     assert load_token_sealer(replace(token, token="Several", key="new")).subject == "CN=Seal new"
 
 
 def test_a_wrong_pin_is_tried_once(token, monkeypatch):
-    """A token locks itself after a few; readiness pages would ask it again and again."""
+    """A token locks after a few wrong attempts, and readiness pages would retry repeatedly."""
     wrong = replace(token, pin="0000")
     with pytest.raises(SealKeyError, match="rejected the PIN in RENSHO_SEAL_PASSPHRASE"):
         load_token_sealer(wrong)
@@ -163,7 +166,7 @@ def test_a_wrong_pin_is_tried_once(token, monkeypatch):
         load_token_sealer(wrong)
 
 
-def test_a_house_opens_with_a_token_and_notices_that_it_is_gone(token, tmp_path, monkeypatch):
+def test_installation_opens_with_a_token_and_detects_its_removal(token, tmp_path, monkeypatch):
     house = open_test_installation(
         tmp_path / "house", seal_module=token.module, seal_token="Curve", seal_passphrase=PIN
     )

@@ -1,4 +1,4 @@
-"""The seal: what it adds, what it leaves alone, and what other software says of it."""
+"""What sealing adds to a PDF, what it leaves unchanged, and how other software validates it."""
 
 import re
 import shutil
@@ -13,7 +13,7 @@ from portal.letters.seal.signer import SealKeyError, load_sealer, make_self_made
 from tests.letters.seal_examples import AT, get_test_sealer, make_sealed_letter, render_stub_pdf
 
 
-def test_the_letter_is_left_as_it_is():
+def test_sealing_appends_one_update_and_leaves_the_letter_unchanged():
     data, projection, schedule, _ = make_sealed_letter()
     pdf = render_stub_pdf(projection, schedule)
     assert data.startswith(pdf)
@@ -24,7 +24,7 @@ def test_the_letter_is_left_as_it_is():
     assert b"/Info 9 0 R" in update  # the same as before
 
 
-def test_what_the_seal_says():
+def test_seal_is_one_invisible_pades_certification_with_time_and_reason():
     data, *_ = make_sealed_letter()
     assert b"/M (D\\07220261121030405Z)" in data
     assert b"/Reason (Issued)" in data
@@ -34,19 +34,21 @@ def test_what_the_seal_says():
     assert data.count(b"/ByteRange") == 1
 
 
-def test_a_self_made_certificate_says_so():
-    made = get_test_sealer()
-    assert made.self_made
-    assert made.subject == "CN=SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE,O=Fictional Creators Association"
-    assert re.fullmatch(r"sha256:[0-9a-f]{64}", made.fingerprint)
-    assert made.not_after > datetime(2036, 1, 1, tzinfo=UTC)
-    own, root = x509.load_pem_x509_certificates(made.pem().encode())
+def test_self_made_certificate_is_labelled_and_issued_by_its_own_root():
+    sealer = get_test_sealer()
+    assert sealer.self_made
+    assert (
+        sealer.subject == "CN=SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE,O=Fictional Creators Association"
+    )
+    assert re.fullmatch(r"sha256:[0-9a-f]{64}", sealer.fingerprint)
+    assert sealer.not_after > datetime(2036, 1, 1, tzinfo=UTC)
+    own, root = x509.load_pem_x509_certificates(sealer.pem().encode())
     own.verify_directly_issued_by(root)
     assert not own.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
     assert root.extensions.get_extension_for_class(x509.BasicConstraints).value.ca
 
 
-def test_key_files(tmp_path):
+def test_seal_key_file_is_private_created_once_and_validated_on_load(tmp_path):
     path = make_self_made_ca(tmp_path / "keys", "架空協会" * 20, passphrase="open", at=AT)
     assert path.stat().st_mode & 0o777 == 0o600
     first = path.read_bytes()
@@ -61,22 +63,22 @@ def test_key_files(tmp_path):
 
 @pytest.mark.integration
 @pytest.mark.skipif(shutil.which("pdfsig") is None, reason="pdfsig is missing; apt install poppler-utils")
-def test_pdfsig_says_valid_and_total(tmp_path):
+def test_pdfsig_reports_one_valid_signature_over_the_whole_document(tmp_path):
     data, *_ = make_sealed_letter()
     (tmp_path / "letter.pdf").write_bytes(data)
-    done = subprocess.run(
+    result = subprocess.run(
         ["pdfsig", tmp_path / "letter.pdf"],
         capture_output=True,
         text=True,
         check=False,
         env={"HOME": str(tmp_path)},
     )
-    assert "Signature is Valid" in done.stdout
-    assert "Total document signed" in done.stdout
-    assert "Signature #2" not in done.stdout
+    assert "Signature is Valid" in result.stdout
+    assert "Total document signed" in result.stdout
+    assert "Signature #2" not in result.stdout
 
 
-def test_the_open_key_signs_as_pyhanko_does_and_is_not_read_again(monkeypatch):
+def test_cached_seal_key_signs_like_pyhanko_without_being_reloaded(monkeypatch):
     own = get_test_sealer().signer
     assert own.sign_raw(b"letter", "sha384") == SimpleSigner.sign_raw(own, b"letter", "sha384")
     expected = SimpleSigner.sign_raw(own, b"letter", "sha256")

@@ -1,4 +1,4 @@
-"""Time stamps: several authorities in order, none waited for long, none believed blindly; and the words that are true."""
+"""Timestamp authorities are tried in order, with a timeout, and validated. The letter records the outcome."""
 
 import re
 from datetime import timedelta
@@ -25,27 +25,30 @@ from tests.letters.seal_examples import (
 )
 from tests.letters.world import open_test_installation
 
-NOBODY = "http://127.0.0.1:9/"
+UNREACHABLE_URL = "http://127.0.0.1:9/"
 
 
 @pytest.fixture(scope="module")
 def authorities():
-    with FakeAuthorities() as here:
-        here.time = AT + timedelta(hours=1)
-        yield here
+    with FakeAuthorities() as server:
+        server.time = AT + timedelta(hours=1)
+        yield server
 
 
 def verify(data, projection, schedule):
     return verify_bytes(
-        data, certificate_pem=get_test_sealer().pem(), log_vkey=LOG.verifier.vkey,
-        proof_text=make_log_proof(make_log_entry(data, projection, schedule)), render=render_stub_pdf,
-    )  # fmt: skip
+        data,
+        certificate_pem=get_test_sealer().pem(),
+        log_vkey=LOG.verifier.vkey,
+        proof_text=make_log_proof(make_log_entry(data, projection, schedule)),
+        render=render_stub_pdf,
+    )
 
 
-def test_the_first_authority_that_answers_gives_the_time(authorities):
+def test_first_available_authority_provides_the_timestamp(authorities):
     projection, schedule = make_example_projection()
     projection["seal"]["timestamped"] = True
-    (authority,) = iter_available_authorities((NOBODY, authorities.url + "tsa"))
+    (authority,) = iter_available_authorities((UNREACHABLE_URL, authorities.url + "tsa"))
     data = seal_pdf(
         render_stub_pdf(projection, schedule), get_test_sealer(), reason="x", at=AT, authority=authority
     )
@@ -55,33 +58,36 @@ def test_the_first_authority_that_answers_gives_the_time(authorities):
     assert verdict.facts["signed_at"] == "2026-11-21T03:04:05+00:00"
 
 
-def test_those_that_answer_nonsense_are_passed_over(authorities):
-    urls = [NOBODY, *(authorities.url + one for one in INVALID), authorities.url + "tsa"]
-    assert [one.url for one in iter_available_authorities(urls)] == [authorities.url + "tsa"]
+def test_timestamp_authorities_with_invalid_responses_are_skipped(authorities):
+    urls = [UNREACHABLE_URL, *(authorities.url + item for item in INVALID), authorities.url + "tsa"]
+    assert [item.url for item in iter_available_authorities(urls)] == [authorities.url + "tsa"]
 
 
-def test_none_is_waited_for_longer_than_allowed(authorities):
-    """Left alone, the one would be silent for 30 seconds, and the other take a minute for its answer."""
-    urls = [authorities.url + one for one in SLOW]
-    took, found = measure_seconds(lambda: list(iter_available_authorities(urls, seconds=0.3)))
-    assert found == []
-    assert took < 15
+def test_slow_timestamp_authorities_time_out(authorities):
+    """Without the timeout, one would send nothing for 30 seconds and the other take a minute to respond."""
+    urls = [authorities.url + item for item in SLOW]
+    elapsed, results = measure_seconds(lambda: list(iter_available_authorities(urls, seconds=0.3)))
+    assert results == []
+    assert elapsed < 15
 
 
 @pytest.mark.parametrize("name", ["other", "forged", "unfit"])
-def test_a_time_stamp_is_looked_at_before_it_is_taken(authorities, name):
+def test_invalid_timestamp_token_is_rejected_when_sealing(authorities, name):
     with pytest.raises(TimestampError, match="ValueError"):
         seal_pdf(
-            render_stub_pdf(*make_example_projection()), get_test_sealer(), reason="x", at=AT,
+            render_stub_pdf(*make_example_projection()),
+            get_test_sealer(),
+            reason="x",
+            at=AT,
             authority=TimestampAuthority(authorities.url + name),
-        )  # fmt: skip
+        )
 
 
-def test_a_time_stamp_of_another_signature_is_refused(authorities):
-    """The token is outside of what is signed: put there another one, of the same length."""
+def test_timestamp_of_another_signature_fails_verification(authorities):
+    """The token is outside the signed data, so it can be replaced by another of the same length."""
     projection, schedule = make_example_projection()
     pdf = render_stub_pdf(projection, schedule)
-    one, two = (
+    first_pdf, second_pdf = (
         seal_pdf(
             pdf,
             get_test_sealer(),
@@ -92,18 +98,18 @@ def test_a_time_stamp_of_another_signature_is_refused(authorities):
         for n in (0, 1)
     )
     imprints = []
-    for data in (one, two):
-        hole = bytes.fromhex(re.search(rb"/Contents <([0-9A-F]+)>", data)[1].decode())
+    for data in (first_pdf, second_pdf):
+        signature = bytes.fromhex(re.search(rb"/Contents <([0-9A-F]+)>", data)[1].decode())
         imprints.append(
             re.search(
                 rb"\x30\x31\x30\x0d\x06\x09`\x86H\x01e\x03\x04\x02\x01\x05\x00\x04\x20(.{32})",
-                hole,
+                signature,
                 re.DOTALL,
             )[1]
         )
     first, second = (imprint.hex().upper().encode() for imprint in imprints)
-    assert one.count(first) == 1
-    swapped = one.replace(first, second)
+    assert first_pdf.count(first) == 1
+    swapped = first_pdf.replace(first, second)
     assert "different signature" in str(verify(swapped, projection, schedule).steps[1].sentence)
 
 
@@ -111,8 +117,8 @@ def test_a_time_stamp_of_another_signature_is_refused(authorities):
 
 
 @pytest.fixture
-def issued(lite, tmp_path):
-    """Issues the letter in a house with these authorities; the seal's facts of both editions, and their files."""
+def issue_with_authorities(lite, tmp_path):
+    """Return a function that issues the letter with given authorities and returns (timestamped, PDF) per edition."""
 
     def issue(*urls):
         house = open_test_installation(tmp_path / "house", tsa_urls=urls)
@@ -133,26 +139,28 @@ def has_stamp(data):
     return b"060B2A864886F70D010910020E" in data  # id-aa-timeStampToken (RFC 3161 appendix A)
 
 
-def test_with_a_time_stamp_the_letter_says_so(issued, authorities):
-    for said, data in issued(NOBODY, authorities.url + "tsa"):
-        assert said
+def test_timestamped_letter_records_that_it_has_a_timestamp(issue_with_authorities, authorities):
+    for is_timestamped, data in issue_with_authorities(UNREACHABLE_URL, authorities.url + "tsa"):
+        assert is_timestamped
         assert has_stamp(data)
 
 
-def test_where_no_authority_answers_the_letter_goes_out_and_says_that(issued, authorities):
-    for said, data in issued(NOBODY, authorities.url + "refusing"):
-        assert not said
+def test_letter_is_sealed_without_a_timestamp_if_no_authority_responds(issue_with_authorities, authorities):
+    for is_timestamped, data in issue_with_authorities(UNREACHABLE_URL, authorities.url + "refusing"):
+        assert not is_timestamped
         assert not has_stamp(data)
 
 
-def test_one_that_falls_silent_between_the_editions_leaves_both_without(issued, authorities, monkeypatch):
-    answer, left = authorities._stamped, [2]  # Only the first edition gets a time stamp.
+def test_authority_failing_between_editions_leaves_both_without_a_timestamp(
+    issue_with_authorities, authorities, monkeypatch
+):
+    answer, remaining = authorities._stamped, [2]  # Only the first edition gets a time stamp.
 
     def stops(path, body):
-        left[0] -= 1
-        return answer(path if left[0] >= 1 else "page", body)
+        remaining[0] -= 1
+        return answer(path if remaining[0] >= 1 else "page", body)
 
     monkeypatch.setattr(authorities, "_stamped", stops)
-    found = issued(authorities.url + "tsa")
-    assert left[0] <= 0
-    assert [(said, has_stamp(data)) for said, data in found] == [(False, False)] * 2
+    results = issue_with_authorities(authorities.url + "tsa")
+    assert remaining[0] <= 0
+    assert [(is_timestamped, has_stamp(data)) for is_timestamped, data in results] == [(False, False)] * 2

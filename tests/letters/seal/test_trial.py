@@ -48,14 +48,14 @@ def test_a_download_that_did_not_sign_the_certificate_is_ignored(ca):
         check_sealer(ca.load(), NOW)
 
 
-def test_urls_in_an_upload_go_through_the_guard(ca):
+def test_private_issuer_urls_in_an_uploaded_certificate_are_not_fetched(ca):
     with pytest.raises(SealKeyError, match="chain is incomplete"):
         check_sealer(load_sealer_from_bytes(ca.build_p12(ca.issuing), ""), NOW)
     check_sealer(load_sealer_from_bytes(ca.build_p12(ca.issuing, ca.root), ""), NOW)
     assert ca.requests == []
 
 
-def test_duplicates_are_dropped(ca):
+def test_duplicate_certificates_are_dropped_from_the_chain(ca):
     sealer = check_sealer(ca.load(ca.seal, ca.issuing, ca.issuing, ca.root), NOW)
     assert sealer.pem().count("BEGIN") == 3
     assert PinnedCertificate.parse(sealer.pem() * 2) == PinnedCertificate.parse(sealer.pem())

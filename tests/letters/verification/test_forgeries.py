@@ -1,7 +1,7 @@
-"""Every known way to forge a letter, on letters of different length, language and edition: none is accepted.
+"""No known forgery is accepted, on letters of different lengths, languages and editions.
 
-Three times: at the portal, which has a register; offline with certificate, key and proof; and without the proof.
-What then passes is what nobody could tell, and `docs/verifying.md` lists it with the reason.
+Each is verified three ways: at the portal, which has the register; offline with certificate, key and proof;
+and without the proof. `docs/verifying.md` lists the forgeries that the file alone cannot reveal, and why.
 """
 
 import random
@@ -48,12 +48,12 @@ class Registered:
 
 
 def register(digest, state=None):
-    """The association's register: the five letters; *state* is that of the one that is asked for."""
+    """Look up a digest among the five genuine letters, and report a match with the given *state*."""
     for letter in get_genuine_letters():
-        for edition, one in letter.editions.items():
-            if digest_bytes(one.pdf) == digest:
-                reference = one.projection["reference"]
-                return Registered(reference, edition.value, state or "published", None, one.projection)
+        for edition, issued in letter.editions.items():
+            if digest_bytes(issued.pdf) == digest:
+                reference = issued.projection["reference"]
+                return Registered(reference, edition.value, state or "published", None, issued.projection)
     return None
 
 
@@ -61,51 +61,56 @@ _rendered = {}
 
 
 def render(projection, schedule, pictures=()):
-    """The letter's own layout; the same record is laid out once, for it always gives the same bytes."""
+    """Render with the real layout. Results are cached, since a record always gives the same bytes."""
     key = digest_bytes(canonical_json(projection)), digest_bytes(schedule)
     if key not in _rendered:
         _rendered[key] = render_letter_pdf(projection, schedule, pictures)
     return _rendered[key]
 
 
-def verify(pdf, proof, *, ask=None, pages=render):
+def verify(pdf, proof, *, lookup=None, pages=render):
     return verify_bytes(
         pdf,
         certificate_pem=get_test_sealer().pem(),
         log_vkey=LOG.verifier.vkey,
         proof_text=proof,
-        register=ask,
+        register=lookup,
         render=pages,
     )
 
 
-def said(verdict):
+def describe_steps(verdict):
     return [(step.name.value, step.outcome.value, str(step.sentence)) for step in verdict.steps]
 
 
-def wrong_with(kind: ForgeryKind, letter: GenuineLetter) -> list[str]:
-    """What of the kind's promises does not hold for this letter; empty where there is no such forgery of it."""
-    made = kind.make(letter)
-    if made is None:
+def list_failed_expectations(kind: ForgeryKind, letter: GenuineLetter) -> list[str]:
+    """Return the kind's expectations that fail for this letter, or none if the forgery does not apply."""
+    result = kind.make(letter)
+    if result is None:
         return []
-    shown = made if isinstance(made, ForgedFile) else ForgedFile(made)
-    proof = shown.proof or letter.proof
-    at_portal = verify(shown.pdf, proof, ask=lambda digest: register(digest, shown.registered))
-    offline, alone = verify(shown.pdf, proof), verify(shown.pdf, None)
+    forged = result if isinstance(result, ForgedFile) else ForgedFile(result)
+    proof = forged.proof or letter.proof
+    at_portal = verify(forged.pdf, proof, lookup=lambda digest: register(digest, forged.registered))
+    offline, without_proof = verify(forged.pdf, proof), verify(forged.pdf, None)
     first = next((step for step in offline.steps if step.name in offline.failed), None)
-    promises = {
-        "refused at the portal": not at_portal.genuine
-        and (StepName.register in at_portal.failed or at_portal.finding.value == shown.registered),
-        "offline, as it is told": offline.genuine is (kind.told is DetectedBy.register),
-        "the step that sees it": (first and first.name) is kind.step,
-        "the reason": kind.says in (str(first.sentence) if first else ""),
-        "never genuine without a proof": not alone.genuine,
-        "the file betrays it, if it does": bool(alone.failed) is (kind.told is DetectedBy.file),
+    expectations = {
+        "rejected at the portal": not at_portal.genuine
+        and (StepName.register in at_portal.failed or at_portal.finding.value == forged.registered),
+        "expected offline verdict": offline.genuine is (kind.detected_by is DetectedBy.register),
+        "expected first failing step": (first and first.name) is kind.step,
+        "the reason": kind.message in (str(first.sentence) if first else ""),
+        "never genuine without a proof": not without_proof.genuine,
+        "detected from the file alone exactly if expected": bool(without_proof.failed)
+        is (kind.detected_by is DetectedBy.file),
     }
-    return [f"{letter.name}: {what}: {said(offline)}" for what, holds in promises.items() if not holds]
+    return [
+        f"{letter.name}: {name}: {describe_steps(offline)}"
+        for name, holds in expectations.items()
+        if not holds
+    ]
 
 
-def test_there_are_at_least_forty_kinds_and_five_letters():
+def test_forgery_corpus_has_at_least_sixty_kinds_and_five_letters():
     assert len(GROUPS) == 5
     assert len(KINDS) >= 60
     assert len({letter.pdf for letter in get_genuine_letters()}) == 5
@@ -114,47 +119,50 @@ def test_there_are_at_least_forty_kinds_and_five_letters():
 @pytest.mark.hostile
 @pytest.mark.parametrize("kind", KINDS.values(), ids=lambda kind: kind.name)
 def test_no_forgery_is_accepted(kind):
-    tried = get_genuine_letters() if SOAK else get_genuine_letters()[:1]
-    if not SOAK and kind.make(tried[0]) is None:
-        tried = get_genuine_letters()[2:3]
-    assert [wrong for letter in tried for wrong in wrong_with(kind, letter)] == []
+    letters = get_genuine_letters() if SOAK else get_genuine_letters()[:1]
+    if not SOAK and kind.make(letters[0]) is None:
+        letters = get_genuine_letters()[2:3]
+    assert any(kind.make(letter) is not None for letter in letters)
+    assert [failure for letter in letters for failure in list_failed_expectations(kind, letter)] == []
 
 
 @pytest.mark.parametrize("number", range(5))
 def test_every_genuine_letter_is_accepted(number):
     letter = get_genuine_letters()[number]
-    for one in letter.editions.values():
-        for ask in (register, None):
-            verdict = verify(one.pdf, letter.proof, ask=ask)
-            assert verdict.genuine, said(verdict)
-        alone = verify(one.pdf, None)
+    for issued in letter.editions.values():
+        for lookup in (register, None):
+            verdict = verify(issued.pdf, letter.proof, lookup=lookup)
+            assert verdict.genuine, describe_steps(verdict)
+        alone = verify(issued.pdf, None)
         assert (alone.finding, alone.failed) == (VerificationStatus.unknown, ())
 
 
 @pytest.mark.hostile
 @pytest.mark.slow
-def test_no_changed_byte_is_accepted():
-    """The certificate sees every one, without the log and without a look at the pages; so does the log alone."""
-    chance = random.Random(20261222)
+def test_random_byte_change_is_detected_by_both_the_seal_and_the_log():
+    """The seal detects each change without the log or a page comparison, and the log detects it independently."""
+    rng = random.Random(20261222)
     for number in range(CHANGES):
         letter = get_genuine_letters()[number % 5 if SOAK else 0]
-        place, bit = chance.randrange(len(letter.pdf)), 1 << chance.randrange(8)
-        changed = letter.pdf[:place] + bytes([letter.pdf[place] ^ bit]) + letter.pdf[place + 1 :]
+        offset, bit = rng.randrange(len(letter.pdf)), 1 << rng.randrange(8)
+        changed = letter.pdf[:offset] + bytes([letter.pdf[offset] ^ bit]) + letter.pdf[offset + 1 :]
         verdict = verify(changed, letter.proof, pages=lambda *_: b"")
         assert not verdict.genuine
         assert StepName.log in verdict.failed
-        seen = {StepName.signature, StepName.coverage} & set(verdict.failed)
-        assert seen, (letter.name, place, bit, said(verdict))
+        seal_failures = {StepName.signature, StepName.coverage} & set(verdict.failed)
+        assert seal_failures, (letter.name, offset, bit, describe_steps(verdict))
 
 
 @cache
-def listed():
-    """The rows of the list in docs/verifying.md: kind and what it takes to tell it."""
+def read_documented_forgeries():
+    """Return the table in docs/verifying.md as a mapping from forgery kind to what detects it."""
     part = DOCS.read_text(encoding="utf-8").partition("## What only the log or the register can detect")[2]
     return dict(re.findall(r"^\| ([^|]+?) \| (log|register) \|", part.partition("\n## ")[0], re.MULTILINE))
 
 
-def test_what_passes_offline_is_listed():
-    assert listed() == {
-        kind.name: kind.told.value for kind in KINDS.values() if kind.told is not DetectedBy.file
+def test_docs_list_every_forgery_that_only_the_log_or_register_detects():
+    assert read_documented_forgeries() == {
+        kind.name: kind.detected_by.value
+        for kind in KINDS.values()
+        if kind.detected_by is not DetectedBy.file
     }

@@ -1,6 +1,6 @@
-"""Files made to take time and memory: checking them ends soon, takes little, and holds up nobody meanwhile.
+"""Verifying a file built to exhaust time and memory stays within limits and does not block the caller's process.
 
-With ``RENSHO_SOAK=yes`` under the limits of every day, and the figures are printed (``-s``).
+With ``RENSHO_SOAK=yes``, the production limits apply. Use ``-s`` to see the measurements.
 """
 
 import json
@@ -36,7 +36,7 @@ print(json.dumps({
 
 
 def deep():
-    """2,000 pages, each a level below the one before, each with the same stream, which unpacks to 1 GB."""
+    """Return a PDF of 2,000 nested pages that share one stream, which decompresses to 1 GB."""
     zeros = zlib.compressobj(9, zlib.DEFLATED, -15)
     block = zeros.compress(bytes(1 << 24)) + zeros.flush(zlib.Z_FULL_FLUSH)  # the same for the next 16 MB
     check = ((1 << 30) % 65_521 << 16) + 1  # Adler-32 of so many zeros
@@ -55,20 +55,20 @@ def deep():
         )
         objects.append(b"<< /Type /Page /Parent %d 0 R /MediaBox [0 0 9 9] /Contents 2 0 R >>" % number)
     objects.append(b"<< /Type /Page /MediaBox [0 0 9 9] /Contents 2 0 R >>")
-    out, places = bytearray(b"%PDF-1.7\n"), []
-    for number, one in enumerate(objects, start=1):
-        places.append(len(out))
-        out += b"%d 0 obj\n%s\nendobj\n" % (number, one)
+    out, offsets = bytearray(b"%PDF-1.7\n"), []
+    for number, item in enumerate(objects, start=1):
+        offsets.append(len(out))
+        out += b"%d 0 obj\n%s\nendobj\n" % (number, item)
     start = len(out)
     out += b"xref\n0 %d\n0000000000 65535 f \n" % (len(objects) + 1) + b"".join(
-        b"%010d 00000 n \n" % one for one in places
+        b"%010d 00000 n \n" % item for item in offsets
     )
     out += b"trailer\n<< /Size %d /Root 1 0 R >>\nstartxref\n%d\n%%%%EOF\n" % (len(objects) + 1, start)
     return bytes(out)
 
 
 def laborious():
-    """Signed, and its record is in order: only making the letter again, of 600,000 works, shows that it is none."""
+    """Return a sealed PDF with a valid record. Only rendering its huge schedule reveals the forgery."""
     rows = 600_000 if SOAK else 120_000
     line = b",Somebody Inc.,,Title,,Title,film,2020,\r\n"
     schedule = (
@@ -92,12 +92,12 @@ def folder(tmp_path_factory):
 @pytest.mark.hostile("what reads strangers' files")
 @pytest.mark.asvs("5.2.1", "15.2.2")
 @pytest.mark.parametrize("name", ["deep", "laborious"])
-def test_it_takes_no_more_than_is_allowed(folder, name):
+def test_verifying_a_hostile_pdf_stays_within_cpu_and_memory_limits(folder, name):
     command = [sys.executable, "-c", MEASURE, folder / name, folder / "seal.pem", json.dumps(LIMITS)]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
-    found = json.loads(done.stdout)
-    print(name, (folder / name).stat().st_size, "bytes:", found)
-    assert not found["genuine"]
-    assert found["processor"] <= LIMITS.get("seconds", 20) + 2
-    assert found["megabytes"] <= LIMITS.get("megabytes", 512)
-    assert found["own"] < 1  # whoever asked only waits, and answers others
+    process = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
+    usage = json.loads(process.stdout)
+    print(name, (folder / name).stat().st_size, "bytes:", usage)
+    assert not usage["genuine"]
+    assert usage["processor"] <= LIMITS.get("seconds", 20) + 2
+    assert usage["megabytes"] <= LIMITS.get("megabytes", 512)
+    assert usage["own"] < 1  # the calling process only waits, so it can serve other requests

@@ -1,4 +1,4 @@
-"""Seal and log get new keys; a letter from before is checked as it was, here and by whoever is offline."""
+"""After the seal and log keys are rotated, an earlier letter still verifies at the portal and offline."""
 
 from dataclasses import replace
 
@@ -16,8 +16,7 @@ from tests.letters.seal_examples import get_test_sealer
 from tests.letters.world import open_test_installation
 
 
-def test_a_letter_names_the_key_that_signs_its_entry(lite, tmp_path):
-    """Its number was taken under a key that is gone when it is sealed."""
+def test_letter_verifies_if_the_log_key_is_rotated_between_reserving_and_sealing(lite, tmp_path):
     old = replace(open_test_installation(tmp_path / "house"), sealer=get_test_sealer())
     lite.open("2/3")
     lite.carry(0, 1)
@@ -31,11 +30,11 @@ def test_a_letter_names_the_key_that_signs_its_entry(lite, tmp_path):
     db.run(log.sign_checkpoint, lite.staff, key=new.log_key)
     path = tmp_path / "letter.pdf"
     path.write_bytes(new.files.get(db.read(service.get_issue, lite.staff, issued.id).editions[0].file_digest))
-    here = verification.check_file(path, house=new)
-    assert {one.outcome for one in here.verdict.steps} == {StepOutcome.passed}, list(here.lines("en"))
+    online = verification.check_file(path, house=new)
+    assert {step.outcome for step in online.verdict.steps} == {StepOutcome.passed}, list(online.lines("en"))
 
 
-def test_an_old_letter_stays_good_under_new_keys(lite, tmp_path):
+def test_old_letter_verifies_online_and_offline_after_key_rotation(lite, tmp_path):
     old = replace(open_test_installation(tmp_path / "house"), sealer=get_test_sealer())
     lite.open("2/3")
     lite.carry(0, 1)
@@ -58,15 +57,17 @@ def test_an_old_letter_stays_good_under_new_keys(lite, tmp_path):
     issue = db.read(service.get_issue, lite.staff, issued.id)
     path = tmp_path / "letter.pdf"
     path.write_bytes(new.files.get(issue.editions[0].file_digest))
-    here = verification.check_file(path, house=new)
-    assert {one.outcome for one in here.verdict.steps} == {StepOutcome.passed}, list(here.lines("en"))
+    online = verification.check_file(path, house=new)
+    assert {step.outcome for step in online.verdict.steps} == {StepOutcome.passed}, list(online.lines("en"))
 
     files = db.read(lambda s, _a: tasks._collect_verification_files(s, issue, new), lite.staff)
-    given = {name.partition("/")[2]: read().decode() for name, read in files.items()}
-    assert given["log.vkey"].strip() == old.log_key.vkey
-    verify_checkpoint(given["checkpoint.txt"], Verifier.parse(given["log.now.vkey"].strip()))
+    texts = {name.partition("/")[2]: read().decode() for name, read in files.items()}
+    assert texts["log.vkey"].strip() == old.log_key.vkey
+    verify_checkpoint(texts["checkpoint.txt"], Verifier.parse(texts["log.now.vkey"].strip()))
     offline = verify_bytes(
-        path.read_bytes(), certificate_pem=given["seal.pem"], log_vkey=given["log.vkey"],
-        proof_text=given["letter.tlog-proof"],
-    )  # fmt: skip
-    assert offline.genuine, [str(one.sentence) for one in offline.steps]
+        path.read_bytes(),
+        certificate_pem=texts["seal.pem"],
+        log_vkey=texts["log.vkey"],
+        proof_text=texts["letter.tlog-proof"],
+    )
+    assert offline.genuine, [str(step.sentence) for step in offline.steps]

@@ -1,4 +1,4 @@
-"""A check that cannot finish says so, and says nothing for or against the file."""
+"""A verification that cannot finish is reported as not checked, neither genuine nor altered."""
 
 import errno
 import json
@@ -17,7 +17,12 @@ from portal.rehearsal import output
 from portal.rehearsal.edition_verifier import EditionVerifier
 from tests.cli.runner import run_command
 from tests.letters.register.test_superseding import issued
-from tests.letters.verification.test_verifier import in_child, make_sealed_letter, register_of, verify
+from tests.letters.verification.test_verifier import (
+    make_sealed_letter,
+    register_of,
+    verify,
+    verify_in_sandbox,
+)
 from tests.letters.world import open_test_installation
 from tests.upgrade.client import Browser
 
@@ -52,10 +57,12 @@ def assert_not_checked(verdict):
 def test_a_dead_subprocess_gives_no_verdict(file, monkeypatch, error, registered):
     data, projection, _, proof = make_sealed_letter()
     monkeypatch.setattr(subprocess, "run", partial(fail, error))
-    assert_not_checked(in_child(file, proof, register=register_of(data if registered else b"", projection)))
+    assert_not_checked(
+        verify_in_sandbox(file, proof, register=register_of(data if registered else b"", projection))
+    )
 
 
-def test_a_failure_of_the_machine_while_rendering_is_no_alteration():
+def test_system_error_while_rendering_is_not_reported_as_an_alteration():
     data, _, _, proof = make_sealed_letter()
     wrapped = ValueError()
     wrapped.__cause__ = MemoryError()
@@ -65,25 +72,25 @@ def test_a_failure_of_the_machine_while_rendering_is_no_alteration():
         assert verify(data, proof, render=partial(fail, error)).finding is VerificationStatus.altered
 
 
-def test_running_out_of_memory_while_parsing_is_no_alteration(monkeypatch):
+def test_memory_error_while_parsing_is_not_reported_as_an_alteration(monkeypatch):
     data, _, _, proof = make_sealed_letter()
     monkeypatch.setattr(pdf_reader, "PdfFileReader", partial(fail, MemoryError()))
     assert_not_checked(verify(data, proof))
 
 
 @pytest.mark.usefixtures("killed")
-def test_the_command_has_its_own_exit_status(file):
+def test_verify_command_exits_with_3_if_the_file_could_not_be_checked(file):
     result = run_command(file.parent, "verify", "--offline", "--json", file)
     answer = json.loads(result.stdout)
     assert (result.returncode, answer["finding"], answer["genuine"]) == (3, "not_checked", False)
 
 
-def test_a_receipt_that_could_not_be_checked_has_that_status_too(file, monkeypatch):
+def test_verify_receipt_command_exits_with_3_if_the_file_could_not_be_checked(file, monkeypatch):
     monkeypatch.setattr(pdf_reader, "PdfFileReader", partial(fail, MemoryError()))
     assert run_command(file.parent, "verify-receipt", file).returncode == 3
 
 
-def test_the_page_neither_accuses_nor_confirms(app, monkeypatch):
+def test_verify_page_gives_no_verdict_if_the_file_could_not_be_checked(app, monkeypatch):
     monkeypatch.setattr(subprocess, "run", partial(fail, KILLED))
     page = Browser(app).open_page("/verify").submit_form(file=(BytesIO(b"%PDF-1.7"), "letter.pdf")).text
     result = page.partition("Result")[2].partition("Verify a file")[0]
@@ -95,7 +102,7 @@ def test_the_page_neither_accuses_nor_confirms(app, monkeypatch):
     ] == []
 
 
-def test_only_an_upload_is_cut_short_on_a_busy_machine(file, monkeypatch, app):
+def test_upload_check_has_a_short_timeout_and_offline_check_a_long_one(file, monkeypatch, app):
     waits = []
     monkeypatch.setattr(subprocess, "run", lambda *_, timeout, **__: waits.append(timeout) or fail(KILLED))
     service.check_file_offline(file, certificate=None, vkey=None, proof=None)
@@ -105,20 +112,22 @@ def test_only_an_upload_is_cut_short_on_a_busy_machine(file, monkeypatch, app):
 
 
 def test_a_registered_file_is_retried_with_generous_limits(database, lite, tmp_path, monkeypatch):
-    house, given = open_test_installation(tmp_path / "house"), []
+    house, limits = open_test_installation(tmp_path / "house"), []
     (tmp_path / "letter").write_bytes(house.files.get(issued(lite, house, 1).editions[0].file_digest))
     unfinished = Verdict(VerificationStatus.not_checked, ())
     monkeypatch.setattr(
-        service, "verify_in_subprocess", lambda _path, **how: given.append(how["seconds"]) or unfinished
+        service,
+        "verify_in_subprocess",
+        lambda _path, **options: limits.append(options["seconds"]) or unfinished,
     )
     assert service.check_file(tmp_path / "letter", house=house).entry is None
-    assert given == [20, GENEROUS_LIMITS.seconds]
+    assert limits == [20, GENEROUS_LIMITS.seconds]
 
 
 def test_a_rehearsal_checks_its_output_without_the_short_limits(tmp_path, monkeypatch):
     requests = []
     monkeypatch.setattr(
-        subprocess, "run", lambda *_, **how: requests.append(json.loads(how["input"])) or fail(KILLED)
+        subprocess, "run", lambda *_, **options: requests.append(json.loads(options["input"])) or fail(KILLED)
     )
     files, report = dict.fromkeys(output.list_output_names(), b"{}"), MagicMock()
     with EditionVerifier() as verifier, verifier.verify(report, files, tmp_path / "copies"):
@@ -135,7 +144,7 @@ def test_a_sandbox_that_died_while_waiting_gives_no_verdict(file):
     assert not result.verdict.finished
 
 
-def test_an_unused_sandbox_is_ended():
+def test_unused_sandbox_is_killed_on_exit():
     with start_sandbox() as sandbox:
         pass
     assert sandbox.returncode == -9

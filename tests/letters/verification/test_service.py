@@ -1,4 +1,4 @@
-"""What checking a file may cost."""
+"""Query and time budgets for verifying a file."""
 
 import sqlalchemy as sa
 
@@ -8,19 +8,23 @@ from tests.letters.register.test_superseding import issued
 from tests.letters.world import open_test_installation
 
 
-def test_a_letter_takes_five_queries_and_another_file_less_time(database, lite, tmp_path, monkeypatch):
-    house, asked, given = open_test_installation(tmp_path / "house"), [], []
+def test_verification_uses_at_most_five_queries_and_less_time_for_unknown_files(
+    database, lite, tmp_path, monkeypatch
+):
+    house, statements, time_limits = open_test_installation(tmp_path / "house"), [], []
     data = house.files.get(issued(lite, house, 1).editions[0].file_digest)
-    sa.event.listen(database.read, "before_cursor_execute", lambda *call: asked.append(call[2]))
+    sa.event.listen(database.read, "before_cursor_execute", lambda *call: statements.append(call[2]))
     assert verification.check_upload(data, house=house).genuine
-    assert 0 < sum(one.startswith("SELECT") for one in asked) <= 5
+    assert 0 < sum(statement.startswith("SELECT") for statement in statements) <= 5
 
     monkeypatch.setattr(
         verification,
         "verify_in_subprocess",
-        lambda _path, **how: given.append(how["seconds"]) or Verdict(VerificationStatus.unknown, ()),
+        lambda _path, **options: (
+            time_limits.append(options["seconds"]) or Verdict(VerificationStatus.unknown, ())
+        ),
     )
     (tmp_path / "letter").write_bytes(data)
     verification.check_file(tmp_path / "letter", house=house)
     verification.check_upload(data + b" ", house=house)
-    assert given == [20, 8]
+    assert time_limits == [20, 8]

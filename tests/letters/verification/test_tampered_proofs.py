@@ -1,4 +1,4 @@
-"""The proof of a letter, changed in ten thousand ways: none leads from the letter to its log any more."""
+"""None of up to 10,000 tampered versions of a letter's log proof is accepted."""
 
 from itertools import islice
 from random import Random
@@ -25,22 +25,23 @@ COUNT = 10_000 if SOAK else 1_000
 
 @pytest.mark.hostile
 @pytest.mark.slow
-def test_a_changed_proof_proves_nothing():
+def test_tampered_log_proof_is_rejected():
     data, projection, schedule, _ = make_sealed_letter()
     entry = make_log_entry(data, projection, schedule)
     proof, other, *_ = make_log_proofs([entry, *(b'{"v":1,"n":%d}' % number for number in range(12))])
-    case = steps._VerificationContext(
+    context = steps._VerificationContext(
         data,
         digest_bytes(data),
         PinnedCertificate.parse(get_test_sealer().pem()),
         render_stub_pdf,
         find_signatures(data),
     )
-    steps._load_embedded_files(case)
+    steps._load_embedded_files(context)
 
-    def holds(text):
-        return steps._check_log_proof(case, LOG.verifier.vkey, text).outcome is StepOutcome.passed
+    def is_accepted(text):
+        return steps._check_log_proof(context, LOG.verifier.vkey, text).outcome is StepOutcome.passed
 
-    assert holds(proof)
-    some = list(islice(generate_tampered_proofs(proof, other, Random(10)), COUNT))
-    assert [text for text in some if holds(text)] == []
+    assert is_accepted(proof)
+    tampered = list(islice(generate_tampered_proofs(proof, other, Random(10)), COUNT))
+    assert len(tampered) == COUNT
+    assert [text for text in tampered if is_accepted(text)] == []

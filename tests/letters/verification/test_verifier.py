@@ -1,4 +1,4 @@
-"""Genuine letters are accepted; everything else is refused, and the step that saw it is named."""
+"""Genuine letters are accepted. Anything else is rejected, and the verdict names the step that failed."""
 
 import io
 import json
@@ -39,7 +39,7 @@ from tests.letters.seal_examples import (
 )
 
 S = StepName
-STAND_IN = "tests.letters.seal_examples:render_stub_pdf"
+STUB_RENDERER = "tests.letters.seal_examples:render_stub_pdf"
 
 
 def verify(
@@ -60,13 +60,17 @@ def outcomes(verdict):
 
 
 @pytest.mark.parametrize("edition", EditionKind)
-def test_a_genuine_letter_offline(edition):
+def test_genuine_letter_verifies_offline_and_reports_its_facts(edition):
     data, projection, _, proof = make_sealed_letter(edition)
     verdict = verify(data, proof)
     assert outcomes(verdict) == {
-        "register": "not_possible", "signature": "passed", "coverage": "passed", "docmdp": "passed",
-        "record": "passed", "log": "passed",
-    }  # fmt: skip
+        "register": "not_possible",
+        "signature": "passed",
+        "coverage": "passed",
+        "docmdp": "passed",
+        "record": "passed",
+        "log": "passed",
+    }
     assert verdict.genuine
     facts = verdict.facts
     assert facts["sha256"] == digest_bytes(data)
@@ -78,60 +82,60 @@ def test_a_genuine_letter_offline(edition):
     assert (facts["log_index"], facts["log_size"], facts["log_origin"]) == (1, 3, LOG.name)
 
 
-def test_every_step_has_a_title():
+def test_every_verification_step_has_a_distinct_title():
     assert len({str(get_step_title(name)) for name in StepName}) == 6
 
 
 # --- changed bytes --------------------------------------------------------------------------------
 
 
-def test_what_a_forgery_says_of_itself_is_no_fact():
+def test_reference_of_an_altered_file_is_reported_only_as_claimed():
     verdict = verify(make_sealed_letter()[0] + b"\n")
     assert "reference" not in verdict.facts
     assert verdict.facts["claimed"]["reference"] == "FCA-2026-0001"
 
 
-def places_to_change(data, count):
-    """Random places, and the ends of everything."""
-    chosen = random.Random(20261121)
-    return [0, 5, len(data) - 1, len(data) - 2, *(chosen.randrange(len(data)) for _ in range(count))]
+def sample_offsets(data, count):
+    """Return random byte offsets, plus offsets at both ends of the file."""
+    rng = random.Random(20261121)
+    return [0, 5, len(data) - 1, len(data) - 2, *(rng.randrange(len(data)) for _ in range(count))]
 
 
 @pytest.mark.parametrize("proof", [True, False], ids=["with proof", "without proof"])
-def test_one_byte_changed_anywhere_is_refused(proof):
+def test_letter_with_any_byte_changed_fails_verification(proof):
     data, _, _, text = make_sealed_letter()
-    for place in places_to_change(data, 200):
+    for offset in sample_offsets(data, 200):
         changed = bytearray(data)
-        changed[place] ^= 1 << random.Random(place).randrange(8)
+        changed[offset] ^= 1 << random.Random(offset).randrange(8)
         verdict = verify(bytes(changed), text if proof else "")
         assert not verdict.genuine
-        # The signature, its form, or what it covers sees it without any register or log.
-        seen = {S.signature, S.coverage} & set(verdict.failed)
-        assert seen, (place, [(step.name, str(step.sentence)) for step in verdict.steps])
+        # The signature or coverage step detects the change without the register or the log.
+        seal_failures = {S.signature, S.coverage} & set(verdict.failed)
+        assert seal_failures, (offset, [(step.name, str(step.sentence)) for step in verdict.steps])
         assert (S.log in verdict.failed) is proof
 
 
 @pytest.mark.parametrize("extra", [b"\n", b"x", b"%%EOF\n", b"\x00" * 2000, b"1 0 obj\n<<>>\nendobj\n"])
-def test_appended_bytes_are_refused(extra):
+def test_letter_with_appended_bytes_fails_verification(extra):
     verdict = verify(make_sealed_letter()[0] + extra)
     assert verdict.finding is VerificationStatus.altered
     assert {S.coverage, S.log} <= set(verdict.failed)
 
 
 @pytest.mark.parametrize("left", [1, 10, 600, 3000, -100])
-def test_truncated_files_are_refused(left):
+def test_truncated_letter_fails_verification(left):
     data = make_sealed_letter()[0]
     verdict = verify(data[:-left])
     assert not verdict.genuine
     assert verdict.failed
 
 
-def test_bytes_put_in_front_are_refused():
+def test_letter_with_prepended_bytes_fails_the_signature_step():
     verdict = verify(b"\n" + make_sealed_letter()[0])
     assert S.signature in verdict.failed
 
 
-def test_cut_back_to_the_unsealed_letter():
+def test_letter_with_its_seal_removed_is_reported_as_altered():
     _, projection, schedule, _ = make_sealed_letter()
     verdict = verify(render_stub_pdf(projection, schedule))
     assert verdict.failed[0] is S.signature
@@ -152,15 +156,15 @@ def overlay(writer):
     writer.add_stream_to_page(0, writer.add_object(stream))
 
 
-def info(writer):
+def replace_info(writer):
     writer.set_info(
         writer.add_object(generic.DictionaryObject({generic.pdf_name("/Title"): generic.pdf_string("x")}))
     )
 
 
-@pytest.mark.parametrize("change", [overlay, info])
-def test_an_update_after_the_seal_is_refused(change):
-    """What other software calls valid: the signed part is untouched, the page is painted over."""
+@pytest.mark.parametrize("change", [overlay, replace_info])
+def test_incremental_update_after_the_seal_fails_verification(change):
+    """Other software reports this as valid: the signed bytes are intact, but the page is painted over."""
     verdict = verify(append_update(make_sealed_letter()[0], change))
     assert {S.coverage, S.record, S.log} <= set(verdict.failed)
     assert S.signature not in verdict.failed
@@ -169,7 +173,7 @@ def test_an_update_after_the_seal_is_refused(change):
 # --- other signatures -----------------------------------------------------------------------------
 
 
-def test_sealed_with_another_key():
+def test_letter_sealed_with_another_key_is_reported_as_altered():
     _, projection, schedule, _ = make_sealed_letter()
     forged = seal_pdf(
         render_stub_pdf(projection, schedule), get_test_sealer("forger"), reason="Issued", at=AT
@@ -180,7 +184,7 @@ def test_sealed_with_another_key():
     assert verdict.finding is VerificationStatus.altered
 
 
-def test_with_the_forgers_certificate_the_record_does_not_fit():
+def test_trusting_the_forgers_certificate_still_fails_the_record_and_log_steps():
     _, projection, schedule, _ = make_sealed_letter()
     forged = seal_pdf(
         render_stub_pdf(projection, schedule), get_test_sealer("forger"), reason="Issued", at=AT
@@ -188,7 +192,7 @@ def test_with_the_forgers_certificate_the_record_does_not_fit():
     assert verify(forged, certificate=get_test_sealer("forger").pem()).failed == (S.record, S.log)
 
 
-def test_sealed_again_with_the_same_key_is_not_the_one_issued():
+def test_letter_resealed_with_the_same_key_fails_the_log_step():
     _, projection, schedule, _ = make_sealed_letter()
     again = seal_pdf(
         render_stub_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT.replace(day=22)
@@ -198,19 +202,21 @@ def test_sealed_again_with_the_same_key_is_not_the_one_issued():
     assert "does not match the issued file" in str(verdict.step(S.log).sentence)
 
 
-def approval(data, who, field="Second"):
-    """A signature as other software makes it: no certification, changes allowed."""
-    signer = PdfSigner(PdfSignatureMetadata(field_name=field), who.signer, new_field_spec=SigFieldSpec(field))
+def add_approval_signature(data, sealer, field="Second"):
+    """Add an approval signature, as other software does: no certification, and changes allowed."""
+    signer = PdfSigner(
+        PdfSignatureMetadata(field_name=field), sealer.signer, new_field_spec=SigFieldSpec(field)
+    )
     output = io.BytesIO()
     signer.sign_pdf(IncrementalPdfFileWriter(io.BytesIO(data)), output=output)
     return output.getvalue()
 
 
-def test_two_signatures_are_refused():
+def test_file_with_two_signatures_fails_verification():
     _, projection, schedule, _ = make_sealed_letter()
-    once = approval(render_stub_pdf(projection, schedule), get_test_sealer("forger"), "First")
+    once = add_approval_signature(render_stub_pdf(projection, schedule), get_test_sealer("forger"), "First")
     for twice in (
-        approval(once, get_test_sealer()),
+        add_approval_signature(once, get_test_sealer()),
         once + make_sealed_letter()[0],
         make_sealed_letter()[0] + once,
     ):
@@ -220,19 +226,23 @@ def test_two_signatures_are_refused():
         assert verdict.step(S.coverage).outcome is StepOutcome.not_possible
 
 
-def test_a_signature_that_allows_changes_is_refused():
+def test_signature_without_certification_fails_the_docmdp_step():
     _, projection, schedule, _ = make_sealed_letter()
-    data = approval(render_stub_pdf(projection, schedule), get_test_sealer())
+    data = add_approval_signature(render_stub_pdf(projection, schedule), get_test_sealer())
     verdict = verify(data, make_log_proof(make_log_entry(data, projection, schedule)))
     assert S.docmdp in verdict.failed
     assert not verdict.genuine
 
 
-def certified(pdf, *, permissions=MDPPerm.NO_CHANGES, before_signing=lambda _writer: None):
-    """The association's own key, used otherwise than the portal uses it."""
+def certify(pdf, *, permissions=MDPPerm.NO_CHANGES, before_signing=lambda _writer: None):
+    """Certify with the association's key, but with options that the portal does not use."""
     metadata = PdfSignatureMetadata(
-        field_name="Seal", certify=True, docmdp_permissions=permissions, subfilter=SigSeedSubFilter.PADES, md_algorithm="sha256"
-    )  # fmt: skip
+        field_name="Seal",
+        certify=True,
+        docmdp_permissions=permissions,
+        subfilter=SigSeedSubFilter.PADES,
+        md_algorithm="sha256",
+    )
     signer = PdfSigner(metadata, get_test_sealer().signer, new_field_spec=SigFieldSpec("Seal"))
     writer = IncrementalPdfFileWriter(io.BytesIO(pdf))
     writer._update_meta = lambda: None
@@ -242,41 +252,44 @@ def certified(pdf, *, permissions=MDPPerm.NO_CHANGES, before_signing=lambda _wri
     return output.getvalue()
 
 
-def test_a_certification_that_allows_filling_in_is_refused():
+def test_certification_allowing_forms_or_annotations_fails_the_docmdp_step():
     projection, schedule = make_example_projection()
     for permissions, failed in (
         (MDPPerm.NO_CHANGES, ()),
         (MDPPerm.FILL_FORMS, (S.docmdp,)),
         (MDPPerm.ANNOTATE, (S.docmdp,)),
     ):
-        data = certified(render_stub_pdf(projection, schedule), permissions=permissions)
+        data = certify(render_stub_pdf(projection, schedule), permissions=permissions)
         assert verify(data, make_log_proof(make_log_entry(data, projection, schedule))).failed == failed
 
 
-def note_on_the_page(writer):
+def add_annotation(writer):
     annotation = generic.DictionaryObject(
-        {generic.pdf_name("/Type"): generic.pdf_name("/Annot"), generic.pdf_name("/Subtype"): generic.pdf_name("/FreeText"),
-         generic.pdf_name("/Contents"): generic.pdf_string("We withdraw.")}
-    )  # fmt: skip
+        {
+            generic.pdf_name("/Type"): generic.pdf_name("/Annot"),
+            generic.pdf_name("/Subtype"): generic.pdf_name("/FreeText"),
+            generic.pdf_name("/Contents"): generic.pdf_string("We withdraw."),
+        }
+    )
     writer.register_annotation(writer.root["/Pages"]["/Kids"].raw_get(0), writer.add_object(annotation))
 
 
-def other_pages(writer):
+def change_page_mode(writer):
     writer.root["/PageMode"] = generic.pdf_name("/FullScreen")
     writer.update_root()
 
 
-@pytest.mark.parametrize("change", [overlay, note_on_the_page, other_pages, info])
-def test_a_seal_whose_own_update_changes_the_letter_is_refused(change):
-    """Covered by the signature, forbidden by nothing, of the right key, and logged: the pages decide."""
+@pytest.mark.parametrize("change", [overlay, add_annotation, change_page_mode, replace_info])
+def test_content_changed_in_the_seals_own_update_fails_the_record_step(change):
+    """The change is signed with the right key, permitted and logged. Only the page comparison detects it."""
     projection, schedule = make_example_projection()
-    data = certified(render_stub_pdf(projection, schedule), before_signing=change)
+    data = certify(render_stub_pdf(projection, schedule), before_signing=change)
     verdict = verify(data, make_log_proof(make_log_entry(data, projection, schedule)))
     assert verdict.failed == (S.record,), [str(step.sentence) for step in verdict.steps]
     assert "altered during sealing" in str(verdict.step(S.record).sentence)
 
 
-def test_a_signed_stranger_is_unknown():
+def test_unrelated_signed_pdf_is_reported_as_unknown():
     from reportlab.pdfgen.canvas import Canvas
 
     output = io.BytesIO()
@@ -289,7 +302,7 @@ def test_a_signed_stranger_is_unknown():
 
 
 @pytest.mark.parametrize("data", [b"", b"x", b"%PDF-1.7\n", b"\x00" * 5000, b"PK\x03\x04" + b"\xff" * 100])
-def test_what_is_no_pdf_is_unknown(data):
+def test_non_pdf_file_is_reported_as_unknown(data):
     verdict = verify(data)
     assert verdict.finding is VerificationStatus.unknown
     assert S.signature in verdict.failed
@@ -298,13 +311,13 @@ def test_what_is_no_pdf_is_unknown(data):
 # --- the record -----------------------------------------------------------------------------------
 
 
-def sealed_with(projection, schedule, pdf):
+def seal_and_verify(projection, schedule, pdf):
     data = seal_pdf(pdf, get_test_sealer(), reason="Issued", at=AT)
     return verify(data, make_log_proof(make_log_entry(data, projection, schedule)))
 
 
-def test_pages_of_one_edition_with_the_record_of_the_other_are_refused():
-    """Somebody with the key prints other names than the embedded record, which is the logged one, has."""
+def test_pages_that_differ_from_the_embedded_record_fail_the_record_step():
+    """Someone with the key prints names that differ from the embedded, logged record."""
     printed, embedded = (
         make_example_projection(EditionKind.addressee),
         make_example_projection(EditionKind.public),
@@ -315,7 +328,7 @@ def test_pages_of_one_edition_with_the_record_of_the_other_are_refused():
     assert "pages do not match" in str(verdict.step(S.record).sentence)
 
 
-def test_an_embedded_record_that_was_not_logged_is_refused():
+def test_embedded_record_that_was_not_logged_fails_the_log_step():
     logged, other = make_example_projection(), make_example_projection(date="2026-11-22")
     data = seal_pdf(render_stub_pdf(*other), get_test_sealer(), reason="Issued", at=AT)
     verdict = verify(data, make_log_proof(make_log_entry(data, *logged)))
@@ -323,27 +336,27 @@ def test_an_embedded_record_that_was_not_logged_is_refused():
     assert "does not match the embedded record" in str(verdict.step(S.log).sentence)
 
 
-def test_a_seal_that_paints_over_the_page_is_refused():
-    """A change inside the sealed update: covered by the signature, and still not the letter."""
+def test_content_changed_before_sealing_fails_the_record_step():
+    """The signature covers the change, but the pages no longer match the record."""
     projection, schedule = make_example_projection()
-    for change in (overlay, info):
+    for change in (overlay, replace_info):
         changed = append_update(render_stub_pdf(projection, schedule), change)
-        assert sealed_with(projection, schedule, changed).failed == (S.record,)
+        assert seal_and_verify(projection, schedule, changed).failed == (S.record,)
 
 
-def test_one_compressed_by_another_zlib_is_the_same_document(monkeypatch):
+def test_page_comparison_ignores_differences_in_zlib_compression(monkeypatch):
     projection, schedule = make_example_projection()
     compress = zlib.compress
     with monkeypatch.context() as patched:
         patched.setattr(zlib, "compress", lambda data, *_: compress(data, 1))
         pdf = render_stub_pdf(projection, schedule)
     assert pdf != render_stub_pdf(projection, schedule)
-    assert sealed_with(projection, schedule, pdf).genuine
+    assert seal_and_verify(projection, schedule, pdf).genuine
     with monkeypatch.context() as patched:
         patched.setattr(zlib, "compress", lambda data, *_: compress(data, 1))
         other = projection | {"sections": {"en": [{"heading": "Facts?"}]}}
         pdf = render_stub_pdf(other, schedule, embed=(projection, schedule))
-    assert sealed_with(projection, schedule, pdf).failed == (S.record,)
+    assert seal_and_verify(projection, schedule, pdf).failed == (S.record,)
 
 
 @pytest.mark.parametrize(
@@ -360,14 +373,14 @@ def test_one_compressed_by_another_zlib_is_the_same_document(monkeypatch):
         ({"seal": None}, "cannot be read"),
     ],
 )
-def test_bad_records_are_refused(change, message):
+def test_invalid_embedded_record_fails_the_record_step(change, message):
     projection, schedule = make_example_projection()
-    verdict = sealed_with(projection | change, schedule, render_stub_pdf(projection | change, schedule))
+    verdict = seal_and_verify(projection | change, schedule, render_stub_pdf(projection | change, schedule))
     assert verdict.failed[0] is S.record
     assert message in str(verdict.step(S.record).sentence)
 
 
-def test_a_record_that_breaks_the_layout_is_refused():
+def test_rendering_error_is_reported_in_the_record_step():
     data = make_sealed_letter()[0]
 
     def breaks(*_):
@@ -379,29 +392,23 @@ def test_a_record_that_breaks_the_layout_is_refused():
 # --- the log --------------------------------------------------------------------------------------
 
 
-@dataclass
-class Case:
-    entry: dict
-    message: str
-
-
-def test_entries_about_something_else_are_refused():
+def test_log_entry_that_does_not_match_the_letter_fails_the_log_step():
     data, projection, schedule, _ = make_sealed_letter()
     good = json.loads(make_log_entry(data, projection, schedule))["payload"]
-    one = good["editions"]["addressee"]
+    edition = good["editions"]["addressee"]
     cases = [
         ({"kind": "letters:letter:reserved"}, "not for an issued letter"),
         ({"payload": good | {"editions": {}}}, "does not match the issued file"),
         ({"payload": good | {"reference": "FCA-2026-0002"}}, "does not match the embedded record"),
         ({"payload": good | {"commitment": "sha256:0"}}, "does not match the embedded record"),
         ({"payload": good | {"rehearsal": True}}, "does not match the embedded record"),
-        ({"payload": good | {"editions": {"public": one}}}, "does not match the embedded record"),
+        ({"payload": good | {"editions": {"public": edition}}}, "does not match the embedded record"),
         (
-            {"payload": good | {"editions": {"addressee": one | {"projection": "sha256:0"}}}},
+            {"payload": good | {"editions": {"addressee": edition | {"projection": "sha256:0"}}}},
             "does not match the embedded record",
         ),
         (
-            {"payload": good | {"editions": {"addressee": one | {"schedule": "sha256:0"}}}},
+            {"payload": good | {"editions": {"addressee": edition | {"schedule": "sha256:0"}}}},
             "does not match the embedded record",
         ),
         ({"payload": []}, "cannot be read"),
@@ -412,7 +419,7 @@ def test_entries_about_something_else_are_refused():
         assert message in str(verdict.step(S.log).sentence)
 
 
-def test_another_log_is_refused():
+def test_proof_from_another_log_fails_the_log_step():
     data, projection, schedule, _ = make_sealed_letter()
     other = Signer(LOG.name, b"\x09" * 32)
     proof = make_log_proof(make_log_entry(data, projection, schedule), other)
@@ -421,7 +428,7 @@ def test_another_log_is_refused():
     assert "different log" in str(verdict.step(S.log).sentence)
 
 
-def test_a_proof_without_its_entry_is_refused():
+def test_proof_without_its_log_entry_is_rejected():
     data, _, _, proof = make_sealed_letter()
     without = "\n".join(line for line in proof.split("\n") if not line.startswith("extra "))
     assert "does not include the log entry" in str(verify(data, without).step(S.log).sentence)
@@ -436,7 +443,7 @@ def test_a_proof_without_its_entry_is_refused():
         ({"certificate": "junk"}, "signature"),
     ],
 )
-def test_what_was_not_given_is_said_and_the_answer_is_no(given, missing):
+def test_missing_proof_key_or_certificate_gives_an_unknown_verdict(given, missing):
     data, _, _, proof = make_sealed_letter()
     verdict = verify(data, **({"proof": proof} | given))
     assert outcomes(verdict)[missing] == "not_possible"
@@ -447,8 +454,8 @@ def test_what_was_not_given_is_said_and_the_answer_is_no(given, missing):
 # --- the real layout ------------------------------------------------------------------------------
 
 
-def test_the_real_letter(tmp_path, monkeypatch):
-    """With the letter's own layout, also where another zlib compressed it, and in the child's limits."""
+def test_letter_with_the_real_layout_verifies_in_process_and_in_the_sandbox(tmp_path, monkeypatch):
+    """Also covers a different zlib compression and the sandbox's resource limits."""
     from portal.letters.pdf.letter import render_letter_pdf
 
     projection, schedule = make_example_projection()
@@ -491,8 +498,8 @@ class Registered:
 
 
 def register_of(data, projection, state="published", reason=None):
-    found = Registered(projection["reference"], projection["edition"], state, reason, projection)
-    return lambda digest: found if digest == digest_bytes(data) else None
+    entry = Registered(projection["reference"], projection["edition"], state, reason, projection)
+    return lambda digest: entry if digest == digest_bytes(data) else None
 
 
 @pytest.mark.parametrize(
@@ -504,7 +511,7 @@ def register_of(data, projection, state="published", reason=None):
         ("withdrawn", "withdrawn"),
     ],
 )
-def test_the_register_answers_alone(state, finding):
+def test_register_lookup_reports_the_letters_state_and_reason(state, finding):
     data, projection, _, proof = make_sealed_letter()
     register = register_of(data, projection, state, "Because.")
     for verdict in (check_register(digest_bytes(data), register), verify(data, proof, register=register)):
@@ -515,7 +522,7 @@ def test_the_register_answers_alone(state, finding):
     assert check_register(digest_bytes(data + b"x"), register) is None
 
 
-def test_a_letter_with_a_good_seal_that_was_never_registered():
+def test_validly_sealed_but_unregistered_letter_is_reported_as_altered():
     data, projection, schedule, _ = make_sealed_letter()
     again = seal_pdf(render_stub_pdf(projection, schedule), get_test_sealer(), reason="Issued", at=AT)
     proof = make_log_proof(make_log_entry(again, projection, schedule))
@@ -524,62 +531,62 @@ def test_a_letter_with_a_good_seal_that_was_never_registered():
     assert verdict.finding is VerificationStatus.altered
 
 
-def test_a_rehearsal_is_called_one():
+def test_verdict_identifies_a_rehearsal_letter():
     projection, schedule = make_example_projection(rehearsal=True)
-    verdict = sealed_with(projection, schedule, render_stub_pdf(projection, schedule))
+    verdict = seal_and_verify(projection, schedule, render_stub_pdf(projection, schedule))
     assert verdict.genuine
     assert "rehearsal" in str(verdict.sentence)
 
 
-# --- in a process of its own ----------------------------------------------------------------------
+# --- in the sandbox --------- ----------------------------------------------------------------------
 
 
-def in_child(path, proof, **more):
+def verify_in_sandbox(path, proof, **more):
     return verify_in_subprocess(
         path,
         certificate_pem=get_test_sealer().pem(),
         log_vkey=LOG.verifier.vkey,
         proof_text=proof,
-        render=STAND_IN,
+        render=STUB_RENDERER,
         **more,
     )
 
 
-def test_the_child_says_the_same(tmp_path):
+def test_sandbox_returns_the_same_verdict_as_in_process_verification(tmp_path):
     data, projection, _, proof = make_sealed_letter()
     good, bad = tmp_path / "good.pdf", tmp_path / "bad.pdf"
     good.write_bytes(data)
     bad.write_bytes(data + b"\n")
-    assert in_child(good, proof) == verify(data, proof)
-    assert in_child(bad, proof) == verify(data + b"\n", proof)
+    assert verify_in_sandbox(good, proof) == verify(data, proof)
+    assert verify_in_sandbox(bad, proof) == verify(data + b"\n", proof)
     register = register_of(data, projection)
-    assert in_child(good, proof, register=register).steps[0].outcome is StepOutcome.passed
-    assert in_child(bad, proof, register=register).failed[0] is S.register
+    assert verify_in_sandbox(good, proof, register=register).steps[0].outcome is StepOutcome.passed
+    assert verify_in_sandbox(bad, proof, register=register).failed[0] is S.register
 
 
-def test_the_child_is_not_given_the_portals_secrets(tmp_path, monkeypatch):
+def test_sandbox_environment_has_no_portal_secrets(tmp_path, monkeypatch):
     for name in ("RENSHO_SECRET_KEY", "DATABASE_URL"):
         monkeypatch.setenv(name, "hush")
     given, run = [], subprocess.run
-    monkeypatch.setattr(subprocess, "run", lambda *words, **kw: given.append(kw["env"]) or run(*words, **kw))
+    monkeypatch.setattr(subprocess, "run", lambda *args, **kw: given.append(kw["env"]) or run(*args, **kw))
     data, _, _, proof = make_sealed_letter()
     (tmp_path / "letter.pdf").write_bytes(data)
-    assert in_child(tmp_path / "letter.pdf", proof).genuine
+    assert verify_in_sandbox(tmp_path / "letter.pdf", proof).genuine
     assert "hush" not in given[-1].values()
 
 
 @pytest.mark.asvs("15.2.2", "16.5.3")
-def test_a_child_that_runs_out_of_memory_or_time_is_an_answer(tmp_path):
+def test_sandbox_out_of_memory_or_time_is_reported_as_not_checked(tmp_path):
     data, _, _, proof = make_sealed_letter()
     (tmp_path / "letter.pdf").write_bytes(data)
     for limits in ({"megabytes": 40}, {"seconds": 0}):
-        verdict = in_child(tmp_path / "letter.pdf", proof, **limits)
+        verdict = verify_in_sandbox(tmp_path / "letter.pdf", proof, **limits)
         assert verdict.finding is VerificationStatus.not_checked
         assert verdict.step(S.record).outcome is StepOutcome.not_possible
 
 
-def bomb():
-    """A page tree that bites its tail, a stream that unpacks to 300 MB as its embedded record."""
+def make_bomb():
+    """Return a PDF with a cyclic page tree and an embedded record that decompresses to 300 MB."""
     packed = zlib.compress(zlib.compress(b"\x00" * (300 << 20), 9), 9)
     parts = [
         b"<< /Type /Catalog /Pages 2 0 R /Names << /EmbeddedFiles << /Names [(record.public.json) 3 0 R (schedule.public.csv) 3 0 R] >> >> >>",
@@ -588,25 +595,25 @@ def bomb():
         b"<< /Filter [/FlateDecode /FlateDecode] /Length %d >>\nstream\n%s\nendstream"
         % (len(packed), packed),
     ]
-    out, places = bytearray(b"%PDF-1.7\n"), []
+    out, offsets = bytearray(b"%PDF-1.7\n"), []
     for number, part in enumerate(parts, start=1):
-        places.append(len(out))
+        offsets.append(len(out))
         out += b"%d 0 obj\n%s\nendobj\n" % (number, part)
     start = len(out)
-    out += b"xref\n0 5\n0000000000 65535 f \n" + b"".join(b"%010d 00000 n \n" % place for place in places)
+    out += b"xref\n0 5\n0000000000 65535 f \n" + b"".join(b"%010d 00000 n \n" % offset for offset in offsets)
     out += b"trailer\n<< /Size 5 /Root 1 0 R >>\nstartxref\n%d\n%%%%EOF\n" % start
     return bytes(out)
 
 
 @pytest.mark.asvs("5.2.1", "15.2.2")
-def test_a_bomb_does_not_go_off(tmp_path):
-    (tmp_path / "bomb.pdf").write_bytes(bomb())
-    verdict = in_child(tmp_path / "bomb.pdf", make_sealed_letter()[3], seconds=10, megabytes=400)
+def test_decompression_bomb_is_not_reported_as_genuine(tmp_path):
+    (tmp_path / "bomb.pdf").write_bytes(make_bomb())
+    verdict = verify_in_sandbox(tmp_path / "bomb.pdf", make_sealed_letter()[3], seconds=10, megabytes=400)
     assert verdict.finding is not VerificationStatus.genuine
     assert not verdict.genuine
 
 
-def test_verdicts_survive_json():
+def test_verdict_round_trips_through_json():
     verdict = verify(make_sealed_letter()[0] + b"\n")
     again = deserialize_verdict(json.loads(json.dumps(serialize_verdict(verdict))))
     assert again == verdict
@@ -614,7 +621,7 @@ def test_verdicts_survive_json():
 
 
 @pytest.mark.parametrize("edition", EditionKind)
-def test_a_letter_with_footnotes_and_computed_names_is_checked_like_any_other(edition):
+def test_letter_with_footnotes_and_a_coalition_sentence_verifies(edition):
     blocks = [{"id": "p1", "kind": "paragraph", "text": "We *insist*.^[See Annex A.]"}]
     sections = [{"id": "facts", "heading": "Facts", "blocks": blocks}]
     wanted = {"categories": True, "flagships": [{"member": "m2", "works": []}, {"member": "m4", "works": []}]}
