@@ -1,4 +1,4 @@
-"""Acts, states, digests, sentences."""
+"""Permissions, identifiers, state transitions, digests and translatable messages."""
 
 import re
 from datetime import UTC, datetime, timedelta
@@ -19,25 +19,25 @@ from portal.core.state_machine import transition
 from tests.conftest import ROOT, make_act
 
 
-def test_every_permission_has_a_rule_and_a_grammar():
+def test_every_permission_has_policy_rule_and_three_part_name():
     assert set(POLICY) == set(Permission)
     assert all(permission.value.count(":") == 2 for permission in Permission)
     assert all(rule.roles and Role.system not in rule.roles for rule in POLICY.values())
 
 
-def test_another_members_thing_is_not_found():
+def test_permission_check_on_other_member_raises_not_found():
     act = make_act(Role.signatory, member_id="a" * 32)
     require_permission(act, Permission.signoff_place, member_id="a" * 32)
     with pytest.raises(NotFound):
         require_permission(act, Permission.signoff_place, member_id="b" * 32)
 
 
-def test_a_missing_role_is_forbidden():
+def test_permission_check_without_role_raises_forbidden():
     with pytest.raises(Forbidden):
         require_permission(make_act(Role.viewer, member_id="a" * 32), Permission.signoff_place)
 
 
-def test_a_binding_act_needs_a_fresh_proof():
+def test_signing_requires_recent_step_up_authentication():
     act = make_act(Role.signatory, member_id="a" * 32)
     late = make_act(
         Role.signatory,
@@ -53,7 +53,7 @@ def test_a_binding_act_needs_a_fresh_proof():
         require_permission(never, Permission.signoff_place)
 
 
-def test_the_portal_itself_may(staff):
+def test_system_actor_has_every_permission(staff):
     for permission in Permission:
         require_permission(system_actor(staff.at), permission, member_id="a" * 32)
 
@@ -61,8 +61,10 @@ def test_the_portal_itself_may(staff):
 def test_ids_sort_by_time_and_are_uuid7():
     ids = [new_id() for _ in range(2_000)]
     assert len(set(ids)) == len(ids)
-    assert [one[:12] for one in ids] == sorted(one[:12] for one in ids)
-    assert all(one[12] == "7" and one[16] in "89ab" and len(one) == 32 for one in ids)
+    assert [identifier[:12] for identifier in ids] == sorted(identifier[:12] for identifier in ids)
+    assert all(
+        identifier[12] == "7" and identifier[16] in "89ab" and len(identifier) == 32 for identifier in ids
+    )
 
 
 class Light(StrEnum):
@@ -70,19 +72,19 @@ class Light(StrEnum):
     green = "green"
 
 
-def test_states_move_along_the_table_only():
+def test_transition_missing_from_table_raises_conflict():
     table = {Light.red: frozenset({Light.green})}
     light = msg("The light")
     assert transition(table, Light.red, Light.green, light) is Light.green
     with pytest.raises(Conflict, match="The light") as caught:
         transition(table, Light.green, Light.red, light)
-    # The words of our tables are for who debugs, not for who reads.
+    # State names belong in the exception's notes, not in the user's message.
     for language in ("en", "ja"):
         assert not {"red", "green"} & set(caught.value.sentence.render(language).split())
     assert caught.value.__notes__ == ["green -> red"]
 
 
-def test_sentences_are_rendered_at_the_edge():
+def test_messages_render_plurals_nested_messages_and_percent_signs():
     inner = msg_plural("Correct %(n)s error.", "Correct %(n)s errors.", 2)
     assert str(inner) == "Correct 2 errors."
     assert inner.render("ja") == "2件のエラーを修正してください。"
@@ -90,7 +92,7 @@ def test_sentences_are_rendered_at_the_edge():
     assert str(msg("100 %")) == "100 %"
 
 
-def test_invalid_tells_how_many():
+def test_validation_error_message_counts_errors():
     assert (
         str(ValidationError([FieldError("a", msg("x")), FieldError("b", msg("y"))]).sentence)
         == "Correct 2 errors."
@@ -107,22 +109,22 @@ def test_invalid_tells_how_many():
         ([None, True, False], b"[null,true,false]"),
     ],
 )
-def test_canonical_json(value, expected):
+def test_canonical_json_matches_rfc_8785_examples(value, expected):
     assert canonical_json(value) == expected
 
 
 @given(st.dictionaries(st.text(max_size=5), st.integers(-(2**53) + 1, 2**53 - 1)))
-def test_a_digest_does_not_depend_on_the_order(value):
+def test_digest_is_independent_of_key_order(value):
     assert digest_of(value) == digest_of(dict(reversed(value.items())))
 
 
-def test_a_proof_is_bound_to_permission_and_digest():
+def test_step_up_proof_is_bound_to_permission_and_digest():
     at = datetime.now(UTC)
-    here = step_up_binding("round", "sha256:text")
-    act = make_act(Role.officer, at=at, proof=StepUpProof(Permission.countersignature_place, here, at))
-    require_permission(act, Permission.countersignature_place, about=here)
+    binding = step_up_binding("round", "sha256:text")
+    act = make_act(Role.officer, at=at, proof=StepUpProof(Permission.countersignature_place, binding, at))
+    require_permission(act, Permission.countersignature_place, about=binding)
     for permission, about in (
-        (Permission.countersignature_refuse, here),
+        (Permission.countersignature_refuse, binding),
         (Permission.countersignature_place, step_up_binding("round", "sha256:other")),
         (Permission.countersignature_place, ""),
     ):
@@ -131,17 +133,17 @@ def test_a_proof_is_bound_to_permission_and_digest():
     require_permission(act, Permission.countersignature_refuse, to_look=True)
 
 
-def test_only_a_rehearsal_has_proofs_of_everything():
-    found = [
+def test_only_rehearsal_code_creates_unbound_step_up_proofs():
+    paths = [
         path.relative_to(ROOT).as_posix()
         for path in (ROOT / "portal").rglob("*.py")
         if re.search(r"Proof\(\s*(permission=)?None", path.read_text())
     ]
-    assert found == ["portal/rehearsal/scenario.py"]
+    assert paths == ["portal/rehearsal/scenario.py"]
 
 
-def test_identifiers_of_one_millisecond_sort_in_their_order(monkeypatch):
+def test_ids_created_in_same_millisecond_sort_in_creation_order(monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr("time.time_ns", count(1_800_000_000 * 10**9, 1_000).__next__)
-        made = [new_id() for _ in range(100)]
-    assert made == sorted(made)
+        ids = [new_id() for _ in range(100)]
+    assert ids == sorted(ids)

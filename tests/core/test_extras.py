@@ -37,14 +37,14 @@ def test_every_extra_is_declared_and_in_requirements_txt():
     ],
     ids=["postgres", "s3", "pkcs11"],
 )
-def test_a_setting_that_needs_a_missing_extra_stops_the_start(extra, settings, tmp_path, monkeypatch):
+def test_setting_that_needs_missing_extra_prevents_startup(extra, settings, tmp_path, monkeypatch):
     uninstall(extra, monkeypatch)
     result = run_command(tmp_path, "init", **settings)
     assert result.returncode == 3
     assert result.stderr.endswith(f'pip install "rensho[{extra.name}]"\n')
 
 
-def test_without_the_dictionary_no_reading_is_suggested_and_no_correction_is_judged(monkeypatch):
+def test_missing_dictionary_disables_readings_and_tokenizer_raises(monkeypatch):
     assert readings.suggest_reading("郵便局") == "ユウビンキョク"
     uninstall(READINGS, monkeypatch)
     assert readings.suggest_reading("郵便局") == ""

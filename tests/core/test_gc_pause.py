@@ -1,4 +1,4 @@
-"""The search for cycles is suspended and comes back, also after an error."""
+"""Pausing garbage collection."""
 
 import gc
 
@@ -7,7 +7,7 @@ import pytest
 from portal.core.gc_pause import pause_gc
 
 
-def test_it_is_suspended_and_comes_back():
+def test_gc_is_reenabled_after_nested_pause_and_after_error():
     assert gc.isenabled()
     with pause_gc():
         with pause_gc():

@@ -1,5 +1,6 @@
-"""What strangers send: JSON, times and numbers that surprise nobody later."""
+"""Parsing of untrusted JSON, timestamps and numbers."""
 
+import json
 from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
@@ -9,24 +10,44 @@ from portal.core.parsing import parse_form_number, parse_instant, parse_json
 
 @pytest.mark.parametrize(
     "text",
-    ["", "{", "[" * 100_000, '{"a":' * 5_000, r'"\ud800"', r'{"a\udfff": 1}', r'["a\u0000"]', b"\xff", "9" * 5_000],
-    ids=["nothing", "open", "deep", "deep object", "half a pair", "half a name", "NUL", "no text", "a long number"],
-)  # fmt: skip
-def test_json_that_cannot_be_used_is_a_value_error(text):
+    [
+        "",
+        "{",
+        "[" * 100_000,
+        '{"a":' * 5_000,
+        r'"\ud800"',
+        r'{"a\udfff": 1}',
+        r'["a\u0000"]',
+        b"\xff",
+        "9" * 5_000,
+    ],
+    ids=[
+        "nothing",
+        "open",
+        "deep",
+        "deep object",
+        "surrogate in value",
+        "surrogate in key",
+        "NUL",
+        "invalid UTF-8",
+        "a long number",
+    ],
+)
+def test_unusable_json_raises_value_error(text):
     with pytest.raises(ValueError):
         parse_json(text)
 
 
 @pytest.mark.parametrize("text", ["7", '{"a": [null, "あ𠮷"]}', r'"\ud842\udfb7 \n \\u0000"'])
-def test_json_that_can_be_used(text):
-    assert parse_json(text) == parse_json(text.encode())
+def test_valid_json_is_parsed_from_str_and_bytes(text):
+    assert parse_json(text) == parse_json(text.encode()) == json.loads(text)
 
 
 @pytest.mark.parametrize(
-    ("given", "instant"),
+    ("value", "instant"),
     [
         ("2026-12-23T10:00:00+09:00", datetime(2026, 12, 23, 1, tzinfo=UTC)),
-        ("0001-01-01T00:00:00+09:00", None),  # before the first year there is in UTC
+        ("0001-01-01T00:00:00+09:00", None),  # before year 1 in UTC
         ("9999-12-31T23:59:59-09:00", None),
         ("1900-01-01T00:00:00+09:00", None),  # 1899 in UTC
         ("2026-12-23T10:00:00", None),
@@ -34,8 +55,8 @@ def test_json_that_can_be_used(text):
         (datetime(1, 1, 1, tzinfo=timezone(timedelta(hours=9))), None),
     ],
 )
-def test_instants(given, instant):
-    assert parse_instant(given) == instant
+def test_instant_without_offset_or_out_of_range_parses_as_none(value, instant):
+    assert parse_instant(value) == instant
 
 
 @pytest.mark.parametrize(
@@ -51,5 +72,5 @@ def test_instants(given, instant):
         ("1\n", 0),
     ],
 )
-def test_numbers_of_forms(text, number):
+def test_form_number_is_parsed_or_defaults_to_zero(text, number):
     assert parse_form_number(text) == number

@@ -1,4 +1,4 @@
-"""Categories as people read them."""
+"""Localized labels of member categories."""
 
 import pytest
 
@@ -24,13 +24,13 @@ from portal.core.i18n.categories import _KNOWN_CATEGORIES, get_category_label
         ("%(name)s", "%(name)s", "%(name)s"),
     ],
 )
-def test_words(typed: str, english: str, japanese: str) -> None:
+def test_category_spelling_maps_to_localized_label(typed: str, english: str, japanese: str) -> None:
     assert get_category_label(typed).render("en") == english
     assert get_category_label(typed).render("ja") == japanese
 
 
-def test_no_word_stands_for_two_categories_and_each_translation_is_understood() -> None:
-    words = [word for sentence, others in _KNOWN_CATEGORIES for word in (sentence.msgid, *others)]
+def test_category_aliases_are_unique_and_japanese_labels_map_back() -> None:
+    words = [word for label, aliases in _KNOWN_CATEGORIES for word in (label.msgid, *aliases)]
     assert len(words) == len(set(words))
-    for sentence, _ in _KNOWN_CATEGORIES:
-        assert get_category_label(sentence.render("ja")).msgid == sentence.msgid, sentence
+    for label, _ in _KNOWN_CATEGORIES:
+        assert get_category_label(label.render("ja")).msgid == label.msgid, label

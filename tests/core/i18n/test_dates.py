@@ -1,4 +1,4 @@
-"""Days and times in the reader's way."""
+"""Dates and times formatted for the user's locale, calendar and time zone."""
 
 from datetime import UTC, date, datetime
 
@@ -12,7 +12,7 @@ AT = datetime(2026, 11, 26, 9, 30, tzinfo=UTC)
 
 
 @pytest.mark.parametrize(
-    ("style", "weekday", "written"),
+    ("style", "weekday", "expected"),
     [
         (DateStyle("en"), False, "26 Nov 2026"),
         (DateStyle("en"), True, "Thu, 26 Nov 2026"),
@@ -26,16 +26,16 @@ AT = datetime(2026, 11, 26, 9, 30, tzinfo=UTC)
         (DateStyle("xx-none"), False, "26 Nov 2026"),
     ],
 )
-def test_days(style: DateStyle, weekday: bool, written: str) -> None:
-    assert format_day(DAY, style, weekday=weekday) == written
+def test_day_is_formatted_for_locale_and_era_setting(style: DateStyle, weekday: bool, expected: str) -> None:
+    assert format_day(DAY, style, weekday=weekday) == expected
 
 
-def test_a_day_before_the_calendar_is_written_by_the_western_year() -> None:
+def test_day_before_gregorian_adoption_uses_western_year() -> None:
     assert format_day(date(1872, 12, 31), DateStyle("ja", era=True)) == "1872年12月31日"
 
 
 @pytest.mark.parametrize(
-    ("at", "style", "written"),
+    ("at", "style", "expected"),
     [
         (AT, DateStyle("en"), ("26 Nov 2026, 18:30", "JST")),
         (AT, DateStyle("ja"), ("2026年11月26日 18:30", "JST")),
@@ -51,7 +51,7 @@ def test_a_day_before_the_calendar_is_written_by_the_western_year() -> None:
         (AT, DateStyle("en", "America/Sao_Paulo"), ("26 Nov 2026, 06:30", "UTC−3")),
         (AT, DateStyle("en", "America/Los_Angeles"), ("26 Nov 2026, 01:30", "PST")),
         (AT, DateStyle("ja", "America/Los_Angeles", era=True), ("令和8年11月26日 1:30", "PST")),
-        # the day, and with it the era, is that of the reader's zone
+        # The user's time zone determines the day, and therefore the era.
         (datetime(2019, 4, 30, 15, 0, tzinfo=UTC), DateStyle("ja", era=True), ("令和元年5月1日 0:00", "JST")),
         (
             datetime(2019, 4, 30, 14, 59, tzinfo=UTC),
@@ -62,11 +62,13 @@ def test_a_day_before_the_calendar_is_written_by_the_western_year() -> None:
         (AT, DateStyle("en", "../../etc/passwd"), ("26 Nov 2026, 09:30", "UTC")),
     ],
 )
-def test_times_have_their_zone(at: datetime, style: DateStyle, written: tuple[str, str]) -> None:
-    assert format_instant(at, style) == written
+def test_instant_is_formatted_in_user_time_zone_with_abbreviation(
+    at: datetime, style: DateStyle, expected: tuple[str, str]
+) -> None:
+    assert format_instant(at, style) == expected
 
 
-def test_with_its_weekday() -> None:
+def test_instant_can_be_formatted_with_weekday() -> None:
     assert format_instant(AT, DateStyle("ja", era=True), weekday=True) == (
         "令和8年11月26日（木）18:30",
         "JST",
@@ -74,12 +76,12 @@ def test_with_its_weekday() -> None:
     assert format_instant(AT, DateStyle("en"), weekday=True) == ("Thu, 26 Nov 2026, 18:30", "JST")
 
 
-def test_a_day_in_a_sentence() -> None:
-    sentence = msg("A demand is due on %(day)s, before the vote ends.", day=lazy_date(DAY))
-    assert "26 Nov 2026" in sentence.render("en")
-    assert "2026年11月26日" in sentence.render("ja")
+def test_lazy_date_is_formatted_in_message_language() -> None:
+    message = msg("A demand is due on %(day)s, before the vote ends.", day=lazy_date(DAY))
+    assert "26 Nov 2026" in message.render("en")
+    assert "2026年11月26日" in message.render("ja")
 
 
-def test_zones_are_places() -> None:
+def test_time_zone_list_has_geographic_zones_and_no_legacy_names() -> None:
     assert {"Asia/Tokyo", "Europe/Brussels", "America/New_York", "UTC"} <= set(list_time_zones())
-    assert not [one for one in list_time_zones() if one.startswith(("Etc/", "posix", "right", "SystemV"))]
+    assert not [zone for zone in list_time_zones() if zone.startswith(("Etc/", "posix", "right", "SystemV"))]

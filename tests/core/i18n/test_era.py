@@ -1,4 +1,4 @@
-"""Era years: the first and the last day of each, the first year, and what is before the calendar."""
+"""Japanese era dates: era boundaries, first years, and dates before the Gregorian calendar."""
 
 from datetime import date, timedelta
 
@@ -10,7 +10,7 @@ from portal.core.i18n.era import ERAS, GREGORIAN_ADOPTION, format_era_date, get_
 
 
 @pytest.mark.parametrize(
-    ("day", "written"),
+    ("day", "expected"),
     [
         # the last day of an era, the first of the next
         (date(2019, 4, 30), "平成31年4月30日"),
@@ -28,32 +28,32 @@ from portal.core.i18n.era import ERAS, GREGORIAN_ADOPTION, format_era_date, get_
         (date(2020, 1, 1), "令和2年1月1日"),
         (date(1990, 1, 1), "平成2年1月1日"),
         (date(1913, 1, 1), "大正2年1月1日"),
-        # days people know
+        # well-known dates
         (date(2026, 11, 26), "令和8年11月26日"),
         (date(1964, 10, 10), "昭和39年10月10日"),
         (date(1970, 5, 6), "昭和45年5月6日"),  # the Copyright Act, 昭和45年法律第48号
         (date(2000, 2, 29), "平成12年2月29日"),
         (date(1899, 3, 4), "明治32年3月4日"),
-        # the calendar of today is in force since 明治6年1月1日
+        # the Gregorian calendar was adopted on 明治6年1月1日
         (date(1873, 1, 1), "明治6年1月1日"),
         (date(1872, 12, 31), ""),
         (date(1868, 10, 23), ""),
         (date(1, 1, 1), ""),
     ],
 )
-def test_era_date(day: date, written: str) -> None:
-    assert format_era_date(day) == written
+def test_era_date_is_formatted_correctly_at_era_boundaries(day: date, expected: str) -> None:
+    assert format_era_date(day) == expected
 
 
-def test_the_table() -> None:
+def test_eras_are_listed_newest_first() -> None:
     starts = [first for _, first in ERAS]
     assert starts == sorted(starts, reverse=True)
     assert [name for name, _ in ERAS] == ["令和", "平成", "昭和", "大正", "明治"]
 
 
 @given(st.dates(min_value=GREGORIAN_ADOPTION, max_value=date(2150, 12, 31)))
-def test_days_count_up(day: date) -> None:
-    """From one day to the next the year stays, or goes up by one on 1 January, or begins an era at 1."""
+def test_era_year_changes_only_on_new_year_or_new_era(day: date) -> None:
+    """The year increases by one on 1 January and restarts at 1 in a new era."""
     (era, year), (next_era, next_year) = get_era_year(day), get_era_year(day + timedelta(days=1))
     if next_era != era:
         assert next_year == 1

@@ -1,4 +1,4 @@
-"""Places in an input, as people are told them."""
+"""Localized descriptions of the location of an input error."""
 
 import re
 
@@ -12,7 +12,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 
 @pytest.mark.parametrize(
-    ("place", "english"),
+    ("location", "english"),
     [
         ("", ""),
         ("reason", "Reason"),
@@ -29,24 +29,24 @@ from portal.core.i18n.messages import LazyMessage, msg
         ("jp-output", "jp-output"),
     ],
 )
-def test_places_in_english(place, english):
-    assert str(describe_error_location(place)) == english
+def test_error_location_is_described_in_english(location, english):
+    assert str(describe_error_location(location)) == english
 
 
-@pytest.mark.parametrize("place", ["reason", "line 3", "line 3, email", "code", "password"])
-def test_places_in_japanese_have_no_english_in_them(place):
-    words = describe_error_location(place)
-    assert isinstance(words, LazyMessage)
-    assert not re.search("[a-z]{3}", words.render("ja")), words.render("ja")
+@pytest.mark.parametrize("location", ["reason", "line 3", "line 3, email", "code", "password"])
+def test_japanese_error_location_contains_no_english(location):
+    description = describe_error_location(location)
+    assert isinstance(description, LazyMessage)
+    assert not re.search("[a-z]{3}", description.render("ja")), description.render("ja")
 
 
 @given(st.text())
-def test_any_text_is_a_place(text):
-    words = describe_error_location(text)
-    assert str(words) == str(FieldError(text, msg("Wrong.")).place)
+def test_unknown_error_location_is_shown_unchanged(text):
+    description = describe_error_location(text)
+    assert str(description) == str(FieldError(text, msg("Wrong.")).place)
     if text not in ERROR_FIELD_LABELS and not re.search(r"[,/.\[]|line|demand", text):
-        assert words == text
+        assert description == text
 
 
-def test_a_sentence_is_a_place_already():
+def test_translatable_error_location_is_used_as_is():
     assert FieldError(msg("Reason"), msg("Wrong.")).place == msg("Reason")

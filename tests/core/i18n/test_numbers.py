@@ -7,7 +7,7 @@ from portal.core.i18n.messages import msg, msg_plural
 
 
 @pytest.mark.parametrize(("language", "expected"), [("en", "20,300"), ("ja", "20,300"), ("de", "20.300")])
-def test_quantities_are_grouped(language, expected):
+def test_quantity_in_message_has_locale_digit_grouping(language, expected):
     assert msg_plural("%(n)s kite", "%(n)s kites", 20_300).render(language) == f"{expected} kites"
 
 

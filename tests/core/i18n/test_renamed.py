@@ -27,7 +27,7 @@ def test_a_stored_error_is_shown_in_the_current_wording():
     assert "「most」" in message.render("ja")
 
 
-def test_every_target_is_a_translated_message():
+def test_every_renamed_message_maps_to_translated_message():
     """After rewording a message, update its entries in portal/translations/renamed.json."""
     with translations.catalogue("ja").open("rb") as file:
         japanese = read_po(file)
@@ -35,12 +35,12 @@ def test_every_target_is_a_translated_message():
     assert [target for target in targets if not translations.is_translated(japanese.get(target))] == []
 
 
-def test_no_target_needs_a_parameter_that_was_not_stored():
+def test_renamed_message_needs_only_stored_parameters():
     for released, forms in load_renamed_messages().items():
         count = {"n"} if len(forms) > 1 else set()
         assert find_placeholders(*forms) <= find_placeholders(released) | count, released
 
 
-def test_every_retired_message_is_a_target():
+def test_every_retired_message_is_target_of_rename():
     targets = {forms[0] for forms in load_renamed_messages().values()}
     assert {message.msgid for message in RETIRED_MESSAGES} <= targets

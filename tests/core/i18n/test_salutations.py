@@ -1,4 +1,4 @@
-"""Names as they are addressed: titles once, nothing moved, every script marked."""
+"""Names in addresses and salutations: one honorific, unchanged word order, and language tags by script."""
 
 import pytest
 
@@ -32,10 +32,10 @@ REGISTERED = [
 
 
 @pytest.mark.parametrize("name", REGISTERED)
-def test_the_form_of_a_company_stays_where_it_was_registered(name: str) -> None:
+def test_company_name_keeps_legal_form_in_registered_position(name: str) -> None:
     assert add_honorific(name, "en", COMPANY_HONORIFIC) == name
     assert add_honorific(name, "ja", COMPANY_HONORIFIC) == f"{name} 御中"
-    assert [shown for _, shown in order_names_for_language({"ja": name, "en": name}, "ja")] == [name]
+    assert [text for _, text in order_names_for_language({"ja": name, "en": name}, "ja")] == [name]
     assert build_addressee_block(name, "", "", "en") == [name]
 
 
@@ -57,7 +57,9 @@ def test_the_form_of_a_company_stays_where_it_was_registered(name: str) -> None:
         ("水城 彩", "jam", PERSON_HONORIFIC, "水城 彩"),
     ],
 )
-def test_titles(name: str, language: str, title: str, addressed: str) -> None:
+def test_honorific_is_added_once_and_only_in_japanese(
+    name: str, language: str, title: str, addressed: str
+) -> None:
     assert add_honorific(name, language, title) == addressed
 
 
@@ -73,7 +75,7 @@ def test_titles(name: str, language: str, title: str, addressed: str) -> None:
         ("Fable Systems Inc.", "Legal", "", "fr", ["Fable Systems Inc.", "Legal"]),
     ],
 )
-def test_one_title_for_one_addressee(
+def test_addressee_block_has_honorific_only_on_last_line(
     company: str, office: str, person: str, language: str, lines: list[str]
 ) -> None:
     assert build_addressee_block(company, office, person, language) == lines
@@ -89,20 +91,22 @@ def test_one_title_for_one_addressee(
         ("株式会社水城御中", "", "To 株式会社水城", "株式会社水城 御中"),
     ],
 )
-def test_salutations(company: str, person: str, english: str, japanese: str) -> None:
-    sentence = build_salutation(company, person)
-    assert sentence is not None
-    assert sentence.render("en") == english
-    assert sentence.render("ja") == japanese
+def test_salutation_is_built_in_english_and_japanese(
+    company: str, person: str, english: str, japanese: str
+) -> None:
+    salutation = build_salutation(company, person)
+    assert salutation is not None
+    assert salutation.render("en") == english
+    assert salutation.render("ja") == japanese
 
 
-def test_nobody_is_not_greeted() -> None:
+def test_no_salutation_without_company_or_person() -> None:
     assert build_salutation("", "") is None
 
 
-@pytest.mark.parametrize(("name", "without"), [("水城 彩 様", "水城 彩"), ("様", "様"), ("先生", "先生")])
-def test_bare(name: str, without: str) -> None:
-    assert strip_honorific(name) == without
+@pytest.mark.parametrize(("name", "expected"), [("水城 彩 様", "水城 彩"), ("様", "様"), ("先生", "先生")])
+def test_honorific_is_stripped_unless_it_is_whole_name(name: str, expected: str) -> None:
+    assert strip_honorific(name) == expected
 
 
 @pytest.mark.parametrize(
@@ -129,17 +133,19 @@ def test_bare(name: str, without: str) -> None:
         ("A-1 アニメ", "en", "ja"),
     ],
 )
-def test_a_name_is_marked_with_the_language_of_its_script(name: str, given: str, tag: str) -> None:
+def test_name_language_is_detected_from_script(name: str, given: str, tag: str) -> None:
     assert detect_name_language(name, given) == tag
 
 
-@pytest.mark.parametrize(("tag", "left"), [("ar", True), ("he-IL", True), ("ar-Latn", False), ("ja", False)])
-def test_direction(tag: str, left: bool) -> None:
-    assert is_right_to_left(tag) is left
+@pytest.mark.parametrize(
+    ("tag", "expected"), [("ar", True), ("he-IL", True), ("ar-Latn", False), ("ja", False)]
+)
+def test_text_direction_is_derived_from_language_tag(tag: str, expected: bool) -> None:
+    assert is_right_to_left(tag) is expected
 
 
 @pytest.mark.parametrize(
-    ("names", "language", "shown"),
+    ("names", "language", "expected"),
     [
         ({"en": "Sora Inc.", "ja": "株式会社空"}, "ja", [("ja", "株式会社空"), ("en", "Sora Inc.")]),
         ({"ja": "株式会社空", "en": "Sora Inc."}, "en", [("en", "Sora Inc."), ("ja", "株式会社空")]),
@@ -150,14 +156,14 @@ def test_direction(tag: str, left: bool) -> None:
         ({}, "en", []),
     ],
 )
-def test_both_names_when_they_differ(
-    names: dict[str, str], language: str, shown: list[tuple[str, str]]
+def test_distinct_names_are_listed_with_user_language_first(
+    names: dict[str, str], language: str, expected: list[tuple[str, str]]
 ) -> None:
-    assert list(order_names_for_language(names, language)) == shown
+    assert list(order_names_for_language(names, language)) == expected
 
 
 @pytest.mark.parametrize(
-    ("names", "language", "row"),
+    ("names", "language", "expected"),
     [
         (["A Inc.", "B K.K."], "en", "A Inc. and B K.K."),
         (["A Inc.", "B K.K.", "C GmbH"], "en", "A Inc., B K.K. and C GmbH"),
@@ -168,5 +174,5 @@ def test_both_names_when_they_differ(
         (["株式会社甲", "乙株式会社"], "ja", "株式会社甲、乙株式会社"),
     ],
 )
-def test_names_in_a_row(names: list[str], language: str, row: str) -> None:
-    assert join_names(names, language) == row
+def test_names_are_joined_with_locale_separators(names: list[str], language: str, expected: str) -> None:
+    assert join_names(names, language) == expected
