@@ -1,4 +1,4 @@
-"""The edge: where a redirect may lead, what a form lets in, how a refusal is answered."""
+"""Request handling: redirect targets, input sanitizing, error responses and download names."""
 
 import pytest
 
@@ -31,12 +31,12 @@ from tests.identity.pages import Browser, small_app
     ],
 )
 @pytest.mark.asvs("3.7.2", "1.2.2")
-def test_only_paths_of_this_portal_are_led_to(target, allowed):
+def test_redirect_target_must_be_local_path(target, allowed):
     assert validate_local_path(target) == (target if allowed else None)
 
 
 @pytest.mark.asvs("1.3.3")
-def test_control_characters_stop_at_the_door():
+def test_control_characters_are_stripped_from_input():
     assert _strip_control_characters("髙橋\x00\x07 a\tb\r\nc\x1b[0m") == "髙橋 a\tb\r\nc[0m"
     assert _strip_control_characters(7) == 7
 
@@ -55,7 +55,7 @@ def app(database, tmp_path):
     return app
 
 
-def test_a_refusal_is_a_page_for_people_and_a_problem_for_programs(app):
+def test_error_is_html_for_pages_and_problem_json_for_api(app):
     page = app.test_client().get("/refuse")
     assert page.status_code == 409
     assert "Read again." in page.text
@@ -66,17 +66,17 @@ def test_a_refusal_is_a_page_for_people_and_a_problem_for_programs(app):
     assert problem.headers["X-Request-Id"] == problem.json["request"]
 
 
-def test_a_route_that_declares_no_access_is_closed(app):
+def test_route_without_access_declaration_returns_500(app):
     assert app.test_client().get("/undeclared").status_code == 500
 
 
-def test_a_form_that_was_open_too_long_says_so(app):
-    answer = app.test_client().post("/sign-in", data={"email": "a", "password": "b"})
-    assert answer.status_code == 400
-    assert "This form has expired" in answer.text
+def test_post_without_csrf_token_shows_form_expired(app):
+    response = app.test_client().post("/sign-in", data={"email": "a", "password": "b"})
+    assert response.status_code == 400
+    assert "This form has expired" in response.text
 
 
-def test_the_language_can_be_chosen_and_stays(app):
+def test_chosen_language_persists_and_unknown_language_is_ignored(app):
     browser = Browser(app)
     browser.post("/language", language="ja", next="/verify")
     assert '<html lang="ja"' in browser.get("/verify")
@@ -84,17 +84,17 @@ def test_the_language_can_be_chosen_and_stays(app):
     assert '<html lang="ja"' in browser.get("/verify")
 
 
-def test_a_refused_is_an_exception_with_a_sentence():
+def test_portal_error_str_is_its_rendered_message():
     assert str(PortalError(msg("No %(what)s.", what="way"))) == "No way."
 
 
 @pytest.mark.parametrize(
-    ("name", "said"),
+    ("name", "expected"),
     [
         ("works.csv", 'attachment; filename="works.csv"'),
         ("受領書.pdf", "attachment; filename=\"___.pdf\"; filename*=UTF-8''%E5%8F%97%E9%A0%98%E6%9B%B8.pdf"),
         ('a"b\\c.pdf', "attachment; filename=\"a_b_c.pdf\"; filename*=UTF-8''a%22b%5Cc.pdf"),
     ],
 )
-def test_a_file_keeps_its_name_in_any_script(name: str, said: str) -> None:
-    assert responses.build_content_disposition(name) == said
+def test_content_disposition_encodes_non_ascii_and_special_characters(name: str, expected: str) -> None:
+    assert responses.build_content_disposition(name) == expected

@@ -1,4 +1,4 @@
-"""What no page of ours sends: foreign names, NUL, numbers beyond every count, dates out of reach."""
+"""Unusual requests: foreign host names, NUL, huge numbers, out-of-range dates and conflicts."""
 
 import io
 import re
@@ -29,63 +29,75 @@ HUGE = str(10**30)
 
 
 @pytest.fixture
-def plain(database, tmp_path) -> Flask:
+def minimal_app(database, tmp_path) -> Flask:
     return plain_app(tmp_path / "data")
 
 
-def test_a_busy_database_is_said_in_a_sentence(plain, monkeypatch):
+def test_busy_database_returns_503_page_with_retry_after(minimal_app, monkeypatch):
     def busy(*_args, **_kw):
         raise DatabaseBusyError
 
     read = db.read
     monkeypatch.setattr(db, "read", busy)
-    answer = plain.test_client().get("/sign-in")
-    assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
-    assert "The portal is busy. Nothing was changed." in answer.text
+    response = minimal_app.test_client().get("/sign-in")
+    assert (response.status_code, response.headers["Retry-After"]) == (503, "10")
+    assert "The portal is busy. Nothing was changed." in response.text
     monkeypatch.setattr(db, "read", read)
     monkeypatch.setattr("portal.identity.views.login.render_template", busy)
-    answer = plain.test_client().get("/sign-in")
-    assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
-    PageValidator(answer.text)
-    assert "The portal is busy. Nothing was changed." in answer.text
+    response = minimal_app.test_client().get("/sign-in")
+    assert (response.status_code, response.headers["Retry-After"]) == (503, "10")
+    PageValidator(response.text)
+    assert "The portal is busy. Nothing was changed." in response.text
 
 
-# --- names ----------------------------------------------------------------------------------------
+# --- Host names -----------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
     ("host", "status"),
-    [("localhost", 200), ("LOCALHOST:8000", 200), ("127.0.0.1:8000", 200), ("[::1]:8000", 200), ("[::1]", 200),
-     ("evil.example", 400), ("localhost.evil.example", 400), ("127.0.0.1.evil.example:8000", 400),
-     ("evil.example@localhost", 400), ("[::1", 400), ("", 400)],
-)  # fmt: skip
-def test_a_laptops_portal_answers_to_its_own_names_only(plain, host, status):
-    answer = plain.test_client().get("/inbox", headers={"Host": host})
-    assert answer.status_code == status
-    PageValidator(answer.text)
-    assert ("available only at http://localhost:8000" in answer.text) == (status == 400)
+    [
+        ("localhost", 200),
+        ("LOCALHOST:8000", 200),
+        ("127.0.0.1:8000", 200),
+        ("[::1]:8000", 200),
+        ("[::1]", 200),
+        ("evil.example", 400),
+        ("localhost.evil.example", 400),
+        ("127.0.0.1.evil.example:8000", 400),
+        ("evil.example@localhost", 400),
+        ("[::1", 400),
+        ("", 400),
+    ],
+)
+def test_local_portal_accepts_only_loopback_host_headers(minimal_app, host, status):
+    response = minimal_app.test_client().get("/inbox", headers={"Host": host})
+    assert response.status_code == status
+    PageValidator(response.text)
+    assert ("available only at http://localhost:8000" in response.text) == (status == 400)
 
 
-def test_a_public_portal_answers_to_the_name_of_its_address(database, tmp_path):
+def test_public_portal_accepts_only_its_host_except_for_health_check(database, tmp_path):
     client = plain_app(tmp_path, base_url="https://portal.alliance.example").test_client()
     assert client.get("/sign-in", headers={"Host": "portal.alliance.example"}).status_code == 200
     assert client.get("/sign-in", headers={"Host": "localhost"}).status_code == 400
-    assert client.get("/healthz", headers={"Host": "10.0.0.7"}).status_code == 200  # the host's own probe
+    assert (
+        client.get("/healthz", headers={"Host": "10.0.0.7"}).status_code == 200
+    )  # the platform's health check
 
 
 # --- NUL and numbers ------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("path", ["/verify/a%00b", "/verify?reference=%00", "/verify?%00=1", "/%00"])
-def test_nul_is_refused(plain, path):
-    answer = plain.test_client().get(path)
-    assert answer.status_code == 400
-    PageValidator(answer.text)
+def test_nul_in_url_is_rejected(minimal_app, path):
+    response = minimal_app.test_client().get(path)
+    assert response.status_code == 400
+    PageValidator(response.text)
 
 
 @pytest.mark.asvs("2.2.1")
-def test_nul_in_a_form_is_refused(plain):
-    client = plain.test_client()
+def test_nul_in_form_is_rejected(minimal_app):
+    client = minimal_app.test_client()
     for fields in ({"email": "a\x00@b.example"}, {"a\x00": "b"}):
         assert client.post("/sign-in", data=fields).status_code == 400
         assert "This form has expired" not in client.post("/sign-in", data=fields).text
@@ -93,27 +105,27 @@ def test_nul_in_a_form_is_refused(plain):
 
 @pytest.mark.parametrize("path", ["/log?before=" + HUGE, "/log?before=-1", "/log?before=x", "/log?before=0"])
 @pytest.mark.asvs("1.4.2")
-def test_the_log_takes_any_number(plain, path):
-    assert plain.test_client().get(path).status_code == 200
+def test_log_page_tolerates_any_before_parameter(minimal_app, path):
+    assert minimal_app.test_client().get(path).status_code == 200
 
 
-def test_pages_take_any_number(app):
-    stage = make_works_scenario()
-    staff, one = client_with_new_seat(app, stage.staff), client_with_new_seat(app, stage.one)
-    works = f"/campaigns/{stage.campaign_id}/works"
+def test_huge_or_invalid_page_and_row_numbers_cause_no_server_error(app):
+    scenario = make_works_scenario()
+    staff, member = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
+    works = f"/campaigns/{scenario.campaign_id}/works"
     for number in (HUGE, str(2**63), "-1", "²", "99999999"):
         assert staff.get(f"/messages?page={number}").status_code == 200
-        assert one.get(f"{works}?page={number}").status_code == 200
+        assert member.get(f"{works}?page={number}").status_code == 200
     for number in (HUGE, str(2**63), str(2**63 - 1)):
-        assert one.get(f"{works}/rows/{number}").status_code == 404
+        assert member.get(f"{works}/rows/{number}").status_code == 404
 
 
 @pytest.mark.parametrize(
     ("text", "number"),
     [("7", 7), ("100", 100), ("101", 1), ("0", 1), ("-7", 1), ("٣", 1), ("1e2", 1), ("", 1), (HUGE, 1)],
 )
-def test_whole_numbers(plain, text, number):
-    with plain.test_request_context("/", query_string={"page": text}):
+def test_invalid_integer_parameter_falls_back_to_default(minimal_app, text, number):
+    with minimal_app.test_request_context("/", query_string={"page": text}):
         assert get_int_parameter("page", 1, most=100) == number
 
 
@@ -124,93 +136,103 @@ def test_whole_numbers(plain, text, number):
     "form", [ExhibitForm, RoundForm, DispatchForm, ConfirmDeliveryForm, FailDeliveryForm, ResponseForm]
 )
 @pytest.mark.parametrize(
-    ("typed", "accepted"),
-    [("0001-01-01T00:00", False), ("0202-11-21T10:00", False), ("1989-12-31T23:59", False),
-     ("1990-01-01T00:00", True), ("2026-11-21T10:00", True), ("2100-12-31T23:59", True),
-     ("2101-01-01T00:00", False), ("9999-12-31T23:59", False)],
-)  # fmt: skip
+    ("value", "accepted"),
+    [
+        ("0001-01-01T00:00", False),
+        ("0202-11-21T10:00", False),
+        ("1989-12-31T23:59", False),
+        ("1990-01-01T00:00", True),
+        ("2026-11-21T10:00", True),
+        ("2100-12-31T23:59", True),
+        ("2101-01-01T00:00", False),
+        ("9999-12-31T23:59", False),
+    ],
+)
 @pytest.mark.asvs("2.2.1", "2.2.2")
-def test_forms_take_dates_within_reach(plain, form, typed, accepted):
-    with plain.test_request_context("/", method="POST"):
+def test_date_fields_accept_only_years_1990_to_2100(minimal_app, form, value, accepted):
+    with minimal_app.test_request_context("/", method="POST"):
         name = next(n for n in ("captured_at", "deadline", "at", "received_at") if hasattr(form, n))
-        made = form(MultiDict({name: typed}), meta={"csrf": False})
-        made.validate()
-        assert (made[name].errors == []) == accepted, made[name].errors
+        bound_form = form(MultiDict({name: value}), meta={"csrf": False})
+        bound_form.validate()
+        assert (bound_form[name].errors == []) == accepted, bound_form[name].errors
         if not accepted:
-            assert made[name].errors == ["Enter a date between 1990 and 2100."]
+            assert bound_form[name].errors == ["Enter a date between 1990 and 2100."]
 
 
 @pytest.mark.parametrize("dialect", [sqlite.dialect(), postgresql.dialect()])
-def test_only_times_of_our_age_are_stored(dialect):
-    kind = db.Instant()
+def test_instant_column_rejects_out_of_range_years_and_round_trips(dialect):
+    column_type = db.Instant()
     for year in (1, 202, 1899, 2201, 9999):
         for zone in (UTC, timezone(timedelta(hours=9)), timezone(timedelta(hours=-9))):
             with pytest.raises(ValueError, match=str(year)):
-                kind.process_bind_param(datetime(year, 1, 1, tzinfo=zone), dialect)
+                column_type.process_bind_param(datetime(year, 1, 1, tzinfo=zone), dialect)
     at = datetime(1900, 1, 2, 3, 4, 5, 6, tzinfo=UTC)
-    stored = kind.process_bind_param(at, dialect)
+    stored = column_type.process_bind_param(at, dialect)
     assert stored in {at, "1900-01-02T03:04:05.000006Z"}
-    assert kind.process_result_value(stored, dialect) == at
-    whole = kind.process_bind_param(at.replace(microsecond=0), dialect)
-    assert whole in {at.replace(microsecond=0), "1900-01-02T03:04:05.000000Z"}
+    assert column_type.process_result_value(stored, dialect) == at
+    whole_seconds = column_type.process_bind_param(at.replace(microsecond=0), dialect)
+    assert whole_seconds in {at.replace(microsecond=0), "1900-01-02T03:04:05.000000Z"}
 
 
-# --- input that a refusal does not lose -----------------------------------------------------------
+# --- Input is preserved after an error - -----------------------------------------------------------
 
 
 def version_of(text: str) -> str:
     return re.search(r'name="version"[^>]*value="(\d+)"', text).group(1)
 
 
-def test_a_typed_work_stays_when_the_list_changed(app):
-    stage = make_works_scenario()
-    one, new = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works/rows/new"
+def test_work_form_keeps_input_after_version_conflict(app):
+    scenario = make_works_scenario()
+    member, new_row_url = (
+        client_with_new_seat(app, scenario.one),
+        f"/campaigns/{scenario.campaign_id}/works/rows/new",
+    )
     fields = {"kind": "tv", "published": "2021", "consent": ""}
-    old = version_of(one.get(new).text)
-    assert submit(one, new, title="潮騒ロケット", version=old, **fields).status_code == 303
-    answer = submit(one, new, title="霧の灯台守", version=old, **fields)
-    assert answer.status_code == 409
-    assert "霧の灯台守" in answer.text
-    assert "The list has changed since you opened it" in answer.text
-    now = version_of(answer.text)
-    assert now != old
-    assert submit(one, new, title="霧の灯台守", version=now, **fields).status_code == 303
+    old = version_of(member.get(new_row_url).text)
+    assert submit(member, new_row_url, title="潮騒ロケット", version=old, **fields).status_code == 303
+    response = submit(member, new_row_url, title="霧の灯台守", version=old, **fields)
+    assert response.status_code == 409
+    assert "霧の灯台守" in response.text
+    assert "The list has changed since you opened it" in response.text
+    current = version_of(response.text)
+    assert current != old
+    assert submit(member, new_row_url, title="霧の灯台守", version=current, **fields).status_code == 303
 
 
-def test_a_reason_stays_when_the_proof_is_stale(app):
-    out = create_correspondence_fixture()
-    staff, home = client_with_new_seat(app, out.staff), f"/issues/{out.issue_id}"
-    ensure_authenticator(out.staff.person_id)
+def test_withdrawal_form_keeps_reason_when_step_up_is_required(app):
+    fixture = create_correspondence_fixture()
+    staff, home = client_with_new_seat(app, fixture.staff), f"/issues/{fixture.issue_id}"
+    ensure_authenticator(fixture.staff.person_id)
     restore_step_up(app)
     page = staff.get(home).text
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', page).group(1)
-    typed = {"csrf_token": token, "reason": "The second demand was met."}
-    answer = staff.post(f"{home}/withdraw", data=typed)
-    assert answer.status_code == 401
+    form = {"csrf_token": token, "reason": "The second demand was met."}
+    response = staff.post(f"{home}/withdraw", data=form)
+    assert response.status_code == 401
     for words in ("The second demand was met.", 'name="code"', '<details class="ask ask-danger" open'):
-        assert words in answer.text
-    wrong = staff.post(f"{home}/withdraw", data={**typed, "code": "000 00"})
+        assert words in response.text
+    wrong = staff.post(f"{home}/withdraw", data={**form, "code": "000 00"})
     assert wrong.status_code == 422
     assert "The second demand was met." in wrong.text
-    empty = staff.post(f"{home}/withdraw", data={**typed, "reason": " "})
+    empty = staff.post(f"{home}/withdraw", data={**form, "reason": " "})
     assert empty.status_code == 422
     assert "Enter a reason for the withdrawal" in empty.text
 
 
-# --- checking, by anyone --------------------------------------------------------------------------
+# --- Public verification --------------------------------------------------------------------------
 
 
-def test_a_process_checks_one_file_at_a_time(plain, monkeypatch):
-    inside, leave, most = threading.Semaphore(0), threading.Event(), []
+def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
+    inside, leave, concurrency = threading.Semaphore(0), threading.Event(), []
     running = []
 
     def slow(_path, **_options):
         running.append(1)
-        most.append(len(running))
+        concurrency.append(len(running))
         inside.release()
         leave.wait(10)
         running.pop()
-        raise RuntimeError("the checker fell over")  # the next one is let in all the same
+        raise RuntimeError("the checker fell over")  # The lock must still be released.
 
     monkeypatch.setattr(verification, "check_file", slow)
     monkeypatch.setattr(verification, "LOCK_TIMEOUT_SECONDS", 0.05)
@@ -219,29 +241,29 @@ def test_a_process_checks_one_file_at_a_time(plain, monkeypatch):
         with pytest.raises(RuntimeError):
             verification.check_upload(b"one", house=None)
 
-    one = threading.Thread(target=first)
-    one.start()
+    thread = threading.Thread(target=first)
+    thread.start()
     assert inside.acquire(timeout=5)
-    client = plain.test_client()
+    client = minimal_app.test_client()
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/verify").text).group(1)
-    answer = client.post("/verify", data={"csrf_token": token, "file": (io.BytesIO(b"two"), "two.pdf")})
-    assert answer.status_code == 503
-    assert "The verification service is busy. Try again in a minute." in answer.text
-    PageValidator(answer.text)
+    response = client.post("/verify", data={"csrf_token": token, "file": (io.BytesIO(b"two"), "two.pdf")})
+    assert response.status_code == 503
+    assert "The verification service is busy. Try again in a minute." in response.text
+    PageValidator(response.text)
     leave.set()
-    one.join(5)
+    thread.join(5)
     with pytest.raises(RuntimeError):
         verification.check_upload(b"three", house=None)
-    assert most == [1, 1]
+    assert concurrency == [1, 1]
 
 
-def test_a_stranger_may_send_less_than_staff(plain, monkeypatch):
-    monkeypatch.setattr(plain.view_functions["letters.verify"], "most_bytes", 100_000)
-    client = plain.test_client()
+def test_public_verification_upload_has_lower_size_limit(minimal_app, monkeypatch):
+    monkeypatch.setattr(minimal_app.view_functions["letters.verify"], "most_bytes", 100_000)
+    client = minimal_app.test_client()
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/verify").text).group(1)
     large = {"csrf_token": token, "file": (io.BytesIO(b"x" * 200_000), "a.pdf")}
-    answer = client.post("/verify", data=large)
-    assert answer.status_code == 413
-    PageValidator(answer.text)
+    response = client.post("/verify", data=large)
+    assert response.status_code == 413
+    PageValidator(response.text)
     assert letter_views.verify.most_bytes is not None
-    assert plain.config["MAX_CONTENT_LENGTH"] > verification.MAX_UPLOAD
+    assert minimal_app.config["MAX_CONTENT_LENGTH"] > verification.MAX_UPLOAD

@@ -1,4 +1,4 @@
-"""Forms without files: read as everybody reads them, and quickly however they are made."""
+"""The URL-encoded form parser matches the standard library and stays fast on any input."""
 
 import time
 from urllib.parse import parse_qsl, quote_from_bytes, urlencode
@@ -34,28 +34,28 @@ PIECES = st.sampled_from(
 
 @given(st.lists(PIECES, max_size=12).map(b"".join))
 @example(b"a=b=%3D\n=&%=1&=&c")
-def test_a_form_is_read_as_by_everybody(data):
+def test_form_parser_matches_parse_qsl(data):
     assert list(parse_urlencoded(data)) == parse_qsl(data.decode(), keep_blank_values=True, errors="replace")
 
 
 @given(st.lists(st.tuples(st.text(), st.text()), max_size=4))
-def test_what_a_browser_writes_comes_back(pairs):
+def test_urlencoded_pairs_round_trip(pairs):
     assert list(parse_urlencoded(urlencode(pairs).encode())) == [
         pair for pair in pairs if urlencode([pair]) != ""
     ]
 
 
 @pytest.mark.parametrize("unit", [b"%28", b"%28a", b"%E3%81%82", b"%FF", b"+", b"a"])
-def test_eight_million_bytes_are_read_at_once(unit):
-    begun = time.process_time()
+def test_eight_megabyte_form_is_parsed_within_time_limit(unit):
+    started = time.process_time()
     ((name, value),) = parse_urlencoded(b"a=" + unit * (8_000_000 // len(unit)))
     assert (name, len(value) > 800_000) == ("a", True)
     assert (
-        time.process_time() - begun < 0.8
+        time.process_time() - started < 0.8
     )  # measured on a busy machine: 0.5 s, and 2.7 s by Werkzeug's reader
 
 
-def test_what_no_browser_sends_is_refused():
+def test_form_with_too_many_fields_or_bad_escapes_is_rejected():
     for data, error in (
         (b"a&" * MAX_FORM_FIELDS, RequestEntityTooLarge),
         (b"a=" + b"%" * 200_000, BadRequest),
@@ -64,7 +64,7 @@ def test_what_no_browser_sends_is_refused():
             list(parse_urlencoded(data))
 
 
-def test_a_request_takes_no_more_than_its_limit():
+def test_form_size_limit_applies_to_decoded_bytes():
     app = Flask("small")
     app.request_class = LimitedFormRequest
     app.config["MAX_FORM_MEMORY_SIZE"] = 1_000
@@ -72,5 +72,5 @@ def test_a_request_takes_no_more_than_its_limit():
     client = app.test_client()
     for value, status in (("a" * 999, 200), ("あ" * 333, 200), ("あ" * 334, 413), ("a" * 4_000, 413)):
         body = "a=" + quote_from_bytes(value.encode())
-        answer = client.post("/", data=body, content_type="application/x-www-form-urlencoded")
-        assert answer.status_code == status
+        response = client.post("/", data=body, content_type="application/x-www-form-urlencoded")
+        assert response.status_code == status

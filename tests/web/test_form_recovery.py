@@ -1,4 +1,4 @@
-"""One browser with two seats, and forms that come too late: nobody acts for another, nothing typed is lost."""
+"""Forms submitted after a seat change or session expiry never act for the wrong member or lose input."""
 
 import html
 import re
@@ -24,24 +24,26 @@ EMAIL = "aya@mizuki.example"
 HIDDEN = re.compile(r'name="acting_seat" value="([^"]+)"')
 
 
-def system(use_case, **values):
+def run_as_system(use_case, **values):
     return db.run(use_case, system_actor(datetime.now(UTC)), **values)
 
 
-def seat_at(person, member, *roles):
-    return system(members.add_seat, person_id=person.id, member_id=member and member.id, roles=roles)
+def add_seat(person, member, *roles):
+    return run_as_system(members.add_seat, person_id=person.id, member_id=member and member.id, roles=roles)
 
 
 @pytest.fixture
 def app(database, tmp_path):
     app = small_app(tmp_path)
-    system(members.set_association, **ASSOCIATION)
+    run_as_system(members.set_association, **ASSOCIATION)
     return app
 
 
 @pytest.fixture
 def person(app):
-    return system(identity.create_person, email=EMAIL, name="水城 彩", language="en", password=PASSWORD)
+    return run_as_system(
+        identity.create_person, email=EMAIL, name="水城 彩", language="en", password=PASSWORD
+    )
 
 
 @pytest.fixture
@@ -50,89 +52,91 @@ def browser(app, person):
 
 
 def fields_of(text, action):
-    """What the form with this action sends, hidden fields only, as the browser would."""
+    """Return the hidden fields of the form with this action."""
     form = re.search(rf'<form method="post"[^>]*action="{re.escape(action)}".*?</form>', text, re.DOTALL)
     assert form, text
-    found = re.findall(r'<input[^>]*type="hidden"[^>]*>', form.group())
+    inputs = re.findall(r'<input[^>]*type="hidden"[^>]*>', form.group())
     return {
-        re.search(r'name="([^"]+)"', one).group(1): html.unescape(re.search(r'value="([^"]*)"', one).group(1))
-        for one in found
+        re.search(r'name="([^"]+)"', tag).group(1): html.unescape(re.search(r'value="([^"]*)"', tag).group(1))
+        for tag in inputs
     }
 
 
-def two_companies(browser, person):
-    """Two tabs: the invitation form opened for A, and afterwards B chosen."""
+def open_form_then_switch_seat(browser, person):
+    """Open the invitation form for company A, then switch to company B as if in another tab."""
     a, b = make_member("a", "A Inc.", "", ""), make_member("b", "B Inc.", "", "")
-    seats = [seat_at(person, one, Role.manager) for one in (a, b)]
+    seats = [add_seat(person, member, Role.manager) for member in (a, b)]
     browser.sign_in(EMAIL, PASSWORD)
     browser.post("/seats", seat=seats[0].id)
     text = browser.get("/campaigns")
     assert "A Inc." in text
-    address = f"/members/{a.id}/invite"
-    fields = fields_of(browser.get(address), address)
+    url = f"/members/{a.id}/invite"
+    fields = fields_of(browser.get(url), url)
     assert fields["acting_seat"] == seats[0].id
     browser.post("/seats", seat=seats[1].id)
-    return address, fields, seats
+    return url, fields, seats
 
 
-def test_a_form_acts_for_whom_its_page_was_opened(browser, person):
-    address, fields, _seats = two_companies(browser, person)
-    answer = browser.client.post(address, data={**fields, "email": "new-address@a.example"})
-    assert answer.status_code == 409
-    PageValidator(answer.text)
-    assert "You opened this page while acting for A Inc., but you are now acting for B Inc." in answer.text
-    assert "new-address@a.example" in answer.text  # not lost
-    assert "/seats" in answer.text
+def test_form_opened_for_other_seat_is_rejected_and_keeps_input(browser, person):
+    url, fields, _seats = open_form_then_switch_seat(browser, person)
+    response = browser.client.post(url, data={**fields, "email": "new-address@a.example"})
+    assert response.status_code == 409
+    PageValidator(response.text)
+    assert "You opened this page while acting for A Inc., but you are now acting for B Inc." in response.text
+    assert "new-address@a.example" in response.text  # not lost
+    assert "/seats" in response.text
 
 
-def test_choosing_and_signing_out_work_from_any_tab(browser, person):
-    _address, fields, seats = two_companies(browser, person)
+def test_seat_switch_and_sign_out_work_from_stale_tab(browser, person):
+    _url, fields, seats = open_form_then_switch_seat(browser, person)
     assert browser.client.post("/seats", data={**fields, "seat": seats[0].id}).status_code == 303
     assert browser.client.post("/sign-out", data=fields).status_code == 303
 
 
-def test_a_seat_of_somebody_else_is_not_named(browser, person):
-    address, fields, _seats = two_companies(browser, person)
-    other = system(identity.create_person, email="x@c.example", name="X", language="en", password=PASSWORD)
-    theirs = seat_at(other, make_member("c", "C Inc.", "", ""), Role.manager)
-    for shown in (theirs.id, "0" * 32, ""):
-        answer = browser.client.post(address, data={**fields, "acting_seat": shown})
-        assert answer.status_code == 409
-        assert "C Inc." not in answer.text
+def test_seat_conflict_page_does_not_reveal_other_users_company(browser, person):
+    url, fields, _seats = open_form_then_switch_seat(browser, person)
+    other = run_as_system(
+        identity.create_person, email="x@c.example", name="X", language="en", password=PASSWORD
+    )
+    theirs = add_seat(other, make_member("c", "C Inc.", "", ""), Role.manager)
+    for seat_id in (theirs.id, "0" * 32, ""):
+        response = browser.client.post(url, data={**fields, "acting_seat": seat_id})
+        assert response.status_code == 409
+        assert "C Inc." not in response.text
 
 
-def test_a_session_never_moves_to_another_seat_by_itself(database):
+def test_session_with_ended_seat_does_not_switch_to_another(database):
     member, other = make_member("a", "A Inc.", "", ""), make_member("b", "B Inc.", "", "")
-    person = system(identity.create_person, email=EMAIL, name="A", language="en", password=PASSWORD)
-    mine, second = seat_at(person, member, Role.viewer), seat_at(person, other, Role.viewer)
-    system(members.end_seat, seat_id=mine.id)
+    person = run_as_system(identity.create_person, email=EMAIL, name="A", language="en", password=PASSWORD)
+    mine, second = add_seat(person, member, Role.viewer), add_seat(person, other, Role.viewer)
+    run_as_system(members.end_seat, seat_id=mine.id)
     act = system_actor(datetime.now(UTC))
     assert db.read(lambda s, _a: members.seat_for_session(s, person.id, mine.id), act) == (None, 1)
     assert db.read(lambda s, _a: members.seat_for_session(s, person.id, None), act) == (second, 1)
 
 
-def test_every_raw_form_carries_its_seat():
-    """`Form` and `ui.act` do it by themselves; a form written by hand has to say it."""
-    bare = [
+def test_handwritten_form_templates_include_seat_field():
+    """`Form` and `ui.act` add the field automatically; other forms must include it."""
+    missing = [
         path.relative_to(ROOT).as_posix()
         for path in Path(ROOT / "templates").rglob("*.html")
         if re.search(r'\{\{ csrf_token\(\) \}\}">(?!\{\{ seat_field\(\) \}\})', path.read_text())
     ]
-    # the frame's forms (sign out, language) act for nobody, and what is sent again has the old page's seat
-    assert sorted(bare) == ["templates/base.html", "templates/identity/send_again.html"]
+    # The base template's forms (sign out, language) need no seat, and a resent form has its original one.
+    assert sorted(missing) == ["templates/base.html", "templates/identity/send_again.html"]
 
 
-# --- too late -------------------------------------------------------------------------------------
+# --- Expired sessions-----------------------------------------------------------------------------
 
 
-def expire():
+def expire_sessions():
     past = datetime.now(UTC) - timedelta(minutes=31)
-    system(lambda s, a: s.execute(update(SignInSession).values(last_seen_at=past)))
+    run_as_system(lambda s, a: s.execute(update(SignInSession).values(last_seen_at=past)))
 
 
-def late(browser, person):
-    seat_at(person, None, Role.case_manager, Role.administrator)
-    seat_at(person, make_member("a", "A Inc.", "", ""), Role.viewer)
+def post_after_session_expiry(browser, person):
+    add_seat(person, None, Role.case_manager, Role.administrator)
+    add_seat(person, make_member("a", "A Inc.", "", ""), Role.viewer)
     browser.sign_in(EMAIL, PASSWORD)
     staff = next(
         s
@@ -143,34 +147,44 @@ def late(browser, person):
     )
     browser.post("/seats", seat=staff.id)
     fields = fields_of(browser.get("/members/new"), "/members/new")
-    expire()
-    typed = {"kind": "company", "name_en": "Kumo <Toys> Inc.", "name_ja": "くも玩具株式会社", "name_kana": "クモガング", "category": "toys", "country": "JP", "weight": "1"}  # fmt: skip
-    answer = browser.client.post("/members/new", data={**fields, **typed, "password": "my own secret phrase"})
-    assert answer.status_code == 401
-    PageValidator(answer.text)
-    assert "Kumo &lt;Toys&gt; Inc." in answer.text
-    assert "my own secret phrase" not in answer.text
-    return answer.text
+    expire_sessions()
+    typed = {
+        "kind": "company",
+        "name_en": "Kumo <Toys> Inc.",
+        "name_ja": "くも玩具株式会社",
+        "name_kana": "クモガング",
+        "category": "toys",
+        "country": "JP",
+        "weight": "1",
+    }
+    response = browser.client.post(
+        "/members/new", data={**fields, **typed, "password": "my own secret phrase"}
+    )
+    assert response.status_code == 401
+    PageValidator(response.text)
+    assert "Kumo &lt;Toys&gt; Inc." in response.text
+    assert "my own secret phrase" not in response.text
+    return response.text
 
 
-def test_a_form_sent_after_the_session_ended_is_sent_after_signing_in(browser, person):
-    text = late(browser, person)
+def test_form_posted_after_session_expiry_can_be_resent_after_sign_in(browser, person):
+    text = post_after_session_expiry(browser, person)
     fields = fields_of(text, "/sign-in")
     wrong = browser.client.post("/sign-in", data={**fields, "email": EMAIL, "password": "wrong"})
     assert wrong.status_code == 422
     fields = fields_of(wrong.text, "/sign-in")
-    answer = browser.client.post("/sign-in", data={**fields, "email": EMAIL, "password": PASSWORD})
-    assert answer.status_code == 200
-    fields = fields_of(answer.text, "/sign-in/second")
-    answer = browser.client.post("/sign-in/second", data={**fields, "code": next_code(EMAIL)})
-    assert answer.status_code == 200
-    PageValidator(answer.text)
-    assert "<p>Acting for " in answer.text
-    again = fields_of(answer.text, "/members/new")
-    assert "my own secret phrase" not in answer.text
-    done = browser.client.post("/members/new", data=again)
-    assert done.status_code == 303, done.text
-    assert "くも玩具株式会社" in browser.get(done.headers["Location"])
+    response = browser.client.post("/sign-in", data={**fields, "email": EMAIL, "password": PASSWORD})
+    assert response.status_code == 200
+    fields = fields_of(response.text, "/sign-in/second")
+    response = browser.client.post("/sign-in/second", data={**fields, "code": next_code(EMAIL)})
+    assert response.status_code == 200
+    PageValidator(response.text)
+    assert "<p>Acting for " in response.text
+    resent_fields = fields_of(response.text, "/members/new")
+    assert "my own secret phrase" not in response.text
+    created = browser.client.post("/members/new", data=resent_fields)
+    assert created.status_code == 303, created.text
+    assert "くも玩具株式会社" in browser.get(created.headers["Location"])
 
 
 @pytest.mark.parametrize(
@@ -185,55 +199,55 @@ def test_a_form_sent_after_the_session_ended_is_sent_after_signing_in(browser, p
         ("/sign-in/second", "recovery", False),
     ],
 )
-def test_codes_are_preserved_unless_they_are_credentials(app, path, name, is_kept):
+def test_code_fields_are_preserved_unless_they_are_credentials(app, path, name, is_kept):
     with app.test_request_context(path, method="POST", data={name: "123456"}):
         assert capture_form().fields == (((name, "123456"),) if is_kept else ())
 
 
-def test_what_was_kept_cannot_be_made_up(browser, person):
-    text = late(browser, person)
+def test_forged_saved_form_is_ignored_after_sign_in(browser, person):
+    text = post_after_session_expiry(browser, person)
     fields = {**fields_of(text, "/sign-in"), "kept": "eyJ4IjoxfQ.aaaa.bbbb", "next": ""}
-    answer = browser.client.post("/sign-in", data={**fields, "email": EMAIL, "password": PASSWORD})
-    fields = {**fields_of(answer.text, "/sign-in/second"), "kept": "eyJ4IjoxfQ.aaaa.bbbb"}
-    answer = browser.client.post("/sign-in/second", data={**fields, "code": next_code(EMAIL)})
-    assert (answer.status_code, answer.headers["Location"]) == (303, "/")
+    response = browser.client.post("/sign-in", data={**fields, "email": EMAIL, "password": PASSWORD})
+    fields = {**fields_of(response.text, "/sign-in/second"), "kept": "eyJ4IjoxfQ.aaaa.bbbb"}
+    response = browser.client.post("/sign-in/second", data={**fields, "code": next_code(EMAIL)})
+    assert (response.status_code, response.headers["Location"]) == (303, "/")
 
 
-def test_a_program_gets_no_page(app):
+def test_unauthenticated_post_from_api_client_gets_problem_json(app):
     client = app.test_client()
     token = Browser.token(type("B", (), {"client": client})(), "/sign-in")
-    answer = client.post(
+    response = client.post(
         "/members/new", data={"csrf_token": token}, headers={"Accept": "application/problem+json"}
     )
-    assert (answer.status_code, answer.mimetype) == (401, "application/problem+json")
+    assert (response.status_code, response.mimetype) == (401, "application/problem+json")
 
 
-def test_a_form_that_was_open_too_long_shows_what_was_typed(browser, person):
-    seat_at(person, None, Role.case_manager)
+def test_expired_csrf_token_page_shows_submitted_input(browser, person):
+    add_seat(person, None, Role.case_manager)
     browser.sign_in(EMAIL, PASSWORD)
-    answer = browser.client.post("/members/new", data={"csrf_token": "old", "name_en": "Kumo Toys"})
-    assert answer.status_code == 400
-    assert "Kumo Toys" in answer.text
+    response = browser.client.post("/members/new", data={"csrf_token": "old", "name_en": "Kumo Toys"})
+    assert response.status_code == 400
+    assert "Kumo Toys" in response.text
 
 
-# --- the language of a refusal --------------------------------------------------------------------
+# --- Language of error pages - --------------------------------------------------------------------
 
 
-def test_the_language_of_an_error_page_can_be_changed(browser, person):
-    seat_at(person, None, Role.case_manager)
+def test_language_switch_on_error_page_returns_to_safe_local_url(browser, person):
+    add_seat(person, None, Role.case_manager)
     browser.sign_in(EMAIL, PASSWORD)
     token = browser.token("/account")
 
-    def leads_to(answer):
-        return fields_of(answer.text, "/language")["next"]
+    def get_next_url(response):
+        return fields_of(response.text, "/language")["next"]
 
-    gone = browser.client.post("/account/sessions/0/end", data={"csrf_token": token})
-    assert (gone.status_code, leads_to(gone)) == (404, "/")
-    came = {"Referer": "http://localhost/account?x=1"}
-    gone = browser.client.post("/account/sessions/0/end", data={"csrf_token": token}, headers=came)
-    assert leads_to(gone) == "/account?x=1"
+    not_found = browser.client.post("/account/sessions/0/end", data={"csrf_token": token})
+    assert (not_found.status_code, get_next_url(not_found)) == (404, "/")
+    local = {"Referer": "http://localhost/account?x=1"}
+    not_found = browser.client.post("/account/sessions/0/end", data={"csrf_token": token}, headers=local)
+    assert get_next_url(not_found) == "/account?x=1"
     foreign = {"Referer": "http://evil.example/account"}
-    gone = browser.client.post("/account/sessions/0/end", data={"csrf_token": token}, headers=foreign)
-    assert leads_to(gone) == "/"
-    assert leads_to(browser.client.get("/account/password")) == "/"  # 405
-    assert leads_to(browser.client.get("/nothing?y=2")) == "/nothing?y=2"
+    not_found = browser.client.post("/account/sessions/0/end", data={"csrf_token": token}, headers=foreign)
+    assert get_next_url(not_found) == "/"
+    assert get_next_url(browser.client.get("/account/password")) == "/"  # 405
+    assert get_next_url(browser.client.get("/nothing?y=2")) == "/nothing?y=2"

@@ -11,8 +11,8 @@ def app(database, tmp_path):
     return small_app(tmp_path / "data")
 
 
-def test_a_head_is_handled_as_a_get_and_sends_no_body(app):
-    seen = []
-    app.before_request(lambda: seen.append(request.method))
-    answer = app.test_client().head("/sign-in")
-    assert (answer.status_code, answer.data, seen) == (200, b"", ["GET"])
+def test_head_request_is_handled_as_get_without_body(app):
+    methods = []
+    app.before_request(lambda: methods.append(request.method))
+    response = app.test_client().head("/sign-in")
+    assert (response.status_code, response.data, methods) == (200, b"", ["GET"])

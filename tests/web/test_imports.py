@@ -72,7 +72,7 @@ def test_confirming_uses_the_choices_that_were_previewed():
     assert post({}, ImportChoices()) == ImportChoices()
 
 
-def test_an_answer_changes_nothing_else():
+def test_answering_question_leaves_other_import_choices_unchanged():
     answers = {"hidden-rows": "skip", 'word:"犬"\n': "c"}
     assert post({"answer-1": "c"}) == replace(CHOSEN, answers=answers)
     assert post({"answer-0": ""}).answers == {}
@@ -94,7 +94,7 @@ def test_an_ignored_column_does_not_override_another_with_its_heading():
     assert get_chosen_columns(replace(REPORT, headings=("Pet", "Pet")), CHOSEN) == {"Pet": "name"}
 
 
-def test_two_columns_cannot_have_one_field():
+def test_two_columns_cannot_map_to_same_field():
     form = {STATE_FIELD: ImportPreview(REPORT, SCHEMA, CHOSEN).state, "column-0": "name", "column-1": "name"}
     with pytest.raises(ValidationError) as error:
         read_import_choices(form, SCHEMA)
@@ -117,7 +117,7 @@ def test_two_columns_cannot_have_one_field():
         '[{"answers": {"a": "\\ud800"}}, {}]',
     ],
 )
-def test_a_malformed_state_is_ignored(state):
+def test_malformed_import_state_is_ignored(state):
     assert read_import_choices({STATE_FIELD: state}, SCHEMA) == ImportChoices()
 
 

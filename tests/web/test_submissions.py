@@ -61,7 +61,7 @@ def test_repeated_form_creates_nothing_and_leads_to_the_same_page(client, stage)
     assert "already been submitted" in client.get(second.location).text
 
 
-def test_concurrent_submissions_create_one(client, stage, monkeypatch):
+def test_concurrent_submissions_of_one_form_create_one_campaign(client, stage, monkeypatch):
     form, before = open_form(client, **CAMPAIGN), count(stage, "campaign")
     barrier, guard_use_cases = Barrier(2, timeout=20), db.guard_use_cases
     # Both requests get past the early check, so only the transaction can tell them apart.
@@ -73,7 +73,7 @@ def test_concurrent_submissions_create_one(client, stage, monkeypatch):
     assert (first.status_code, first.location) == (303, second.location)
 
 
-def test_other_input_a_new_page_or_no_form_id_is_a_new_request(client, stage):
+def test_changed_input_or_new_or_missing_form_id_is_not_a_duplicate(client, stage):
     form, before = open_form(client, **CAMPAIGN), count(stage, "campaign")
     released = {name: value for name, value in form.items() if name != "form_id"}
     for data in (form, {**form, "title_en": "Third"}, open_form(client, **CAMPAIGN), released, released):
@@ -81,7 +81,7 @@ def test_other_input_a_new_page_or_no_form_id_is_a_new_request(client, stage):
     assert count(stage, "campaign") == before + 5
 
 
-def test_uploads_are_compared_and_still_reach_the_view(client, stage):
+def test_repeated_upload_is_detected_by_file_content(client, stage):
     path = f"/campaigns/{stage.campaign_id}/exhibits/new"
     form = open_form(client, path, title_en="A clip", captured_at="2020-01-01T09:00")
     for content in (b"one", b"two", b"two"):
@@ -106,7 +106,7 @@ def test_form_without_a_result_page_can_be_repeated(client):
     assert [client.post("/calendar", data=form).status_code for _ in range(2)] == [200, 200]
 
 
-def test_form_that_shows_a_secret_creates_one(client, stage):
+def test_repeated_api_token_form_creates_one_token(client, stage):
     form = open_form(client, "/api/tokens", name="Robot", days="30", scopes="letters:read")
     assert client.post("/api/tokens", data=form).status_code == 200
     assert client.post("/api/tokens", data=form).location == "/api/tokens"
@@ -132,8 +132,8 @@ def test_expired_submissions_are_deleted(client, stage):
     assert count(stage, "form_submission") == 1
 
 
-def test_every_creating_form_is_covered(app):
-    """The guard needs a form ID (see `test_every_raw_form_carries_its_seat`) and a result page."""
+def test_every_creating_form_has_duplicate_submission_guard(app):
+    """The guard needs a form ID (see `test_handwritten_form_templates_include_seat_field`) and a result page."""
     with (ROOT / "tests/application/access/matrix.csv").open() as file:
         posts = [row for row in csv.reader(file) if row[1] == "POST" and not row[0].startswith("v1.")]
     with app.app_context():

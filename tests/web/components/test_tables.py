@@ -1,4 +1,4 @@
-"""Lists that sort, filter, page and are chosen from: what an address may ask, and how the pages answer."""
+"""Sortable, filterable, paginated tables: query parsing and the pages that use them."""
 
 import re
 from dataclasses import replace
@@ -47,7 +47,7 @@ SPEC = TableSpec(
     size=3,
 )
 
-# --- what an address asks ---------------------------------------------------------------------------
+# --- Query parameters --- ---------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
@@ -58,34 +58,38 @@ SPEC = TableSpec(
         ({"sort": "works", "order": "asc"}, ("works", False, 1, "", {})),
         ({"sort": "name", "order": "desc", "page": "3"}, ("name", True, 3, "", {})),
         ({"sort": "note"}, ("name", False, 1, "", {})),
-        ({"sort": "password_hash; DROP TABLE", "order": "sideways", "page": "-1"}, ("name", False, 1, "", {})),
+        (
+            {"sort": "password_hash; DROP TABLE", "order": "sideways", "page": "-1"},
+            ("name", False, 1, "", {}),
+        ),
         ({"page": "٣"}, ("name", False, 1, "", {})),
         ({"page": "9" * 30}, ("name", False, 1, "", {})),
         ({"state": "open", "q": "  a  "}, ("name", False, 1, "a", {"state": "open"})),
         ({"state": "ajar", "other": "x"}, ("name", False, 1, "", {})),
         ({"q": "x" * 999}, ("name", False, 1, "x" * 200, {})),
     ],
-)  # fmt: skip
-def test_only_what_is_declared_is_heard(query, expected):
-    asked = parse_table_query(SPEC, query)
-    assert (asked.sort, asked.descending, asked.page, asked.text, dict(asked.chosen)) == expected
+)
+def test_table_query_ignores_undeclared_or_invalid_parameters(query, expected):
+    parsed = parse_table_query(SPEC, query)
+    assert (parsed.sort, parsed.descending, parsed.page, parsed.text, dict(parsed.chosen)) == expected
 
 
-ADDRESS = st.dictionaries(
+QUERIES = st.dictionaries(
     st.sampled_from(["sort", "order", "page", "q", "state", "select", "x"]),
-    st.sampled_from(["name", "works", "note", "asc", "desc", "1", "7", "0", "open", "all", "", "%", "é"]) | st.text(max_size=9),
-)  # fmt: skip
+    st.sampled_from(["name", "works", "note", "asc", "desc", "1", "7", "0", "open", "all", "", "%", "é"])
+    | st.text(max_size=9),
+)
 
 
-@given(ADDRESS)
-def test_what_is_asked_is_asked_again_by_its_parameters(query):
-    asked = replace(parse_table_query(SPEC, query), all_selected=False)
-    assert parse_table_query(SPEC, to_query_parameters(SPEC, asked)) == asked
-    assert set(to_query_parameters(SPEC, asked)) <= SPEC.own
+@given(QUERIES)
+def test_table_query_round_trips_through_url_parameters(query):
+    parsed = replace(parse_table_query(SPEC, query), all_selected=False)
+    assert parse_table_query(SPEC, to_query_parameters(SPEC, parsed)) == parsed
+    assert set(to_query_parameters(SPEC, parsed)) <= SPEC.own
 
 
-@given(ADDRESS, st.sampled_from(["name", "works"]))
-def test_a_head_sorts_by_its_column_and_then_the_other_way(query, name):
+@given(QUERIES, st.sampled_from(["name", "works"]))
+def test_toggling_sort_selects_column_then_reverses_order(query, name):
     once = toggle_sort(SPEC, parse_table_query(SPEC, query), name)
     assert once.sort == name
     assert once.page == 1
@@ -93,33 +97,33 @@ def test_a_head_sorts_by_its_column_and_then_the_other_way(query, name):
     assert toggle_sort(SPEC, once, "note") == once
 
 
-@given(st.lists(st.none() | st.integers(0, 5)), ADDRESS)
-def test_every_row_is_on_one_page_and_what_is_not_known_comes_last(values, query):
+@given(st.lists(st.none() | st.integers(0, 5)), QUERIES)
+def test_pagination_lists_each_row_once_with_missing_values_last(values, query):
     rows = list(enumerate(values))
     keys = {"name": lambda row: row[0], "works": lambda row: row[1]}
-    asked = replace(parse_table_query(SPEC, query), sort="works")
-    first = sort_and_paginate(SPEC, replace(asked, page=1), rows, keys)
-    seen = [
+    parsed = replace(parse_table_query(SPEC, query), sort="works")
+    first = sort_and_paginate(SPEC, replace(parsed, page=1), rows, keys)
+    listed = [
         row
         for n in range(1, first.pages + 1)
-        for row in sort_and_paginate(SPEC, replace(asked, page=n), rows, keys).rows
+        for row in sort_and_paginate(SPEC, replace(parsed, page=n), rows, keys).rows
     ]
-    assert sorted(seen) == rows
+    assert sorted(listed) == rows
     assert first.found == len(rows)
-    known = [value for _, value in seen if value is not None]
-    assert [value for _, value in seen][: len(known)] == sorted(known, reverse=asked.descending)
-    assert sort_and_paginate(SPEC, replace(asked, page=999), rows, keys).page == first.pages
+    known = [value for _, value in listed if value is not None]
+    assert [value for _, value in listed][: len(known)] == sorted(known, reverse=parsed.descending)
+    assert sort_and_paginate(SPEC, replace(parsed, page=999), rows, keys).page == first.pages
 
 
 @given(st.integers(0, 500), st.integers(-3, 999), st.integers(1, 60))
-def test_a_page_that_is_not_there_is_the_last(found, number, size):
-    shown, pages, first = get_page_bounds(found, number, size)
-    assert 1 <= shown <= pages
-    assert first == (shown - 1) * size
-    assert found == 0 or first < found
+def test_out_of_range_page_number_is_clamped(total, number, size):
+    current, pages, first = get_page_bounds(total, number, size)
+    assert 1 <= current <= pages
+    assert first == (current - 1) * size
+    assert total == 0 or first < total
 
 
-def test_a_list_that_is_sorted_by_no_column_of_its_own_is_a_mistake():
+def test_default_sort_on_unsortable_column_fails_assertion():
     with pytest.raises(AssertionError, match="no column"):
         parse_table_query(replace(SPEC, sort="note"), {})
 
@@ -141,7 +145,7 @@ NAMES = (
 )
 
 
-def registry(names=NAMES):
+def create_members(names=NAMES):
     for n, (ja, kana, en, country) in enumerate(names):
         row = members.member_row(
             {
@@ -157,52 +161,56 @@ def registry(names=NAMES):
         db.run(members.create_member, system_actor(datetime.now(UTC)), row=row)
 
 
-def in_column(html: str, *names: str) -> list[str]:
+def sort_by_position(html: str, *names: str) -> list[str]:
     main = html.split("<tbody>")[1]
     return sorted(names, key=main.index)
 
 
-def test_the_registry_is_sorted_as_its_reader_looks_names_up(app, staff):
-    registry()
+def test_member_list_sorts_by_name_in_user_language_weight_or_reading(app, staff):
+    create_members()
     client = client_with_new_seat(app, staff)
     english = ("Alpha Ltd", "Midori Co.", "Zeta Inc.")
-    assert in_column(client.get("/members").text, *english) == list(english)
-    assert in_column(client.get("/members?sort=name&order=desc").text, *english) == list(reversed(english))
-    assert in_column(client.get("/members?sort=weight").text, *english) == [
+    assert sort_by_position(client.get("/members").text, *english) == list(english)
+    assert sort_by_position(client.get("/members?sort=name&order=desc").text, *english) == list(
+        reversed(english)
+    )
+    assert sort_by_position(client.get("/members?sort=weight").text, *english) == [
         "Alpha Ltd",
         "Midori Co.",
         "Zeta Inc.",
     ]
-    assert in_column(client.get("/members?sort=reading").text, *english) == [
+    assert sort_by_position(client.get("/members?sort=reading").text, *english) == [
         "Midori Co.",
         "Alpha Ltd",
         "Zeta Inc.",
     ]
     with client.session_transaction() as cookie:
         cookie["language"] = "ja"
-    assert in_column(client.get("/members").text, "みどり社", "アオイ社", "髙橋社") == [
+    assert sort_by_position(client.get("/members").text, "みどり社", "アオイ社", "髙橋社") == [
         "アオイ社",
         "髙橋社",
         "みどり社",
     ]
 
 
-def test_heads_say_how_the_list_is_sorted_and_keep_its_filters(app, staff):
-    registry()
+def test_column_headers_show_sort_order_and_links_keep_filters(app, staff):
+    create_members()
     html = (
         client_with_new_seat(app, staff).get("/members?sort=weight&order=asc&category=c0&search=ミドリ").text
     )
     root = page(html)
-    heads = {text_of(one).rstrip(" ▲▼↕"): one for one in root.iter("th") if one.get("scope") == "col"}
-    assert heads["Voting weight"].get("aria-sort") == "ascending"
-    assert [one.get("aria-sort") for name, one in heads.items() if name != "Voting weight"] == [None] * (
-        len(heads) - 1
-    )
-    href = heads["Member"].find("a").get("href")
+    headers = {
+        text_of(header).rstrip(" ▲▼↕"): header for header in root.iter("th") if header.get("scope") == "col"
+    }
+    assert headers["Voting weight"].get("aria-sort") == "ascending"
+    assert [header.get("aria-sort") for name, header in headers.items() if name != "Voting weight"] == [
+        None
+    ] * (len(headers) - 1)
+    href = headers["Member"].find("a").get("href")
     assert "category=c0" in href
     assert "search=%E3%83%9F%E3%83%89%E3%83%AA" in href
     assert "sort=" not in href, "the default is not written out"
-    assert heads["Signer"].find("a") is None
+    assert headers["Signer"].find("a") is None
     assert tuple(re.search(r'<input type="hidden" (name="sort") (value="weight")', html).groups()) == (
         'name="sort"',
         'value="weight"',
@@ -211,9 +219,9 @@ def test_heads_say_how_the_list_is_sorted_and_keep_its_filters(app, staff):
     assert "Midori Co." not in html
 
 
-def test_filters_and_pages_of_the_registry(app, staff):
-    registry(tuple((f"第{n}社", f"ダイ{n}", f"Company {n:03} Inc.", "JP") for n in range(70)))
-    registry()
+def test_member_list_is_filtered_paginated_and_selectable(app, staff):
+    create_members(tuple((f"第{n}社", f"ダイ{n}", f"Company {n:03} Inc.", "JP") for n in range(70)))
+    create_members()
     client = client_with_new_seat(app, staff)
     first, second = client.get("/members").text, client.get("/members?page=2").text
     assert first.count('name="member"') == 50
@@ -228,8 +236,8 @@ def test_filters_and_pages_of_the_registry(app, staff):
     assert ' checked><label class="unseen"' not in first
 
 
-def test_a_signatory_counts_once_verified(app, staff):
-    registry(NAMES[:1])
+def test_signer_filter_counts_only_verified_signers(app, staff):
+    create_members(NAMES[:1])
     (member,) = db.read(members.list_members, staff)
     act = make_act(Role.signatory, member_id=member.id)
     db.run(lambda s, _a: insert(s, "person", id=act.person_id, name="署名 花子"), act)
@@ -240,48 +248,50 @@ def test_a_signatory_counts_once_verified(app, staff):
     assert "No members found" in client.get("/members?signatory=yes").text
 
 
-def test_the_chosen_are_exported_and_can_be_imported_again(app, staff):
-    registry((*NAMES, ("=危険社", "キケン", "=1+1 Inc.", "JP")))
+def test_member_csv_export_honours_selection_and_can_be_reimported(app, staff):
+    create_members((*NAMES, ("=危険社", "キケン", "=1+1 Inc.", "JP")))
     client = client_with_new_seat(app, staff)
-    found = db.read(members.list_members, staff)
+    views = db.read(members.list_members, staff)
     everything = members.read_members_csv(client.get("/members.csv").data)
     assert everything.problems == ()
     assert {row.names["en"] for row in everything.rows} >= {"Zeta Inc.", "Midori Co.", "Alpha Ltd"}
     assert "'=1+1 Inc." in client.get("/members.csv").text
-    one = next(view for view in found if view.country == "FR")
-    chosen = members.read_members_csv(client.get(f"/members.csv?member={one.id}&member=nonsense").data)
-    assert [row.slug for row in chosen.rows] == [one.slug]
+    french = next(view for view in views if view.country == "FR")
+    chosen = members.read_members_csv(client.get(f"/members.csv?member={french.id}&member=nonsense").data)
+    assert [row.slug for row in chosen.rows] == [french.slug]
     assert client.get("/members.csv?country=FR").text.count("\n") == 2
     assert client.get("/members.csv").headers["Content-Disposition"] == "attachment; filename=members.csv"
 
 
-def test_the_chosen_are_asked_to_take_part(app, staff):
-    registry()
+def test_selected_members_are_invited_to_campaign(app, staff):
+    create_members()
     client = client_with_new_seat(app, staff)
-    ids = [one.id for one in db.read(members.list_members, staff)][:2]
-    query = "&".join(f"member={one}" for one in [*ids, "nonsense"])
+    ids = [item.id for item in db.read(members.list_members, staff)][:2]
+    query = "&".join(f"member={item}" for item in [*ids, "nonsense"])
     assert "No campaigns yet." in client.get(f"/campaigns/ask?{query}").text
     campaign = db.run(
         campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
     assert "No members selected" in client.get("/campaigns/ask").text
     assert "2 members selected" in client.get(f"/campaigns/ask?{query}").text
-    answer = submit(client, "/campaigns/ask", on=f"/campaigns/ask?{query}", member=ids, campaign=campaign.id)
-    assert answer.status_code == 303
-    asked = db.read(lambda s, _a: campaigns.list_participants(s, campaign.id), staff)
-    assert {one.member_id for one in asked} == set(ids)
-    answer = submit(client, "/campaigns/ask", on=f"/campaigns/ask?{query}", member=ids, campaign="nonsense")
-    assert answer.status_code == 422
+    response = submit(
+        client, "/campaigns/ask", on=f"/campaigns/ask?{query}", member=ids, campaign=campaign.id
+    )
+    assert response.status_code == 303
+    participants = db.read(lambda s, _a: campaigns.list_participants(s, campaign.id), staff)
+    assert {item.member_id for item in participants} == set(ids)
+    response = submit(client, "/campaigns/ask", on=f"/campaigns/ask?{query}", member=ids, campaign="nonsense")
+    assert response.status_code == 422
 
 
-def test_the_board(app, staff):
-    registry()
+def test_campaign_board_is_sorted_and_filtered(app, staff):
+    create_members()
     campaign = db.run(
         campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
-    found = db.read(members.list_members, staff)
-    db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=[one.id for one in found])
-    paris = next(one.id for one in found if one.country == "FR")
+    views = db.read(members.list_members, staff)
+    db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=[view.id for view in views])
+    paris = next(view.id for view in views if view.country == "FR")
     db.run(
         campaigns.answer_invitation,
         system_actor(datetime.now(UTC)),
@@ -289,27 +299,36 @@ def test_the_board(app, staff):
         member_id=paris,
         join=True,
     )
-    client, here = client_with_new_seat(app, staff), f"/campaigns/{campaign.id}/board"
+    client, path = client_with_new_seat(app, staff), f"/campaigns/{campaign.id}/board"
     english = ("Alpha Ltd", "Midori Co.", "Zeta Inc.")
-    assert in_column(client.get(here).text, *english) == list(english)
-    assert in_column(client.get(f"{here}?sort=state&order=desc").text, *english)[0] == "Midori Co."
-    assert in_column(client.get(f"{here}?sort=last").text, *english)[0] == "Midori Co."
-    for query, some in (
+    assert sort_by_position(client.get(path).text, *english) == list(english)
+    assert sort_by_position(client.get(f"{path}?sort=state&order=desc").text, *english)[0] == "Midori Co."
+    assert sort_by_position(client.get(f"{path}?sort=last").text, *english)[0] == "Midori Co."
+    for query, expected in (
         ("state=joined", ["Midori Co."]),
         ("category=c1", ["Midori Co."]),
         ("q=たかはし", ["Alpha Ltd"]),
         ("q=高橋", ["Alpha Ltd"]),
     ):
-        text = client.get(f"{here}?{query}").text
-        assert [name for name in english if name in text] == some, query
-    assert "No members match these filters." in client.get(f"{here}?q=zzz").text
+        text = client.get(f"{path}?{query}").text
+        assert [name for name in english if name in text] == expected, query
+    assert "No members match these filters." in client.get(f"{path}?q=zzz").text
 
 
-def test_messages(app, staff):
+def test_email_list_is_paginated_filtered_and_sorted(app, staff):
     def fill(session, _act):
         for n in range(130):
-            insert(session, "message", key=f"k{n}", recipient=f"{'A' if n % 2 else 'b'}{n:03}@x_y.example", template="invitation" if n % 3 else "works/returned",
-                   state="sent" if n % 2 else "queued", language="en", attempts=n, secret=None)  # fmt: skip
+            insert(
+                session,
+                "message",
+                key=f"k{n}",
+                recipient=f"{'A' if n % 2 else 'b'}{n:03}@x_y.example",
+                template="invitation" if n % 3 else "works/returned",
+                state="sent" if n % 2 else "queued",
+                language="en",
+                attempts=n,
+                secret=None,
+            )
 
     db.run(fill, staff)
     client = client_with_new_seat(app, staff)
@@ -319,64 +338,64 @@ def test_messages(app, staff):
     assert client.get("/messages?kind=works/returned").text.count("<tr>") == 45
     assert client.get("/messages?q=B002@").text.count("<tr>") == 2
     assert "No emails match your filters." in client.get("/messages?q=b%25").text
-    order = in_column(client.get("/messages?sort=to&order=asc").text, "A001@", "A129@", "b000@")
+    order = sort_by_position(client.get("/messages?sort=to&order=asc").text, "A001@", "A129@", "b000@")
     assert order == ["A001@", "A129@", "b000@"]
     assert "A129@" in client.get("/messages?sort=attempts").text.split("<tbody>")[1][:200]
     for name in ("to", "message", "queued", "state", "sent", "attempts", "context", "secret"):
-        client.get(f"/messages?sort={name}&order=desc")
+        assert client.get(f"/messages?sort={name}&order=desc").status_code == 200
 
 
-def test_works_of_a_member_and_what_was_submitted(app):
-    stage = make_works_scenario()
-    given = (
+def test_works_lists_are_sorted_and_filtered_for_member_and_staff(app):
+    scenario = make_works_scenario()
+    works = (
         WorkRow("鶴の話", reading="ツルノハナシ", kind=WorkKind.tv, published="2001"),
         WorkRow("蟻の話", reading="ありのはなし", kind=WorkKind.film, published="1999"),
         WorkRow("Beta", kind=WorkKind.tv),
         WorkRow("漢字だけ", kind=WorkKind.manga, published="2020"),
     )
-    stage.give(stage.one, *given)
-    titles = tuple(row.title for row in given)
-    here = f"/campaigns/{stage.campaign_id}/works"
-    own, submitted = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
-    for client, address in ((own, here), (submitted, f"{here}/members/{stage.one.member_id}")):
-        assert in_column(client.get(address).text, *titles) == list(titles)
-        assert in_column(client.get(f"{address}?sort=title").text, *titles) == [
+    scenario.give(scenario.one, *works)
+    titles = tuple(row.title for row in works)
+    path = f"/campaigns/{scenario.campaign_id}/works"
+    own, submitted = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
+    for client, url in ((own, path), (submitted, f"{path}/members/{scenario.one.member_id}")):
+        assert sort_by_position(client.get(url).text, *titles) == list(titles)
+        assert sort_by_position(client.get(f"{url}?sort=title").text, *titles) == [
             "Beta",
             "蟻の話",
             "鶴の話",
             "漢字だけ",
         ]
-        assert in_column(client.get(f"{address}?sort=year&order=asc").text, *titles) == [
+        assert sort_by_position(client.get(f"{url}?sort=year&order=asc").text, *titles) == [
             "蟻の話",
             "鶴の話",
             "漢字だけ",
             "Beta",
         ]
-        assert in_column(client.get(f"{address}?sort=year").text, *titles)[-1] == "Beta"
-        for query, some in (
+        assert sort_by_position(client.get(f"{url}?sort=year").text, *titles)[-1] == "Beta"
+        for query, expected in (
             ("kind=film", ["蟻の話"]),
             ("q=つるの", ["鶴の話"]),
             ("q=turuno", ["鶴の話"]),
             ("q=鶴&kind=film", []),
         ):
-            text = client.get(f"{address}?{query}").text.split('id="content"')[1]
-            assert [title for title in titles if title in text] == some, query
-    assert "Not submitted" in submitted.get(here).text
-    assert submitted.get(f"{here}?state=submitted").text.count('<th scope="row">') == 1
-    assert submitted.get(f"{here}?state=none&sort=works").text.count('<th scope="row">') == 1
-    assert "No members match these filters." in submitted.get(f"{here}?q=zzz").text
+            text = client.get(f"{url}?{query}").text.split('id="content"')[1]
+            assert [title for title in titles if title in text] == expected, query
+    assert "Not submitted" in submitted.get(path).text
+    assert submitted.get(f"{path}?state=submitted").text.count('<th scope="row">') == 1
+    assert submitted.get(f"{path}?state=none&sort=works").text.count('<th scope="row">') == 1
+    assert "No members match these filters." in submitted.get(f"{path}?q=zzz").text
 
 
 @pytest.mark.parametrize("code", LANGUAGES)
-def test_pages_in_both_languages(app, staff, code):
-    registry()
+def test_table_pages_render_in_each_language_with_any_query(app, staff, code):
+    create_members()
     campaign = db.run(
         campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
     client = client_with_new_seat(app, staff)
     with client.session_transaction() as cookie:
         cookie["language"] = code
-    for address in (
+    for url in (
         "/members",
         "/messages",
         "/campaigns/ask",
@@ -384,53 +403,57 @@ def test_pages_in_both_languages(app, staff, code):
         f"/campaigns/{campaign.id}/works",
     ):
         for query in ("", "?q=x&search=x", "?page=9", "?sort=name&order=desc&select=all"):
-            assert client.get(address + query).status_code == 200
+            assert client.get(url + query).status_code == 200
 
 
-def statements(client, address: str) -> int:
+def count_statements(client, url: str) -> int:
     count: list[int] = []
 
-    def one(*_args) -> None:
+    def record(*_args) -> None:
         count.append(1)
 
-    sa.event.listen(db.get_database().read, "before_cursor_execute", one)
-    assert client.get(address).status_code == 200
-    sa.event.remove(db.get_database().read, "before_cursor_execute", one)
+    sa.event.listen(db.get_database().read, "before_cursor_execute", record)
+    assert client.get(url).status_code == 200
+    sa.event.remove(db.get_database().read, "before_cursor_execute", record)
     return len(count)
 
 
-def test_statements_do_not_grow_with_the_rows(app, staff):
+def test_query_count_of_table_pages_is_independent_of_row_count(app, staff):
     campaign = db.run(
         campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
     client = client_with_new_seat(app, staff)
-    addresses = (
-        "/members", "/members?sort=weight&signatory=no", "/messages", "/members.csv",
-        f"/campaigns/{campaign.id}/board", f"/campaigns/{campaign.id}/works",
-    )  # fmt: skip
+    urls = (
+        "/members",
+        "/members?sort=weight&signatory=no",
+        "/messages",
+        "/members.csv",
+        f"/campaigns/{campaign.id}/board",
+        f"/campaigns/{campaign.id}/works",
+    )
 
-    def more(first: int, last: int) -> None:
-        registry(tuple((f"第{n}社", "ダイ", f"Company {n} Inc.", "JP") for n in range(first, last)))
-        ids = [one.id for one in db.read(members.list_members, staff)]
+    def add_members(first: int, last: int) -> None:
+        create_members(tuple((f"第{n}社", "ダイ", f"Company {n} Inc.", "JP") for n in range(first, last)))
+        ids = [view.id for view in db.read(members.list_members, staff)]
         db.run(campaigns.invite_members, staff, campaign_id=campaign.id, member_ids=ids)
-        for one in ids[first:]:
+        for member_id in ids[first:]:
             db.run(
                 campaigns.answer_invitation,
                 system_actor(datetime.now(UTC)),
                 campaign_id=campaign.id,
-                member_id=one,
+                member_id=member_id,
                 join=True,
             )
-            act = make_act(Role.signatory, member_id=one)
+            act = make_act(Role.signatory, member_id=member_id)
             db.run(lambda s, _a, act=act: insert(s, "person", id=act.person_id), act)
             client_with_new_seat(app, act)
 
-    more(0, 2)
-    statements(client, addresses[0])  # the first page of a process asks for what is kept then
-    few = [statements(client, address) for address in addresses]
-    more(2, 12)
-    assert [statements(client, address) for address in addresses] == few
+    add_members(0, 2)
+    count_statements(client, urls[0])  # The first request fills the caches.
+    few = [count_statements(client, url) for url in urls]
+    add_members(2, 12)
+    assert [count_statements(client, url) for url in urls] == few
 
 
-def test_the_pure_part_knows_no_web_framework():
+def test_table_module_does_not_import_flask():
     assert not re.search(r"^\s*(from|import) flask", Path(tables.__file__).read_text("utf-8"), re.MULTILINE)

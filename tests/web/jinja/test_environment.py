@@ -1,4 +1,4 @@
-"""Templates are compiled once in a process, however many people come at its start."""
+"""Each template is compiled once per process, even under concurrent first requests."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -9,15 +9,15 @@ from jinja2 import FunctionLoader
 from portal.web.jinja.environment import TemplateEnvironment
 
 
-def test_threads_that_want_the_same_template_wait_for_the_first():
-    read = []
+def test_concurrent_threads_load_template_only_once():
+    loaded = []
 
-    def slowly(name: str) -> str:
-        read.append(name)
+    def load_slowly(name: str) -> str:
+        loaded.append(name)
         time.sleep(0.1)
         return "a page"
 
-    templates = TemplateEnvironment(Flask(__name__), loader=FunctionLoader(slowly))
+    templates = TemplateEnvironment(Flask(__name__), loader=FunctionLoader(load_slowly))
     with ThreadPoolExecutor(4) as threads:
         list(threads.map(templates.get_or_select_template, ["page.html"] * 4))
-    assert read == ["page.html"]
+    assert loaded == ["page.html"]

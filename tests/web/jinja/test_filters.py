@@ -1,4 +1,4 @@
-"""Names in their scripts and values in the reader's language, as pages write them."""
+"""Template filters for names in different scripts and for localized values."""
 
 from datetime import UTC, date, datetime
 
@@ -14,16 +14,16 @@ def app(database, tmp_path):
 
 
 @pytest.fixture
-def reading(app):
-    """A page of a stranger whose browser asks for this language."""
+def use_language(app):
+    """Return a function that starts an anonymous request with the given Accept-Language."""
 
-    def ask(tag):
+    def push_context(tag):
         context = app.test_request_context("/verify", headers={"Accept-Language": tag})
         context.push()
         contexts.append(context)
 
     contexts = []
-    yield ask
+    yield push_context
     for context in reversed(contexts):
         context.pop()
 
@@ -63,8 +63,8 @@ def reading(app):
         ("en", None, ""),
     ],
 )
-def test_a_company_in_two_scripts(reading, tag, names, html):
-    reading(tag)
+def test_company_name_is_rendered_in_both_scripts_with_language_tags(use_language, tag, names, html):
+    use_language(tag)
     assert str(filters.format_company_name(names)) == html
 
 
@@ -80,29 +80,29 @@ def test_a_company_in_two_scripts(reading, tag, names, html):
         (None, ""),
     ],
 )
-def test_a_person_as_the_person_writes_it(reading, name, html):
-    reading("en")
+def test_person_name_is_escaped_and_tagged_with_its_language(use_language, name, html):
+    use_language("en")
     assert str(filters.format_person_name(name)) == html
 
 
-def test_countries_and_categories(reading):
-    reading("ja")
+def test_country_and_category_are_localized_in_japanese(use_language):
+    use_language("ja")
     assert [filters.format_country(code) for code in ("JP", "fr", "ZZ1")] == ["日本", "フランス", "ZZ1"]
-    assert [filters.format_category(one) for one in ("publishing", "出版", "人形劇")] == [
+    assert [filters.format_category(category) for category in ("publishing", "出版", "人形劇")] == [
         "出版",
         "出版",
         "人形劇",
     ]
 
 
-def test_the_same_in_english(reading):
-    reading("en")
+def test_country_and_category_are_localized_in_english(use_language):
+    use_language("en")
     assert filters.format_country("JP") == "Japan"
     assert filters.format_category("出版") == "publishing"
 
 
-def test_times(reading):
-    reading("ja")
+def test_time_element_has_machine_value_and_localized_text(use_language):
+    use_language("ja")
     at = datetime(2026, 11, 26, 9, 30, tzinfo=UTC)
     assert str(filters.format_time_element(at)) == (
         '<time datetime="2026-11-26T09:30:00Z">2026年11月26日 18:30 <span class="zone">JST</span></time>'
@@ -132,13 +132,13 @@ def test_times(reading):
         (None, "ja", ""),
     ],
 )
-def test_companies_addressed(reading, names, wanted, addressed):
-    reading("en")
+def test_company_salutation_has_honorific_only_in_japanese(use_language, names, wanted, addressed):
+    use_language("en")
     assert filters.format_company_salutation(names, wanted) == addressed
 
 
-def test_a_person_addressed(reading):
-    reading("ja")
+def test_person_salutation_has_honorific_in_japanese(use_language):
+    use_language("ja")
     assert filters.format_person_salutation("水城 彩") == "水城 彩 様"
 
 
@@ -152,7 +152,7 @@ def test_a_person_addressed(reading):
         ("xx-yy-zz", "xx-yy-zz"),
     ],
 )
-def test_a_language_calls_itself(tag, name):
+def test_native_language_name_is_in_that_language(tag, name):
     assert filters.get_native_language_name(tag) == name
 
 
@@ -160,6 +160,6 @@ def test_a_language_calls_itself(tag, name):
     ("language", "tag", "name"),
     [("en", "ja", "Japanese"), ("ja", "en", "英語"), ("ja", "ja", "日本語"), ("en", "xx-yy-zz", "xx-yy-zz")],
 )
-def test_a_language_is_told_in_the_readers_words(reading, language, tag, name):
-    reading(language)
+def test_localized_language_name_is_in_user_language(use_language, language, tag, name):
+    use_language(language)
     assert filters.get_localized_language_name(tag) == name
