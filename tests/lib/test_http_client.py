@@ -1,4 +1,4 @@
-"""Calls to other servers: never into the portal's own network, never for long, never for much."""
+"""Outbound HTTP requests: blocked networks, time limits and size limits."""
 
 import socket
 import threading
@@ -16,7 +16,7 @@ from portal.core.errors import ValidationError
 from portal.lib import http_client
 from portal.lib.http_client import EgressPolicy
 
-HERE = EgressPolicy(loopback=True)
+LOOPBACK = EgressPolicy(loopback=True)
 
 
 @pytest.mark.parametrize(
@@ -28,14 +28,14 @@ HERE = EgressPolicy(loopback=True)
     ],
 )  # fmt: skip
 @pytest.mark.asvs("1.3.6")
-def test_addresses_that_are_not_public(address: str) -> None:
+def test_private_or_reserved_ip_is_not_public(address: str) -> None:
     assert not http_client.is_public_ip(address)
 
 
 @pytest.mark.parametrize(
     "address", ["1.1.1.1", "93.184.216.34", "2606:4700::1111", "::ffff:1.1.1.1", "64:ff9b::101:101"]
 )
-def test_addresses_that_are_public(address: str) -> None:
+def test_globally_routable_ip_is_public(address: str) -> None:
     assert http_client.is_public_ip(address)
 
 
@@ -44,7 +44,7 @@ def test_addresses_that_are_public(address: str) -> None:
     | st.ip_addresses(v=4, network="127.0.0.0/8")
     | st.ip_addresses(v=4, network="192.168.0.0/16")
 )
-def test_private_addresses_in_every_writing(address) -> None:
+def test_private_ipv4_is_not_public_in_plain_or_mapped_form(address) -> None:
     assert not http_client.is_public_ip(str(address))
     assert not http_client.is_public_ip(f"::ffff:{address}")
 
@@ -58,13 +58,13 @@ def test_private_addresses_in_every_writing(address) -> None:
     ],
 )  # fmt: skip
 @pytest.mark.asvs("1.3.6")
-def test_addresses_that_are_not_taken(url: str) -> None:
+def test_malformed_or_unsafe_url_is_rejected(url: str) -> None:
     with pytest.raises(ValidationError):
         http_client.validate_url(url)
 
 
 def resolves_to(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[str, int]]:
-    """Every name leads to these addresses, and no connection comes about; where one was tried."""
+    """Resolve every name to *addresses* and refuse all connections. Return the list of attempts."""
     tried: list[tuple[str, int]] = []
 
     def lookup(host, port, **_):
@@ -79,46 +79,48 @@ def resolves_to(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[
     return tried
 
 
-def called(url: str, **more) -> http_client.OutboundResponse:
-    return http_client.send_request("GET", url, headers={}, **{"seconds": 5.0, "most_bytes": 1_000, **more})
+def send_get(url: str, **options) -> http_client.OutboundResponse:
+    return http_client.send_request(
+        "GET", url, headers={}, **{"seconds": 5.0, "most_bytes": 1_000, **options}
+    )
 
 
 @pytest.mark.asvs("1.3.6")
-def test_one_private_address_among_public_ones_is_enough(monkeypatch) -> None:
+def test_host_with_any_private_ip_is_rejected_before_connecting(monkeypatch) -> None:
     tried = resolves_to(monkeypatch, "1.1.1.1", "169.254.169.254")
     with pytest.raises(OSError, match="not public"):
-        called("https://login.example/x")
+        send_get("https://login.example/x")
     assert tried == []
 
 
 @pytest.mark.asvs("1.3.6", "12.3.2")
-def test_the_connection_goes_to_the_address_that_was_checked(monkeypatch) -> None:
+def test_connection_uses_the_ip_that_was_checked(monkeypatch) -> None:
     tried = resolves_to(monkeypatch, "1.1.1.1")
     with pytest.raises(ConnectionRefusedError):
-        called("https://login.example:8443/x")
+        send_get("https://login.example:8443/x")
     assert tried == [("1.1.1.1", 8443)]
 
 
 @pytest.mark.parametrize(
-    ("address", "reach", "allowed"),
+    ("address", "policy", "allowed"),
     [
         ("10.1.2.3", EgressPolicy(private=True), True), ("fd00::1", EgressPolicy(private=True), True),
-        ("192.168.1.1", EgressPolicy(private=True), True), ("10.1.2.3", HERE, False), ("127.0.0.1", HERE, True),
+        ("192.168.1.1", EgressPolicy(private=True), True), ("10.1.2.3", LOOPBACK, False), ("127.0.0.1", LOOPBACK, True),
         ("127.0.0.1", EgressPolicy(private=True), False), ("169.254.169.254", EgressPolicy(True, True), False),
         ("fe80::1", EgressPolicy(True, True), False), ("::ffff:169.254.169.254", EgressPolicy(True, True), False),
         ("100.64.0.1", EgressPolicy(True, True), False), ("0.0.0.0", EgressPolicy(True, True), False), ("1.1.1.1", EgressPolicy(), True),
     ],
 )  # fmt: skip
-def test_reach(address: str, reach: EgressPolicy, allowed: bool) -> None:
-    assert http_client.is_ip_allowed(address, reach) is allowed
+def test_egress_policy_allows_only_its_networks(address: str, policy: EgressPolicy, allowed: bool) -> None:
+    assert http_client.is_ip_allowed(address, policy) is allowed
 
 
 @contextmanager
 def serving(*pieces: bytes, pause: float = 0.0) -> Iterator[str]:
-    """A server on loopback that answers one request with *pieces*, a pause before each."""
+    """Run a loopback server that responds to one request with *pieces*, pausing after each."""
     with socket.create_server(("127.0.0.1", 0)) as server:
 
-        def answer() -> None:
+        def respond() -> None:
             connection, _ = server.accept()
             with connection:
                 connection.recv(65_536)
@@ -129,44 +131,47 @@ def serving(*pieces: bytes, pause: float = 0.0) -> Iterator[str]:
                 except OSError:
                     pass
 
-        thread = threading.Thread(target=answer, daemon=True)
+        thread = threading.Thread(target=respond, daemon=True)
         thread.start()
         yield f"http://127.0.0.1:{server.getsockname()[1]}/"
         thread.join(5)
 
 
-HEAD = b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"
+RESPONSE_HEADERS = b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"
 
 
-def test_an_answer() -> None:
-    with serving(HEAD, b"four") as url:
-        assert called(url, reach=HERE, most_bytes=4) == http_client.OutboundResponse(200, b"four")
+def test_response_at_size_limit_is_returned() -> None:
+    with serving(RESPONSE_HEADERS, b"four") as url:
+        assert send_get(url, reach=LOOPBACK, most_bytes=4) == http_client.OutboundResponse(200, b"four")
 
 
-def test_too_much() -> None:
-    with serving(HEAD, b"fives") as url, pytest.raises(http_client.ResponseTooLargeError):
-        called(url, reach=HERE, most_bytes=4)
+def test_response_over_size_limit_is_rejected() -> None:
+    with serving(RESPONSE_HEADERS, b"fives") as url, pytest.raises(http_client.ResponseTooLargeError):
+        send_get(url, reach=LOOPBACK, most_bytes=4)
 
 
-@pytest.mark.parametrize("pieces", [[HEAD, *[b"x"] * 100], [b"H", *[b"T"] * 100], [HEAD[:-2], *[b"X"] * 100]])
-def test_a_byte_at_a_time_is_too_slow(pieces: list[bytes]) -> None:
-    began = time.monotonic()
+@pytest.mark.parametrize(
+    "pieces",
+    [[RESPONSE_HEADERS, *[b"x"] * 100], [b"H", *[b"T"] * 100], [RESPONSE_HEADERS[:-2], *[b"X"] * 100]],
+)
+def test_slowly_trickled_response_hits_total_timeout(pieces: list[bytes]) -> None:
+    started = time.monotonic()
     with serving(*pieces, pause=0.05) as url, pytest.raises(TimeoutError):
-        called(url, reach=HERE, seconds=0.4)
-    assert time.monotonic() - began < 3
+        send_get(url, reach=LOOPBACK, seconds=0.4)
+    assert time.monotonic() - started < 3
 
 
 @pytest.mark.asvs("15.3.2")
-def test_a_redirect_is_an_answer() -> None:
+def test_redirect_is_returned_and_not_followed() -> None:
     with serving(
         b"HTTP/1.1 302 Found\r\nLocation: http://169.254.169.254/\r\nContent-Length: 0\r\n\r\n"
     ) as url:
-        assert called(url, reach=HERE).status == 302
+        assert send_get(url, reach=LOOPBACK).status == 302
 
 
-def test_no_http() -> None:
+def test_non_http_response_raises_error() -> None:
     with serving(b"SSH-2.0-x\r\n") as url, pytest.raises((HTTPException, OSError)):
-        called(url, reach=HERE)
+        send_get(url, reach=LOOPBACK)
 
 
 def test_the_next_address_is_tried_if_one_fails(monkeypatch) -> None:
@@ -182,8 +187,8 @@ def test_the_next_address_is_tried_if_one_fails(monkeypatch) -> None:
         return sock
 
     monkeypatch.setattr(socket, "create_connection", connect_ipv4_only)
-    with serving(HEAD, b"four") as url:
-        assert called(url, reach=HERE).body == b"four"
+    with serving(RESPONSE_HEADERS, b"four") as url:
+        assert send_get(url, reach=LOOPBACK).body == b"four"
     assert timeouts[0] <= 2.5 < timeouts[1] <= 5
 
 

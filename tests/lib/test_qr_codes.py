@@ -15,13 +15,13 @@ def assert_equals_segno(text: str) -> int:
     return expected.mask
 
 
-def test_every_mask_is_chosen_where_segno_chooses_it():
-    chance = random.Random(1)
-    masks = {assert_equals_segno(chance.randbytes(chance.randint(1, 25)).hex()) for _ in range(120)}
+def test_qr_matrix_matches_segno_for_every_mask():
+    rng = random.Random(1)
+    masks = {assert_equals_segno(rng.randbytes(rng.randint(1, 25)).hex()) for _ in range(120)}
     assert masks == set(range(8))
 
 
 @pytest.mark.parametrize("length", [0, 60, 80, 120, 300])
-def test_long_urls_with_version_information_are_equal_too(length):
+def test_qr_matrix_matches_segno_for_long_urls(length):
     for number in range(3):
         assert_equals_segno(f"https://連署.example/{'a' * length}/verify/FCA-2026-{number:04}")

@@ -1,4 +1,4 @@
-"""The map: the committed shapes are the ones named, small, and carry the figures they are given."""
+"""The world map: its data file, its size and the values drawn on it."""
 
 import hashlib
 import re
@@ -13,17 +13,17 @@ from portal.lib.charts.svg import render_svg
 from portal.works.fields.territories import get_country_codes
 from tests.lib.pdf.images import assert_valid_chart, find_shapes, get_label_texts, parse_chart_svg
 
-SAID = ChartLabels("territories", "Territories & <works>", "Japan 9")
+CHART_LABELS = ChartLabels("territories", "Territories & <works>", "Japan 9")
 
 
-def test_the_shapes_are_those_of_the_list():
+def test_world_map_file_matches_manifest_and_size_limit():
     (entry,) = tomllib.loads(WORLD_MAP_FILE.with_name("WORLD.toml").read_text())["file"]
     assert hashlib.sha256(WORLD_MAP_FILE.read_bytes()).hexdigest() == entry["sha256"]
     assert (WORLD_MAP_FILE.parent / entry["licence_text"]).is_file()
     assert WORLD_MAP_FILE.stat().st_size <= 40_000
 
 
-def test_every_place_is_a_country_and_within_the_sheet():
+def test_map_data_has_known_countries_within_bounds():
     import json
 
     world = json.loads(WORLD_MAP_FILE.read_text())
@@ -32,49 +32,49 @@ def test_every_place_is_a_country_and_within_the_sheet():
     assert len(world["countries"]) > 160
     assert all(0 <= x <= world["width"] and 0 <= y <= world["height"] for x, y, _ in world["points"].values())
     for data in [world["land"], *world["countries"].values()]:
-        assert re.fullmatch(r"(m-?\d+[ -]\d+l[-\d ]+z)+", data.replace("z", "z")), data[:60]
+        assert re.fullmatch(r"(m-?\d+[ -]\d+l[-\d ]+z)+", data), data[:60]
 
 
-def test_only_what_has_a_figure_is_drawn():
-    picture = assert_valid_chart(
-        draw_world_map({"JP": 9, "US": 4, "SG": 1, "FR": 0}, {"JP": 2}, said=SAID),
+def test_only_countries_with_nonzero_value_are_shaded():
+    chart = assert_valid_chart(
+        draw_world_map({"JP": 9, "US": 4, "SG": 1, "FR": 0}, {"JP": 2}, said=CHART_LABELS),
         may_meet={"figure-wide", "figure-narrow"},
     )
-    shaded = [shape for shape in picture.shapes if shape.look in {"land-1", "land-2", "land-3"}]
+    shaded = [shape for shape in chart.shapes if shape.look in {"land-1", "land-2", "land-3"}]
     assert [shape.look for shape in shaded] == ["land-1", "land-2", "land-3"]
     assert "a6 6" in shaded[0].data  # Singapore, too small for a shape
     assert "a6 6" not in shaded[2].data
-    assert len(find_shapes(picture, "based")) == 1
-    assert get_label_texts(picture, "figure-wide") == ["9", "4", "1"]
-    assert get_label_texts(picture, "figure-narrow") == ["9", "4", "1"]
+    assert len(find_shapes(chart, "based")) == 1
+    assert get_label_texts(chart, "figure-wide") == ["9", "4", "1"]
+    assert get_label_texts(chart, "figure-narrow") == ["9", "4", "1"]
 
 
-def test_figures_do_not_cover_one_another():
-    picture = draw_world_map(dict.fromkeys(get_country_codes(), 123), {}, said=SAID)
+def test_map_labels_do_not_overlap():
+    chart = draw_world_map(dict.fromkeys(get_country_codes(), 123), {}, said=CHART_LABELS)
     for look in ("figure-wide", "figure-narrow"):
-        labels = find_shapes(picture, look)
+        labels = find_shapes(chart, look)
         assert len(labels) >= 18
         boxes = [get_label_bounds(label) for label in labels]
         assert not any(areas_overlap(a, b) for n, a in enumerate(boxes) for b in boxes[n + 1 :])
 
 
-def test_the_whole_world_in_figures_stays_small():
-    picture = draw_world_map(
-        dict.fromkeys(get_country_codes(), 12_345), dict.fromkeys(get_country_codes(), 9), said=SAID
+def test_map_svg_stays_within_size_limit():
+    chart = draw_world_map(
+        dict.fromkeys(get_country_codes(), 12_345), dict.fromkeys(get_country_codes(), 9), said=CHART_LABELS
     )
-    few = draw_world_map(dict.fromkeys(["JP", "US", "FR", "GB", "KR", "CN"], 5), {"JP": 5}, said=SAID)
+    few = draw_world_map(dict.fromkeys(["JP", "US", "FR", "GB", "KR", "CN"], 5), {"JP": 5}, said=CHART_LABELS)
     assert len(render_svg(few)) <= 15_000
-    assert len(render_svg(picture)) <= 30_000
+    assert len(render_svg(chart)) <= 30_000
 
 
-def test_nothing_at_all():
-    picture = assert_valid_chart(draw_world_map({}, {}, said=SAID))
-    assert len(picture.shapes) == 1
-    parse_chart_svg(picture)
+def test_map_without_data_shows_only_land():
+    chart = assert_valid_chart(draw_world_map({}, {}, said=CHART_LABELS))
+    assert len(chart.shapes) == 1
+    parse_chart_svg(chart)
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_what_is_not_drawn_has_a_name_for_the_table(language):
+def test_countries_missing_from_map_have_localized_names(language):
     missing = [code for code in get_country_codes() if not is_on_map(code)]
     assert len(missing) < 25
     assert all(Locale(language).territories[code] for code in missing)

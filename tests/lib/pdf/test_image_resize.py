@@ -1,4 +1,4 @@
-"""Pictures that people give: upright, opaque, small enough, and with nothing but the picture in them."""
+"""Uploaded images are made upright, opaque and small enough, and lose their metadata."""
 
 import io
 
@@ -15,32 +15,32 @@ def picture(mode="RGB", size=(300, 200), kind="PNG", **options):
     return out.getvalue()
 
 
-@pytest.mark.parametrize("make", [image_resize.resize_to_jpeg, image_resize.resize_to_png])
+@pytest.mark.parametrize("resize", [image_resize.resize_to_jpeg, image_resize.resize_to_png])
 @pytest.mark.parametrize(
     ("mode", "kind"), [("RGB", "PNG"), ("L", "PNG"), ("P", "GIF"), ("CMYK", "JPEG"), ("RGBA", "WEBP")]
 )
-def test_every_kind_becomes_one_that_a_letter_can_print(make, mode, kind):
+def test_any_supported_format_is_resized_to_embeddable_image(resize, mode, kind):
     colour = 90 if mode in {"L", "P"} else "teal" if mode != "CMYK" else (90, 0, 20, 10)
-    data = make(picture(mode, kind=kind, colour=colour), (150, 150))
+    data = resize(picture(mode, kind=kind, colour=colour), (150, 150))
     image = read_image(data)
     assert (image.width, image.height) == (150, 100)
     assert describe_image(data)["drawn"] == image.digest
 
 
-def test_a_small_one_stays_as_small_as_it_is():
+def test_small_image_is_not_enlarged():
     assert read_image(image_resize.resize_to_png(picture(size=(40, 20)), (600, 600))).width == 40
 
 
-def test_what_was_transparent_is_white():
+def test_transparent_pixels_become_white():
     data = image_resize.resize_to_png(picture("RGBA", colour=(0, 0, 0, 0)), (100, 100))
     assert Image.open(io.BytesIO(data)).getpixel((5, 5)) == (255, 255, 255)
 
 
-def test_what_a_camera_wrote_is_gone_and_the_picture_upright():
-    notes = Image.Exif()
-    notes[0x0112] = 6  # lying on its side
-    notes[0x010E] = "taken at the home of a witness"
-    data = image_resize.resize_to_jpeg(picture(kind="JPEG", exif=notes), (300, 300))
+def test_exif_rotation_is_applied_and_metadata_removed():
+    exif = Image.Exif()
+    exif[0x0112] = 6  # Orientation: rotated by 90°.
+    exif[0x010E] = "taken at the home of a witness"
+    data = image_resize.resize_to_jpeg(picture(kind="JPEG", exif=exif), (300, 300))
     assert b"witness" not in data
     assert (read_image(data).width, read_image(data).height) == (200, 300)
 
@@ -50,12 +50,12 @@ def test_what_a_camera_wrote_is_gone_and_the_picture_upright():
     [b"", b"%PDF-1.7", b"<svg/>", picture()[:60], picture(kind="TIFF"), picture(kind="BMP")],
     ids=["nothing", "PDF", "SVG", "cut off", "TIFF", "BMP"],
 )
-def test_what_is_no_picture_is_refused(data):
+def test_damaged_or_unsupported_image_is_rejected(data):
     with pytest.raises(UnusableImageError):
         image_resize.resize_to_jpeg(data, (100, 100))
 
 
-def test_a_picture_of_too_many_pixels_is_not_decoded(monkeypatch):
+def test_image_over_pixel_limit_is_rejected(monkeypatch):
     monkeypatch.setattr(image_resize, "MAX_IMAGE_PIXELS", 300 * 200 - 1)
     with pytest.raises(UnusableImageError, match="too many pixels"):
         image_resize.resize_to_jpeg(picture(), (100, 100))

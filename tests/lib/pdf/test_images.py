@@ -1,4 +1,4 @@
-"""PNG files in a PDF: what comes out is, pixel for pixel, what went in."""
+"""PNG images are embedded in a PDF losslessly."""
 
 import io
 import subprocess
@@ -12,11 +12,11 @@ from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.images import UnusableImageError, read_png
 from portal.lib.pdf.metadata import PdfMetadata
 
-ABOUT = PdfMetadata("A picture", "Somebody", "en", datetime(2026, 11, 26, tzinfo=UTC))
+METADATA = PdfMetadata("A picture", "Somebody", "en", datetime(2026, 11, 26, tzinfo=UTC))
 
 
 def png(width: int, height: int, *, mode: str = "P", first: int = 0, **options) -> bytes:
-    """A PNG with a pattern in it."""
+    """Return a PNG with a test pattern."""
     image = Image.new("RGB", (width, height))
     for x in range(width):
         for y in range(height):
@@ -27,46 +27,46 @@ def png(width: int, height: int, *, mode: str = "P", first: int = 0, **options) 
     return out.getvalue()
 
 
-def drawn(data: bytes) -> bytes:
-    sheet = PdfCanvas(ABOUT)
-    with sheet.marked(sheet.tags.root.add("Figure", alternative="A pattern")):
-        sheet.picture(50, 400, 200, 100, read_png(data))
-    return sheet.finish()
+def render_pdf(data: bytes) -> bytes:
+    canvas = PdfCanvas(METADATA)
+    with canvas.marked(canvas.tags.root.add("Figure", alternative="A pattern")):
+        canvas.picture(50, 400, 200, 100, read_png(data))
+    return canvas.finish()
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("mode", ["P", "RGB", "L", "1"])
-def test_a_picture_comes_back_as_it_was(tmp_path: Path, mode: str) -> None:
+def test_embedded_png_is_extracted_pixel_for_pixel(tmp_path: Path, mode: str) -> None:
     data = png(61, 37, mode=mode)
-    (tmp_path / "a.pdf").write_bytes(drawn(data))
+    (tmp_path / "a.pdf").write_bytes(render_pdf(data))
     subprocess.run(["pdfimages", "-png", "a.pdf", "out"], cwd=tmp_path, check=True)
     with (
-        Image.open(tmp_path / "out-000.png") as found,
-        Image.open(io.BytesIO(data)) as given,
+        Image.open(tmp_path / "out-000.png") as extracted,
+        Image.open(io.BytesIO(data)) as original,
     ):
-        assert found.convert("RGB").tobytes() == given.convert("RGB").tobytes()
+        assert extracted.convert("RGB").tobytes() == original.convert("RGB").tobytes()
     check = subprocess.run(["qpdf", "--check", tmp_path / "a.pdf"], capture_output=True, check=False)
     assert check.returncode == 0
 
 
-def test_the_compressed_lines_are_those_of_the_file() -> None:
+def test_png_data_is_embedded_without_recompression() -> None:
     data = png(200, 100)
-    assert read_png(data).lines in drawn(data)
+    assert read_png(data).lines in render_pdf(data)
 
 
-def test_same_picture_same_bytes_and_one_copy() -> None:
-    sheet, picture = PdfCanvas(ABOUT), read_png(png(50, 50))
-    sheet.picture(50, 400, 200, 100, picture)
-    sheet.next_page()
-    sheet.picture(50, 400, 200, 100, picture, part=(0.2, 0.8))
-    made = sheet.finish()
-    assert made.count(picture.lines) == 1
-    assert drawn(png(30, 30)) == drawn(png(30, 30))
-    assert drawn(png(30, 30)) != drawn(png(30, 30, first=9))
+def test_repeated_image_is_embedded_once_and_output_is_reproducible() -> None:
+    canvas, picture = PdfCanvas(METADATA), read_png(png(50, 50))
+    canvas.picture(50, 400, 200, 100, picture)
+    canvas.next_page()
+    canvas.picture(50, 400, 200, 100, picture, part=(0.2, 0.8))
+    pdf = canvas.finish()
+    assert pdf.count(picture.lines) == 1
+    assert render_pdf(png(30, 30)) == render_pdf(png(30, 30))
+    assert render_pdf(png(30, 30)) != render_pdf(png(30, 30, first=9))
 
 
 @pytest.mark.parametrize(
-    ("data", "why"),
+    ("data", "reason"),
     [
         (b"GIF89a", "no PNG"),
         (png(9, 9, mode="RGBA"), "transparent"),
@@ -74,23 +74,23 @@ def test_same_picture_same_bytes_and_one_copy() -> None:
         (b"\x89PNG\r\n\x1a\n", "cut off"),
     ],
 )
-def test_what_cannot_be_put_in_is_refused(data: bytes, why: str) -> None:
-    with pytest.raises(UnusableImageError, match=why):
+def test_transparent_truncated_or_non_png_image_is_rejected(data: bytes, reason: str) -> None:
+    with pytest.raises(UnusableImageError, match=reason):
         read_png(data)
 
 
-def test_interlaced_is_refused() -> None:
+def test_interlaced_png_is_rejected() -> None:
     data = bytearray(png(9, 9))
     data[28] = 1  # the header's last byte
     with pytest.raises(UnusableImageError, match="interlaced"):
         read_png(bytes(data))
 
 
-def test_lines_of_one_colour_are_found():
-    """Where a picture can be cut without cutting through anything."""
-    drawn = Image.new("P", (50, 12), 3)
-    drawn.putpalette([value for shade in range(256) for value in (shade, shade, shade)])
-    drawn.paste(9, (10, 4, 20, 7))
+def test_single_colour_rows_of_png_are_detected():
+    """These are the rows at which an image can be split across pages."""
+    image = Image.new("P", (50, 12), 3)
+    image.putpalette([value for shade in range(256) for value in (shade, shade, shade)])
+    image.paste(9, (10, 4, 20, 7))
     data = io.BytesIO()
-    drawn.save(data, "PNG", optimize=True)
+    image.save(data, "PNG", optimize=True)
     assert read_png(data.getvalue()).blank_lines() == (0, 1, 2, 3, 7, 8, 9, 10, 11)

@@ -10,7 +10,7 @@ TEXT = "当団体（以下「甲」といいます。）は、**Example Motion L
 
 
 @pytest.mark.parametrize("characters", [36, 40, 43])
-def test_every_line_but_the_last_is_full(characters):
+def test_justified_lines_except_last_fill_the_width(characters):
     block = TextLayout("ja")._build(TEXT * 6)
     block.measure(characters * block.size)
     *full, last = (runs for runs, _, _ in block._lines)
@@ -19,7 +19,7 @@ def test_every_line_but_the_last_is_full(characters):
     assert not {runs[0].glyphs[0].text for runs in (*full, last)} & NO_LINE_START
 
 
-def test_a_line_ended_by_hand_is_not_stretched():
+def test_line_ended_by_hard_break_is_not_stretched():
     block = TextLayout("ja").build_plain_paragraph("あ" * 40 + "\n" + "い。」")
     block.measure(43 * block.size)
     assert [total_width(runs) for runs, _, _ in block._lines] == [40_000, 2_820]

@@ -1,4 +1,4 @@
-"""What the PDF says about itself, read by others."""
+"""PDF metadata and structure, as read by third-party tools."""
 
 import hashlib
 import io
@@ -19,36 +19,36 @@ from portal.lib.pdf.icc import build_srgb_profile
 from portal.lib.pdf.metadata import PdfAttachment, PdfMetadata
 from tests.lib.pdf.poppler import check_with_qpdf
 
-ABOUT = PdfMetadata("題名 & <Title>", "Fictional & Co.", "ja", datetime(2026, 11, 21, tzinfo=UTC), "主題")
+METADATA = PdfMetadata("題名 & <Title>", "Fictional & Co.", "ja", datetime(2026, 11, 21, tzinfo=UTC), "主題")
 DATA = json.dumps({"a": 1}).encode()
 
 
-def each(array):
-    """The array's values, references followed."""
+def resolve_array(array):
+    """Return the array's values with references resolved."""
     return [array[index] for index in range(len(array))]
 
 
 def document():
-    sheet = PdfCanvas(ABOUT)
+    canvas = PdfCanvas(METADATA)
     for page in (1, 2):
-        heading = sheet.tags.root.add("H1")
-        sheet.bookmark(f"第{page}章", 800)
-        with sheet.marked(heading):
-            sheet.words(72, 750, f"第{page}章 Chapter", 14, style=get_serif_family("ja"))
-        with sheet.marked(sheet.tags.root.add("Figure", alternative="図の説明")):
-            sheet.put("72 600 20 20 re f")
-        sheet.next_page()
-    sheet.attach(PdfAttachment("record.public.json", "application/json", "Data", "Record", DATA))
-    sheet.attach(PdfAttachment("a.csv", "text/csv", "Data", "一覧", b"a,b\r\n"))
-    return sheet.finish()
+        heading = canvas.tags.root.add("H1")
+        canvas.bookmark(f"第{page}章", 800)
+        with canvas.marked(heading):
+            canvas.words(72, 750, f"第{page}章 Chapter", 14, style=get_serif_family("ja"))
+        with canvas.marked(canvas.tags.root.add("Figure", alternative="図の説明")):
+            canvas.put("72 600 20 20 re f")
+        canvas.next_page()
+    canvas.attach(PdfAttachment("record.public.json", "application/json", "Data", "Record", DATA))
+    canvas.attach(PdfAttachment("a.csv", "text/csv", "Data", "一覧", b"a,b\r\n"))
+    return canvas.finish()
 
 
 @pytest.mark.integration
-def test_qpdf_finds_no_fault(tmp_path):
+def test_generated_pdf_passes_qpdf_check(tmp_path):
     check_with_qpdf(document(), tmp_path)
 
 
-def test_catalogue_metadata_and_files():
+def test_pdf_catalogue_has_language_output_intent_and_attachments():
     reader = PdfFileReader(io.BytesIO(document()))
     root = reader.root
     assert root["/Lang"] == "ja"
@@ -58,19 +58,19 @@ def test_catalogue_metadata_and_files():
     assert root["/OutputIntents"][0]["/DestOutputProfile"].data == build_srgb_profile()
     names = root["/Names"]["/EmbeddedFiles"]["/Names"]
     assert list(names)[::2] == ["a.csv", "record.public.json"]
-    assert [file["/AFRelationship"] for file in each(root["/AF"])] == ["/Data", "/Data"]
+    assert [file["/AFRelationship"] for file in resolve_array(root["/AF"])] == ["/Data", "/Data"]
     embedded = names[3]["/EF"]["/F"]
     assert embedded.data == DATA
     assert embedded["/Params"]["/CheckSum"].original_bytes == hashlib.md5(DATA).digest()
-    assert reader.trailer["/Info"]["/Title"] == ABOUT.title
+    assert reader.trailer["/Info"]["/Title"] == METADATA.title
 
 
-def test_xmp_is_xml_and_equal_to_the_information_dictionary():
+def test_xmp_metadata_matches_information_dictionary():
     reader = PdfFileReader(io.BytesIO(document()))
     packet = etree.fromstring(reader.root["/Metadata"].data)
     text = etree.tostring(packet, encoding="unicode", method="text")
-    assert ABOUT.title in text
-    assert ABOUT.author in text
+    assert METADATA.title in text
+    assert METADATA.author in text
     names = {"pdfaid": "http://www.aiim.org/pdfa/ns/id/", "xmp": "http://ns.adobe.com/xap/1.0/"}
     assert packet.findtext(".//pdfaid:part", namespaces=names) == "3"
     assert packet.findtext(".//xmp:CreateDate", namespaces=names) == "2026-11-21T00:00:00Z"
@@ -80,27 +80,27 @@ def test_xmp_is_xml_and_equal_to_the_information_dictionary():
 def test_structure_tree_leads_from_the_page_to_the_element():
     root = PdfFileReader(io.BytesIO(document())).root
     tree = root["/StructTreeRoot"]
-    assert [kid["/S"] for kid in each(tree["/K"]["/K"])] == ["/H1", "/Figure", "/H1", "/Figure"]
+    assert [kid["/S"] for kid in resolve_array(tree["/K"]["/K"])] == ["/H1", "/Figure", "/H1", "/Figure"]
     assert tree["/K"]["/K"][1]["/Alt"] == "図の説明"
     for page, parents in zip(
-        each(root["/Pages"]["/Kids"]), each(tree["/ParentTree"]["/Nums"])[1::2], strict=True
+        resolve_array(root["/Pages"]["/Kids"]), resolve_array(tree["/ParentTree"]["/Nums"])[1::2], strict=True
     ):
         assert page["/Tabs"] == "/S"
-        assert [parent["/S"] for parent in each(parents)] == ["/H1", "/Figure"]
-        assert [parent["/K"][0] for parent in each(parents)] == [0, 1]
+        assert [parent["/S"] for parent in resolve_array(parents)] == ["/H1", "/Figure"]
+        assert [parent["/K"][0] for parent in resolve_array(parents)] == [0, 1]
 
 
-def test_outline():
+def test_pdf_outline_lists_bookmarks_in_order():
     root = PdfFileReader(io.BytesIO(document())).root
     first = root["/Outlines"]["/First"]
     assert first["/Title"] == "第1章"
     assert first["/Next"]["/Title"] == "第2章"
 
 
-def test_same_bytes_in_another_process_whatever_its_clock_and_hash_seed():
+def test_pdf_is_identical_across_time_zones_clocks_and_hash_seeds():
     code = "import sys, hashlib; from tests.lib.pdf.test_metadata import document; print(hashlib.sha256(document()).hexdigest())"
     root = ROOT
-    seen = {
+    digests = {
         subprocess.run(
             [sys.executable, "-c", code],
             capture_output=True,
@@ -111,12 +111,12 @@ def test_same_bytes_in_another_process_whatever_its_clock_and_hash_seed():
         ).stdout.strip()
         for seed, epoch, zone in (("1", "0", "UTC"), ("77", "1795219200", "Asia/Tokyo"))
     }
-    assert seen == {hashlib.sha256(document()).hexdigest()}
+    assert digests == {hashlib.sha256(document()).hexdigest()}
 
 
-def test_no_font_is_left_out():
+def test_every_pdf_font_is_embedded():
     pages = PdfFileReader(io.BytesIO(document())).root["/Pages"]["/Kids"]
-    for page in each(pages):
+    for page in resolve_array(pages):
         fonts = page["/Resources"]["/Font"]
         for font in map(fonts.__getitem__, fonts):
             assert font["/Subtype"] == "/Type0"
@@ -138,7 +138,7 @@ def test_the_colour_profile_is_well_formed():
 
 def test_private_reportlab_attributes_still_have_effect():
     """ReportLab would silently ignore ``_ID`` and ``_pdfVersion`` if it renamed them."""
-    canvas = PdfCanvas(ABOUT)
+    canvas = PdfCanvas(METADATA)
     canvas.next_page()
     data = canvas.finish()
     assert data.startswith(b"%PDF-1.7")

@@ -41,7 +41,7 @@ def measure_content(page):
 
 
 @pytest.mark.parametrize("shape", SHAPES)
-def test_no_length_leaves_a_page_nearly_empty(shape):
+def test_no_content_length_leaves_a_page_nearly_empty(shape):
     for length in range(20, 90):
         blocks = SHAPES[shape](length)
         pages = paginate_balanced([*blocks, PageBreak(), Lines(10)], FRAME)
@@ -66,6 +66,6 @@ def test_one_line_too_many_is_pulled_back_onto_the_page():
     [(20, 20, [2]), (40, 20, [1, 1]), (20, 70, [1, 1, 1]), (54, 3, [1, 2])],
     ids=["fits", "does not fit", "longer than a page", "too short for a page"],
 )
-def test_optional_break(first, second, starts):
+def test_optional_page_break_depends_on_whether_next_part_fits(first, second, starts):
     pages = paginate_balanced([Lines(first), OptionalPageBreak(), Lines(second)], FRAME)
     assert [len(page) for page in pages] == starts

@@ -1,4 +1,4 @@
-"""Pages: every slice once and in order, nothing below the foot, nothing stranded."""
+"""Pagination places every slice once, in order and within the frame, without widows or orphans."""
 
 from dataclasses import dataclass, field
 
@@ -61,57 +61,57 @@ BLOCKS = st.lists(
 
 
 @given(BLOCKS)
-def test_every_slice_stands_once_and_within_the_frame(blocks):
+def test_every_slice_is_placed_once_in_order_within_frame(blocks):
     pages = paginate_blocks(blocks, FRAME)
-    placed = [one for page in pages for one in page]
+    placed = [item for page in pages for item in page]
     for block in blocks:
-        cuts = [(one.start, one.end) for one in placed if one.block is block]
+        cuts = [(item.start, item.end) for item in placed if item.block is block]
         assert [number for start, end in cuts for number in range(start, end)] == list(range(block.count))
-    assert [id(one.block) for one in placed] == sorted(
-        (id(one.block) for one in placed), key=[id(block) for block in blocks].index
+    assert [id(item.block) for item in placed] == sorted(
+        (id(item.block) for item in placed), key=[id(block) for block in blocks].index
     )
     for page in pages:
-        tops = [one.top for one in page]
+        tops = [item.top for item in page]
         assert tops == sorted(tops, reverse=True)
-        for one in page:
-            assert one.top - (one.end - one.start) * one.block.height >= FRAME.bottom - 0.1
+        for item in page:
+            assert item.top - (item.end - item.start) * item.block.height >= FRAME.bottom - 0.1
 
 
 @given(BLOCKS)
-def test_no_widow_no_orphan(blocks):
+def test_pagination_leaves_no_widows_or_orphans(blocks):
     for page in paginate_blocks(blocks, FRAME):
-        for one in page:
-            if one.start == 0 < one.block.count:
-                assert one.end >= min(2, one.block.count)
-            if one.end == one.block.count:
-                assert one.end - one.start >= min(2, one.block.count)
+        for item in page:
+            if item.start == 0 < item.block.count:
+                assert item.end >= min(2, item.block.count)
+            if item.end == item.block.count:
+                assert item.end - item.start >= min(2, item.block.count)
 
 
-def test_a_heading_goes_along_with_what_it_heads():
+def test_heading_moves_to_next_page_with_its_paragraph():
     fill, heading, body = Lines(53), Lines(1, keep=True), Lines(5)
     pages = paginate_blocks([fill, heading, body], FRAME)  # room for two lines: heading and one more
-    assert [one.block for one in pages[0]] == [fill]
-    assert [one.block for one in pages[1]] == [heading, body]
+    assert [item.block for item in pages[0]] == [fill]
+    assert [item.block for item in pages[1]] == [heading, body]
 
 
-def test_new_page():
-    one, two = Lines(1), Lines(1)
-    pages = paginate_blocks([PageBreak(), one, PageBreak(), PageBreak(), two, PageBreak()], FRAME)
-    assert [[placed.block for placed in page] for page in pages] == [[one], [two]]
+def test_redundant_page_breaks_create_no_empty_pages():
+    first, second = Lines(1), Lines(1)
+    pages = paginate_blocks([PageBreak(), first, PageBreak(), PageBreak(), second, PageBreak()], FRAME)
+    assert [[placed.block for placed in page] for page in pages] == [[first], [second]]
     assert pages[0][0].top == FRAME.first_top
     assert pages[1][0].top == FRAME.top
 
 
-def test_taller_than_a_page_is_refused_and_never_cut_off():
-    """It would run over the edge of the paper, where nobody sees that something is missing."""
+def test_block_taller_than_page_raises_error():
+    """Otherwise it would run off the page, and content would be lost unnoticed."""
     with pytest.raises(BlockTooTallError, match="does not fit on one page"):
         paginate_blocks([Lines(1), Lines(2, height=900.0)], FRAME)
-    with pytest.raises(BlockTooTallError) as refused:
+    with pytest.raises(BlockTooTallError) as caught:
         paginate_blocks([DrawingBlock(900.0, lambda *_: None, text="Aoba")], FRAME)
-    assert refused.value.text == "Aoba"
+    assert caught.value.text == "Aoba"
 
 
-def test_justified_lines_end_at_the_margin_and_short_last_lines_are_avoided():
+def test_justified_paragraph_avoids_very_short_last_line():
     block = TextBlock("あ" * 44 + "。", get_serif_family("ja"), 10.5, 17, justify=True)
     block.measure(43 * 10.5)
     assert len(block._lines) == 2
@@ -119,36 +119,38 @@ def test_justified_lines_end_at_the_margin_and_short_last_lines_are_avoided():
     assert last >= 3
 
 
-def test_no_justified_gap_reads_as_a_space():
+def test_line_stays_ragged_if_justifying_needs_wide_gaps():
     text = (
         "これは三十字ほど続いてから長い英単語に出会う行であり余りが大きい" + "W" * 16 + "という語です。" * 9
     )
     block = TextBlock(text, get_serif_family("ja"), 10.5, 17, justify=True)
     block.measure(43 * 10.5)
-    assert block._lines[0][2] == 0  # too much is missing: the line stays ragged
+    assert block._lines[0][2] == 0  # The line is too short to justify.
     assert all(0 <= extra <= 90 for _, _, extra in block._lines)
 
 
-def ends(text, number):
-    """Where a line ends, in thousandths of its size, with all that was added on it."""
+def get_line_width(text, number):
+    """Return the width of a line including justification, in thousandths of the font size."""
     runs, _offset, extra = text._lines[number]
     last = runs[-1].glyphs[-1].advance
     return total_width(runs) + extra * (count_stretchable_glyphs(runs) - (last >= 900))
 
 
 @pytest.mark.parametrize("justify", [True, False])
-def test_japanese_and_latin_letters_stand_apart(justify):
+def test_spacing_is_added_between_japanese_and_latin_within_margin(justify):
     words = "映像モデルReel2の学習に会員のABC作品が用いられたことを2026年に確認した。" * 6
     text = TextBlock(words, get_serif_family("ja"), 10.5, 17.5, justify=justify)
     count = len(text.measure(43 * 10.5))
     assert any(glyph.advance > 1000 for runs, _, _ in text._lines for run in runs for glyph in run.glyphs)
     for number in range(count):
-        assert ends(text, number) <= 43_000 + 1
+        assert get_line_width(text, number) <= 43_000 + 1
     if justify:
-        assert all(ends(text, number) == pytest.approx(43_000, abs=12) for number in range(count - 1))
+        assert all(
+            get_line_width(text, number) == pytest.approx(43_000, abs=12) for number in range(count - 1)
+        )
 
 
-def test_a_word_twice_on_a_line_has_air_where_it_meets_japanese_alone():
+def test_repeated_latin_word_is_spaced_only_next_to_japanese_letters():
     text = TextBlock("会員ABC作品、ABC、作品", get_serif_family("ja"), 10, 17)
     text.measure(400)
     after = [

@@ -1,4 +1,4 @@
-"""A long table: its head on every page, its groups never stranded, its rows all there."""
+"""Long PDF tables: repeated headers, group headings and page breaks."""
 
 import time
 from datetime import UTC, datetime
@@ -16,39 +16,39 @@ FRAME = PageFrame(left=70, right=520, bottom=80, top=760, first_top=700)
 
 
 def table(rows, tagged="cells"):
-    look = PdfTableStyle(
+    style = PdfTableStyle(
         get_sans_family("ja"), get_serif_family("ja", bold=True), tagged=tagged, continued="(continued)"
     )
     columns = [PdfColumn("No.", 40, "right"), PdfColumn("Title", 260), PdfColumn("Owner", 150)]
-    return TableBlock(columns, rows, look)
+    return TableBlock(columns, rows, style)
 
 
-def printed(block):
-    sheet = PdfCanvas(PdfMetadata("Table", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC)))
-    draw_pages(sheet, paginate_blocks([block], FRAME), FRAME, lambda *_: None)
-    return sheet.finish()
+def render_pdf(block):
+    canvas = PdfCanvas(PdfMetadata("Table", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC)))
+    draw_pages(canvas, paginate_blocks([block], FRAME), FRAME, lambda *_: None)
+    return canvas.finish()
 
 
-def grouped(groups, each):
+def make_grouped_rows(groups, group_size):
     rows = []
     for group in range(groups):
-        rows.append(GroupHeading(f"会社{group} Company {group}", f"{each} works"))
+        rows.append(GroupHeading(f"会社{group} Company {group}", f"{group_size} works"))
         rows += [
             [
                 str(n),
                 f"題名その{n}、とても長い題名なので折り返しが要る「第{n}話」まで",
                 LocalizedCell("𠮷田", "ja"),
             ]
-            for n in range(each)
+            for n in range(group_size)
         ]
     return rows
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("tagged", ["cells", "page"])
-def test_every_row_and_a_head_on_every_page(tagged, tmp_path):
-    rows = grouped(7, 23)
-    pdf = printed(table(rows, tagged))
+def test_long_table_prints_every_row_and_repeats_header(tagged, tmp_path):
+    rows = make_grouped_rows(7, 23)
+    pdf = render_pdf(table(rows, tagged))
     check_with_qpdf(pdf, tmp_path)
     pages = extract_pdf_pages(pdf, "-layout")
     assert len(pages) > 2
@@ -59,58 +59,58 @@ def test_every_row_and_a_head_on_every_page(tagged, tmp_path):
     assert text.count("𠮷田") == 7 * 23
 
 
-def test_a_group_never_stands_alone_at_the_foot_and_is_named_again_overleaf():
-    for each in range(3, 12):
-        rows = grouped(12, each)
+def test_group_heading_never_ends_page_and_repeats_on_next():
+    for group_size in range(3, 12):
+        rows = make_grouped_rows(12, group_size)
         block = table(rows)
         for page in paginate_blocks([block], FRAME):
-            one = page[0]
-            assert not isinstance(rows[one.end - 1], GroupHeading)
-            if one.start and not isinstance(rows[one.start], GroupHeading):
-                assert block.again(one.start) > block.again(0)
+            item = page[0]
+            assert not isinstance(rows[item.end - 1], GroupHeading)
+            if item.start and not isinstance(rows[item.start], GroupHeading):
+                assert block.again(item.start) > block.again(0)
 
 
-def test_rows_and_what_is_repeated_above_them_stay_above_the_foot():
-    for each in (5, 40, 130):
-        block = table(grouped(4, each))
+def test_rows_and_repeated_headers_stay_within_frame():
+    for group_size in (5, 40, 130):
+        block = table(make_grouped_rows(4, group_size))
         for page in paginate_blocks([block], FRAME):
-            one = page[0]
-            repeated = block.again(one.start)
-            assert (repeated > 10) == (one.start > 0)
-            used = sum(block.measure(450)[one.start : one.end]) + repeated
-            assert one.top - used >= FRAME.bottom - 0.1
+            item = page[0]
+            repeated = block.again(item.start)
+            assert (repeated > 10) == (item.start > 0)
+            used = sum(block.measure(450)[item.start : item.end]) + repeated
+            assert item.top - used >= FRAME.bottom - 0.1
 
 
 @pytest.mark.integration
-def test_a_continued_group_says_so():
-    pages = extract_pdf_pages(printed(table(grouped(1, 120))), "-layout")
+def test_continued_group_is_labelled_on_later_pages():
+    pages = extract_pdf_pages(render_pdf(table(make_grouped_rows(1, 120))), "-layout")
     assert all("(continued)" in page for page in pages[1:])
     assert "(continued)" not in pages[0]
 
 
-def test_an_unprintable_cell_stops_the_table():
+def test_unprintable_cell_raises_missing_glyph_error():
     with pytest.raises(MissingGlyphError) as caught:
         table([["1", "Title 𠀀", "x"]]).measure(450)
     assert caught.value.text == "Title 𠀀"
 
 
 @pytest.mark.integration
-def test_rows_with_marks_and_right_to_left_are_drawn_too():
-    pdf = printed(table([["1", "Ame\u0301lie et מיכאל", "e"]]))
+def test_row_with_combining_marks_and_hebrew_is_drawn():
+    pdf = render_pdf(table([["1", "Ame\u0301lie et מיכאל", "e"]]))
     assert "מיכאל" in "".join(extract_pdf_pages(pdf)).replace("\u202b", "").replace("\u202c", "")
 
 
-def test_an_empty_table_is_nothing():
+def test_empty_table_takes_no_space():
     assert table([]).measure(450) == []
 
 
-def test_time_grows_with_the_rows_and_not_with_their_square():
+def test_table_rendering_time_is_linear_in_rows():
     def seconds(count):
         rows = [[str(n), f"題名その{n} Title no. {n}", "Fictional Works, Inc."] for n in range(count)]
         started = time.perf_counter()
-        printed(table(rows, "page"))
+        render_pdf(table(rows, "page"))
         return time.perf_counter() - started
 
-    seconds(100)  # faces read
+    seconds(100)  # Load the fonts first.
     small, large = seconds(1_000), seconds(8_000)
     assert large < 24 * small + 1.0

@@ -67,7 +67,7 @@ def test_a_list_with_one_column_keeps_its_punctuation(lines):
         ('A\t"one\ntwo"\tx\nB\tthree\ty', ["A¦one\ntwo¦x", "B¦three¦y"]),
     ],
 )  # fmt: skip
-def test_a_table_is_split_into_its_cells(text, rows):
+def test_delimited_text_is_split_into_cells_without_notice(text, rows):
     assert read(text) == (rows, [])
 
 
@@ -103,13 +103,13 @@ def test_parsing_again_after_stray_quotes_is_limited(monkeypatch):
 @pytest.mark.parametrize(
     "text", ['[{"name": "A"}]', '{\n "works": []\n}', '{"a":1}\n{"a":2}', '[\n"A",\n"B"\n]', '[["A", 1]]']
 )
-def test_json_is_rejected(text):
+def test_json_file_is_rejected_as_table(text):
     with pytest.raises(ReadError, match="JSON"):
         open_table(text.encode("utf-16"), max_rows=9)
 
 
 @pytest.mark.parametrize("heading", ["PKID", "Rar!", "GIF8"])
-def test_a_heading_is_not_a_file_signature(heading):
+def test_heading_resembling_file_signature_is_read_as_text(heading):
     assert open_table(f"{heading},Title\n1,A".encode(), max_rows=9).grid.rows(0, 1) == ((heading, "Title"),)
 
 

@@ -39,7 +39,7 @@ def get_codes(result):
         ("utf-16-be", ["一番星\u3000一丁目の長い長い夏休みと一人の少年の物語"] * 9),
     ],
 )
-def test_ordinary_text_is_read_without_a_notice(encoding, titles):
+def test_common_encoding_is_detected_without_notice(encoding, titles):
     decoded = decode_text(as_list(*titles).encode(encoding))
     assert (decoded.text, decoded.notices) == (as_list(*titles), ())
 
@@ -72,7 +72,7 @@ def test_other_scripts_are_never_misread_silently(encoding):
     assert get_codes(decode_text(as_list(*titles).encode(encoding))) == ["uncertain-encoding"]
 
 
-def test_a_close_result_names_the_alternative_until_the_user_chooses():
+def test_ambiguous_encoding_gets_notice_until_user_chooses():
     data = as_list("駅前").encode("euc_jp")
     (notice,) = open_table(data, max_rows=9).notices
     assert "but its encoding may be" in str(notice.message)
@@ -80,7 +80,7 @@ def test_a_close_result_names_the_alternative_until_the_user_chooses():
     assert (table.grid.columns[0][1], table.notices) == ("駅前", ())
 
 
-def test_one_accent_after_many_plain_rows_is_found():
+def test_encoding_is_detected_from_one_accent_after_many_ascii_rows():
     text = as_list(*["Plain"] * 50_000, "Café Crème")
     assert decode_text(text.encode("cp1252")).text == text
 

@@ -1,4 +1,4 @@
-"""One door to every kind of table: the cells come out as they went in, whatever they went in by."""
+"""``open_table`` returns the same cells from every supported file format."""
 
 import csv
 import io
@@ -35,38 +35,38 @@ def cells(table):
     return [list(row) for row in table.grid.rows(0, len(table.grid.lines))]
 
 
-def filled(given_rows):
-    """The rows with content, as wide as the widest of them."""
-    found = [row for row in given_rows if any(row)]
-    width = max((n + 1 for row in found for n, text in enumerate(row) if text), default=0)
-    return [row[:width] for row in found]
+def trim_rows(rows):
+    """Return the non-empty rows without trailing empty columns."""
+    nonempty = [row for row in rows if any(row)]
+    width = max((n + 1 for row in nonempty for n, text in enumerate(row) if text), default=0)
+    return [row[:width] for row in nonempty]
 
 
-@given(TABLE.filter(filled))
-def test_text_comes_out_as_it_went_in(given_rows):
+@given(TABLE.filter(trim_rows))
+def test_csv_cells_round_trip(rows):
     out = io.StringIO(newline="")
-    csv.writer(out, quoting=csv.QUOTE_ALL).writerows(given_rows)
+    csv.writer(out, quoting=csv.QUOTE_ALL).writerows(rows)
     table = open_table(out.getvalue().encode("utf-8-sig"), ReadOptions(separator=","), max_rows=9)
-    assert [row[: len(filled(given_rows)[0])] for row in cells(table)] == filled(given_rows)
-    assert list(table.grid.lines) == [n for n, row in enumerate(given_rows, start=1) if any(row)]
+    assert [row[: len(trim_rows(rows)[0])] for row in cells(table)] == trim_rows(rows)
+    assert list(table.grid.lines) == [n for n, row in enumerate(rows, start=1) if any(row)]
 
 
 @settings(max_examples=12)
-@given(TABLE.filter(filled))
-def test_workbooks_give_the_same_whatever_program_wrote_them(given_rows):
-    escaped = [[escape(text) for text in row] for row in given_rows]
+@given(TABLE.filter(trim_rows))
+def test_xlsx_and_ods_cells_round_trip(rows):
+    escaped = [[escape(text) for text in row] for row in rows]
     for data in (build_raw_xlsx(xlsx_rows(*escaped)), build_ods(ods_sheet(*escaped))):
         table = open_table(data, max_rows=9)
-        assert [row[: len(filled(given_rows)[0])] for row in cells(table)] == filled(given_rows)
-        assert list(table.grid.lines) == [n for n, row in enumerate(given_rows, start=1) if any(row)]
+        assert [row[: len(trim_rows(rows)[0])] for row in cells(table)] == trim_rows(rows)
+        assert list(table.grid.lines) == [n for n, row in enumerate(rows, start=1) if any(row)]
 
 
 @given(st.text(st.characters(blacklist_categories=["C"]), max_size=80))
-def test_decoding_utf8_gives_the_same_back(text):
+def test_utf8_text_is_detected_and_decoded_unchanged(text):
     assert detect_and_decode(text.encode()) == (text, "utf-8")
 
 
-def test_a_merged_cell_reaches_over_the_blocks_in_which_rows_are_handed_over():
+def test_merged_cell_is_filled_across_row_block_boundary():
     body = xlsx_rows(*[[f"t{n}", ""] for n in range(ROWS_PER_BLOCK + 20)]).replace(
         f'<c r="B{ROWS_PER_BLOCK - 9}" t="inlineStr"><is><t></t></is></c>',
         xlsx_cell(f"B{ROWS_PER_BLOCK - 9}", "tv"),
@@ -81,7 +81,7 @@ def test_a_merged_cell_reaches_over_the_blocks_in_which_rows_are_handed_over():
     ] == list(range(ROWS_PER_BLOCK - 9, ROWS_PER_BLOCK + 11))
 
 
-def test_a_sheet_that_spells_the_separator_of_the_answer_cannot_move_cells():
+def test_escaped_nul_in_cell_cannot_shift_other_cells():
     body = '<row r="1"><c r="A1" t="str"><v>a_x0000_b</v></c></row><row r="2"><c r="A2" t="str"><v>c</v></c></row>'
     assert cells(open_table(build_raw_xlsx(body), max_rows=9)) == [["a\ufffdb"], ["c"]]
 
@@ -89,42 +89,44 @@ def test_a_sheet_that_spells_the_separator_of_the_answer_cannot_move_cells():
 @pytest.mark.parametrize(
     ("widths", "chosen"), [([1, 2, 5], 2), ([1, 2, 2], 1), ([1, 1], 0), ([3, 9], 0), ([2, 1], 0)]
 )
-def test_the_sheet_that_looks_like_a_table_is_read(widths, chosen):
+def test_first_sheet_wide_enough_for_a_table_is_chosen(widths, chosen):
     assert choose_sheet([(str(n), width) for n, width in enumerate(widths)], "") == chosen
 
 
-def test_sheets_are_named_in_their_order():
+def test_only_visible_nonempty_sheets_are_listed_in_order():
     data = build_xlsx([["a"]], [["Title", "Year"], ["A", 1]], [], [["x", "y", "z"]], hidden=(3,))
     table = open_table(data, max_rows=9)
     assert (table.how.sheet, table.sheets) == ("Sheet2", ("Sheet1", "Sheet2"))
 
 
 @given(st.lists(st.tuples(st.integers(1, 99_999), st.integers(1, 256)), min_size=1, max_size=20))
-def test_both_ways_of_looking_see_the_same(places):
-    text = b"".join(b'<c r="%s%d"><v>1</v></c>' % (_letters(column).encode(), row) for row, column in places)
-    quick, closely = SheetExtent(), SheetExtent(closely=True)
-    for extent in (quick, closely):
+def test_quick_and_thorough_scans_find_same_sheet_extent(places):
+    text = b"".join(
+        b'<c r="%s%d"><v>1</v></c>' % (column_letters(column).encode(), row) for row, column in places
+    )
+    quick, thorough = SheetExtent(), SheetExtent(closely=True)
+    for extent in (quick, thorough):
         extent.look(text)
         assert (extent.rows, extent.columns) == (max(r for r, _ in places), max(c for _, c in places))
         assert (extent.cells, extent.counted) == (len(places), False)
 
 
-def _letters(number):
-    return (_letters((number - 1) // 26) if number > 26 else "") + chr(65 + (number - 1) % 26)
+def column_letters(number):
+    return (column_letters((number - 1) // 26) if number > 26 else "") + chr(65 + (number - 1) % 26)
 
 
-def test_an_archive_written_anew_is_one():
+def test_repacked_zip_is_valid_and_has_same_parts():
     parts = read_zip_parts(build_raw_xlsx())
     with zipfile.ZipFile(io.BytesIO(repack_zip(parts))) as archive:
         assert archive.testzip() is None
         assert sorted(archive.namelist()) == sorted(parts)
 
 
-def test_a_part_larger_than_it_says_is_noticed_before_it_is_large():
+def test_zip_part_exceeding_declared_size_is_rejected_early():
     parts = read_zip_parts(build_raw_xlsx("<row/>" * 100_000))
     part = parts["xl/worksheets/sheet1.xml"]
-    lying = type(part)(part.method, 1_000, part.crc, part.packed)
-    seen = []
+    understated = type(part)(part.method, 1_000, part.crc, part.packed)
+    sizes = []
     with pytest.raises(WorkbookRejectedError):
-        seen.extend(map(len, lying.pieces()))
-    assert sum(seen) <= 1_000
+        sizes.extend(map(len, understated.pieces()))
+    assert sum(sizes) <= 1_000

@@ -89,7 +89,7 @@ def sample(request):
     return (Path(__file__).parent / "saved" / f"sample.{request.param}").read_bytes()
 
 
-def test_layout_is_reported(sample):
+def test_merged_struck_hidden_and_linked_cells_are_reported(sample):
     table = read_workbook(sample)
     grid = table.grid
     assert [row[-3:] for row in get_rows(table)[2:]] == [
@@ -120,7 +120,7 @@ def test_cells_are_read_as_displayed_without_losing_precision(sample):
     "code",
     ["General", "G/標準", "0", "0_ ", "0_);[Red]\\(0\\)", "@", '"¥"#,##0', "yyyy/m/d", "yyyy/m/d h:mm", ""],
 )
-def test_formats_without_meaning_are_ignored(code):
+def test_default_like_number_formats_are_ignored(code):
     assert compile_format(code) is None
 
 
@@ -140,11 +140,11 @@ def test_text_struck_out_by_character_formatting_is_reported():
         (["Until", "perpetual", "perpetual", "perpetual"], set()),
     ],
 )
-def test_a_date_among_names_is_reported(texts, codes):
+def test_date_cell_among_titles_gets_notice(texts, codes):
     assert get_codes(read_workbook(build_xlsx([[cell] for cell in (*texts, date(1984, 6, 4))]))) == codes
 
 
-def test_an_early_date_among_others_is_retained():
+def test_early_dates_in_date_column_are_kept_with_notice():
     out = io.BytesIO()
     with xlsxwriter.Workbook(out, {"in_memory": True, "default_date_format": "yyyy-mm-dd"}) as book:
         book.add_worksheet().write_column(0, 0, [date(1905, 7, 1), date(1914, 4, 20)])
@@ -224,7 +224,7 @@ def test_distant_formatting_and_unused_links_are_ignored(cell):
     assert get_rows(read_workbook(data)) == [["Title"], ["Thaw"]]
 
 
-def test_a_wide_field_is_not_a_banner():
+def test_cells_merged_in_every_row_are_not_banners():
     body = xlsx_rows(["Title", "", "Year"], ["Thaw", "", "1990"], ["Ebb"])
     merges = "".join(f'<mergeCell ref="A{line}:B{line}"/>' for line in (1, 2, 3))
     sheet = xlsx_sheet(body).replace("</worksheet>", f"<mergeCells>{merges}</mergeCells></worksheet>")

@@ -25,9 +25,13 @@ def run_minio() -> Iterator[str]:
         (folder / "data" / BUCKET).mkdir(parents=True)  # MinIO treats a folder as a bucket.
         # Tests must not use the network, so disable the update check.
         env = {
-            **os.environ, "HOME": name, "MINIO_ROOT_USER": KEY, "MINIO_ROOT_PASSWORD": SECRET,
-            "MINIO_BROWSER": "off", "MINIO_UPDATE": "off",
-        }  # fmt: skip
+            **os.environ,
+            "HOME": name,
+            "MINIO_ROOT_USER": KEY,
+            "MINIO_ROOT_PASSWORD": SECRET,
+            "MINIO_BROWSER": "off",
+            "MINIO_UPDATE": "off",
+        }
         command = [program, "server", "--address", f"127.0.0.1:{port}", str(folder / "data")]
         with (folder / "log").open("wb") as log:
             process = subprocess.Popen(command, stdout=log, stderr=log, cwd=folder, env=env)

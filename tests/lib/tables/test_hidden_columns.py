@@ -1,4 +1,4 @@
-"""A hidden column is pointed out if it is read."""
+"""A hidden column gets a notice if it is imported."""
 
 import io
 
@@ -17,7 +17,7 @@ def read_notices(data):
 
 
 @pytest.mark.parametrize(("hidden", "expected"), [("C:C", ["hidden-columns"]), ("D:D", [])])
-def test_xlsx(hidden, expected):
+def test_hidden_xlsx_column_gets_notice_only_if_imported(hidden, expected):
     out = io.BytesIO()
     with xlsxwriter.Workbook(out, {"in_memory": True}) as book:
         sheet = book.add_worksheet()
@@ -27,6 +27,6 @@ def test_xlsx(hidden, expected):
     assert read_notices(out.getvalue()) == expected
 
 
-def test_ods():
+def test_hidden_ods_column_gets_notice():
     columns = '<table:table-column/><table:table-column table:visibility="collapse"/>'
     assert read_notices(build_ods(ods_sheet(*ROWS).replace(">", ">" + columns, 1))) == ["hidden-columns"]

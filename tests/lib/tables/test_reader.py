@@ -39,8 +39,8 @@ SCHEMA = TableSchema(
 
 def read(text, schema=SCHEMA, **choices):
     """Read lines separated by ``|``, and check that the counts add up."""
-    how = ReadOptions(separator=",")
-    table = read_table(text.replace("|", "\n").encode(), schema, ImportChoices(how, **choices))
+    options = ReadOptions(separator=",")
+    table = read_table(text.replace("|", "\n").encode(), schema, ImportChoices(options, **choices))
     report = table.build_report(failed=0)
     assert report.total == report.imported + len(report.skipped) == sum(map(bool, text.split("|")))
     return table
@@ -120,7 +120,7 @@ def test_a_header_reveals_the_separator_of_a_short_table_with_many_notes():
     assert titles(read_table(text, SCHEMA)) == "Ash"
 
 
-def test_choices_override_detection():
+def test_user_choices_override_header_and_column_detection():
     text = "Title,Label,Out|Ash,Elm,2001|Oak,Fir,2002"
     assert read(text, saved_columns={"label": "title", "out": None}).layout.fields == (None, "title", None)
     assert read(text, columns={0: "gone", 1: "title", 2: "title"}).layout.fields == (None, "title", None)
@@ -243,13 +243,13 @@ def test_the_sheet_with_the_table_is_chosen_and_others_are_reported(first, secon
     ],
     ids=["rows", "bytes", "tables"],
 )
-def test_limits(text, error):
+def test_table_over_row_byte_or_table_limit_is_rejected(text, error):
     with pytest.raises(ReadError) as raised:
         read(text)
     assert error in str(raised.value)
 
 
-def test_the_search_for_a_header_ends_at_the_data_below_a_clear_one(monkeypatch):
+def test_header_search_stops_at_first_data_row_after_clear_header(monkeypatch):
     weighed, weigh = [], header.weigh_row
     monkeypatch.setattr(header, "weigh_row", lambda *args: weighed.append(args[1]) or weigh(*args))
     rows = [["Title", "Year"], *([f"Pier {number}", "2019"] for number in range(20))]

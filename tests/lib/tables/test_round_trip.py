@@ -145,12 +145,14 @@ def check_round_trip(data, layout):
     st.sampled_from(["\n", "\r\n"]),
     st.booleans(),
 )
-def test_text_files_are_read_back(data, encoding, separator, newline, padded):
+def test_random_text_file_layout_round_trips_or_gets_encoding_notice(
+    data, encoding, separator, newline, padded
+):
     layout = data.draw(layouts(TITLES_BY_ENCODING[encoding]))
     check_round_trip(write_text(layout, encoding, separator, newline, padded), layout)
 
 
 @settings(max_examples=100 if SOAK else 6, phases=NO_SHRINKING)
 @given(layouts(ALL_TITLES), st.booleans(), st.booleans())
-def test_workbooks_are_read_back(layout, merge_notes, merge_kinds):
+def test_random_workbook_layout_round_trips(layout, merge_notes, merge_kinds):
     check_round_trip(write_workbook(layout, merge_notes, merge_kinds), layout)

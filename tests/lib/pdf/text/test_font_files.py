@@ -1,4 +1,4 @@
-"""The committed font files are what FACES.toml says."""
+"""The committed font files match FACES.toml."""
 
 import gzip
 import hashlib
@@ -12,7 +12,7 @@ from portal.lib.pdf.text.font_files import FONTS_DIR, FontFace, FontMetrics, loa
 
 
 @pytest.mark.parametrize("name", sorted(load_font_catalogue()))
-def test_file_digest_and_licence(name):
+def test_font_file_matches_listed_digest_and_licence(name):
     entry = load_font_catalogue()[name]
     packed = (FONTS_DIR / entry["file"]).read_bytes()
     assert hashlib.sha256(packed).hexdigest() == entry["sha256"]
@@ -23,13 +23,13 @@ def test_file_digest_and_licence(name):
     assert entry["source"]
 
 
-def test_nothing_unlisted_and_not_too_large():
+def test_font_folder_has_only_listed_files_within_size_limit():
     files = {path.name for path in FONTS_DIR.iterdir() if path.is_file()}
     assert files == {entry["file"] for entry in load_font_catalogue().values()} | {"FACES.toml"}
     assert sum(path.stat().st_size for path in FONTS_DIR.rglob("*") if path.is_file()) < 25_000_000
 
 
-def test_a_changed_file_is_refused(monkeypatch, tmp_path):
+def test_modified_font_file_is_rejected(monkeypatch, tmp_path):
     entry = dict(load_font_catalogue()["NotoSansThai-Regular"])
     data = bytearray(gzip.decompress((FONTS_DIR / entry["file"]).read_bytes()))
     data[-1] ^= 1
@@ -40,19 +40,19 @@ def test_a_changed_file_is_refused(monkeypatch, tmp_path):
         load_face.__wrapped__("NotoSansThai-Regular")
 
 
-def test_outlines_must_be_truetype():
-    with pytest.raises(Exception, match=r"TrueType|sfnt|Not a"):
+def test_font_without_truetype_outlines_is_rejected():
+    with pytest.raises(ValueError, match="no TrueType outlines"):
         FontFace("nothing", b"OTTO" + b"\0" * 100)
 
 
 @pytest.mark.parametrize("name", load_font_catalogue())
-def test_name_and_metrics_are_those_that_fonttools_reads(name):
-    own = load_face(name)
-    font = TTFont(io.BytesIO(own.outlines.blob.data), lazy=True)
+def test_font_name_and_metrics_match_fonttools(name):
+    face = load_face(name)
+    font = TTFont(io.BytesIO(face.outlines.blob.data), lazy=True)
     head, hhea, post = font["head"], font["hhea"], font["post"]
     heights = (hhea.ascent, hhea.descent, getattr(font["OS/2"], "sCapHeight", 0) or hhea.ascent)
-    scaled = [round(n * 1000 / own.units) for n in (*heights, head.xMin, head.yMin, head.xMax, head.yMax)]
-    assert own.metrics == FontMetrics(
+    scaled = [round(n * 1000 / face.units) for n in (*heights, head.xMin, head.yMin, head.xMax, head.yMax)]
+    assert face.metrics == FontMetrics(
         *scaled[:3], tuple(scaled[3:]), post.italicAngle, bool(post.isFixedPitch)
     )
-    assert own.postscript == font["name"].getDebugName(6).replace(" ", "")
+    assert face.postscript == font["name"].getDebugName(6).replace(" ", "")

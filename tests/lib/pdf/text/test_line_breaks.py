@@ -1,4 +1,4 @@
-"""禁則 and Latin words: no line begins or ends as it must not, none is overfull, nothing is lost."""
+"""Line breaking follows the Japanese rules (禁則), keeps Latin words whole and loses no text."""
 
 import unicodedata
 from itertools import pairwise
@@ -18,7 +18,7 @@ from portal.lib.pdf.text.line_breaks import (
 
 
 def columns(text: str) -> float:
-    """Two for a full-width character, one for another, none for a mark."""
+    """Return the width in columns: 2 per full-width character, 0 per combining mark, otherwise 1."""
     return sum(0 if unicodedata.combining(c) else 2 if is_full_width(c) else 1 for c in text)
 
 
@@ -29,14 +29,14 @@ MIXED = st.text(
 
 
 @pytest.mark.parametrize(
-    ("text", "width", "broken"),
+    ("text", "width", "expected"),
     [
         ("", 10, [""]),
-        ("あいうえお。", 10, ["あいうえ", "お。"]),  # the stop does not begin a line: お goes along
+        ("あいうえお。", 10, ["あいうえ", "お。"]),  # 。 cannot start a line, so お moves too
         ("あいうえ「お」", 10, ["あいうえ", "「お」"]),  # an opening bracket does not end one
         ("ああああー", 8, ["あああ", "あー"]),
         ("あああキャ", 8, ["あああ", "キャ"]),
-        ("あああ――い", 7, ["あああ", "――い"]),  # the pair is not parted
+        ("あああ――い", 7, ["あああ", "――い"]),  # the two dashes stay together
         ("a letter for you", 8, ["a letter ", "for you"]),
         ("株式会社Example", 10, ["株式会社", "Example"]),
         ("unbelievably", 5, ["unbel", "ievab", "ly"]),  # longer than the line: cut
@@ -52,8 +52,8 @@ MIXED = st.text(
         ("か\u3099き\u3099く", 4, ["か\u3099き\u3099", "く"]),
     ],
 )
-def test_examples(text, width, broken):
-    assert break_lines(text, columns, width) == broken
+def test_lines_break_at_expected_positions(text, width, expected):
+    assert break_lines(text, columns, width) == expected
 
 
 def test_the_first_line_may_have_another_width():
@@ -61,21 +61,21 @@ def test_the_first_line_may_have_another_width():
 
 
 @given(MIXED, st.integers(6, 60))
-def test_nothing_is_lost(text, width):
+def test_line_breaking_preserves_all_text(text, width):
     assert "".join(break_lines(text, columns, width)) == text
     assert "".join(split_unbreakable(text)) == text
 
 
 @given(MIXED, st.integers(6, 60))
-def test_no_line_is_overfull(text, width):
+def test_no_line_exceeds_the_width(text, width):
     for line in break_lines(text, columns, width):
-        shown = line.rstrip(" \u3000\n")
-        assert columns(shown) <= width or len(split_clusters(shown)) == 1
+        visible = line.rstrip(" \u3000\n")
+        assert columns(visible) <= width or len(split_clusters(visible)) == 1
 
 
 @given(MIXED, st.integers(12, 60))
-def test_no_line_begins_or_ends_as_it_must_not(text, width):
-    """Unless the piece that must stay together is longer than a line."""
+def test_lines_obey_kinsoku_rules_and_keep_latin_words_whole(text, width):
+    """The rules do not apply if an unbreakable unit is longer than a line."""
     broken = break_lines(text, columns, width)
     joined = {atom for atom in split_unbreakable(text) if columns(atom.rstrip(" \u3000\n")) > width}
     if joined:
@@ -90,18 +90,18 @@ def test_no_line_begins_or_ends_as_it_must_not(text, width):
 
 
 @given(st.text(st.sampled_from("）」、。"), min_size=1, max_size=60), st.integers(4, 10))
-def test_the_unavoidable_still_ends(text, width):
+def test_run_of_closing_punctuation_is_force_broken_to_fit(text, width):
     broken = break_lines(text, columns, width)
     assert "".join(broken) == text
     assert all(columns(line) <= width for line in broken)
 
 
-def test_long_text_takes_time_in_proportion():
+def test_very_long_text_is_broken_without_loss():
     text = "あ、" * 50_000
     assert sum(map(len, break_lines(text, columns, 80))) == len(text)
 
 
-def test_lines_that_are_kept_do_not_answer_for_another_face_size_or_width():
+def test_wrap_cache_distinguishes_font_size_and_width():
     text, sans = "Harbour of Glass", get_font_family("sans", "en")
     assert wrap_to_width(text, sans, 10, 75) == [text]
     for other in ((get_font_family("serif-bold", "en"), 10, 75), (sans, 12, 75), (sans, 10, 60)):

@@ -46,13 +46,13 @@ def get_letter_faces(text, style, language="ja"):
 
 
 def get_bracket_shapes(text):
-    """Return the brackets as they appear on paper, from left to right."""
+    """Return the brackets as they are printed, from left to right."""
     shapes = {get_glyphs(char)[0].gid: char for char in "()[]"}
     return "".join(shapes[glyph.gid] for glyph in get_glyphs(text) if glyph.text in shapes.values())
 
 
 @pytest.mark.parametrize("text", ["เมื่อคืนเรื่องเก่า", "น้ำที่ซึ้ง", "שָׁלוֹם", *NEW_SCRIPTS])
-def test_operators_advance_by_the_measured_width(text):
+def test_pdf_text_operators_advance_by_measured_width(text):
     for run in get_font_family("sans", "ja").runs(text):
         arrays = " ".join(re.findall(r"\[(.*?)\]TJ", DocumentFonts().show([run], 10)))
         adjustments = [int(number) for number in re.sub(r"<\w+>", " ", arrays).split()]
@@ -70,25 +70,25 @@ def test_operators_advance_by_the_measured_width(text):
         ("می\u200cبارد (دو)", "()"),
     ],
 )
-def test_brackets_face_what_they_enclose(text, shapes):
+def test_brackets_are_mirrored_in_right_to_left_text(text, shapes):
     assert get_bracket_shapes(text) == shapes
 
 
 @pytest.mark.parametrize("style", STYLES)
 @pytest.mark.parametrize("language", ["en", "ja", "zh"])
-def test_a_chinese_name_has_one_face(style, language):
+def test_chinese_name_is_set_in_one_font(style, language):
     expected = {"sans": "DroidSansFallback", "serif-bold": "NotoSerifSC-Bold"}.get(
         style, "NotoSerifSC-Regular"
     )
     assert set(get_letter_faces("东海光影（上海） 有限公司", style, language)) == {expected}
 
 
-def test_japanese_next_to_a_chinese_name_keeps_its_face():
+def test_japanese_next_to_chinese_name_keeps_japanese_font():
     faces = get_letter_faces("直ちに东海光影、骨董", "serif")
     assert faces == ["NotoSerifJP-Regular"] * 3 + ["NotoSerifSC-Regular"] * 4 + ["NotoSerifJP-Regular"] * 2
 
 
-def test_a_table_cell_gets_the_same_face_as_a_paragraph():
+def test_chinese_name_in_table_cell_is_set_in_one_font():
     fonts = DocumentFonts()
     assert len(set(re.findall(r"/F\d+", fonts.pen(get_font_family("sans", "ja"), 8)("上海东方")))) == 1
 
@@ -120,7 +120,7 @@ def test_an_emoji_is_one_glyph(emoji):
     assert (run.face.name, [glyph.text for glyph in run.glyphs]) == ("NotoEmoji-Regular", [emoji])
 
 
-def test_a_text_selector_keeps_the_text_face():
+def test_text_presentation_selector_keeps_text_font():
     assert [glyph.gid for glyph in get_glyphs("♥\ufe0e")] == [glyph.gid for glyph in get_glyphs("♥")]
 
 
@@ -130,16 +130,16 @@ def test_a_forced_line_break_keeps_a_sequence_together(unit):
 
 
 @pytest.mark.integration
-def test_text_is_extracted_as_written():
+def test_complex_scripts_and_emoji_are_extracted_from_pdf_unchanged():
     lines = ["เมื่อคืนน้ำขึ้น", *NEW_SCRIPTS, *(f"山{text}の家" for text in (*VARIANTS, *EMOJI, "♥\ufe0e"))]
-    sheet = PdfCanvas(PdfMetadata("Test", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC)))
+    canvas = PdfCanvas(PdfMetadata("Test", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC)))
     for number, line in enumerate(lines):
-        sheet.words(50, 800 - 30 * number, line, 12, style=get_font_family("serif", "ja"))
-    assert extract_pdf_text(sheet.finish(), "-raw").strip().splitlines() == lines
+        canvas.words(50, 800 - 30 * number, line, 12, style=get_font_family("serif", "ja"))
+    assert extract_pdf_text(canvas.finish(), "-raw").strip().splitlines() == lines
 
 
 @pytest.mark.parametrize(
-    ("text", "shown"),
+    ("text", "expected"),
     [
         ("𠀁の森", "𠀁 (U+20001)"),
         ("山\U000e01ef", "山\U000e01ef (U+5C71 U+E01EF)"),
@@ -156,11 +156,11 @@ def test_text_is_extracted_as_written():
         ("🌙 नदी", ""),
     ],
 )
-def test_an_unprintable_character_is_shown_if_it_is_visible(text, shown):
-    assert describe_unprintable_char(text) == shown
+def test_unprintable_character_is_quoted_only_if_visible(text, expected):
+    assert describe_unprintable_char(text) == expected
 
 
-def test_characters_that_depend_on_context_are_not_cleared_in_bulk():
+def test_bulk_printability_check_rejects_context_dependent_characters():
     assert are_chars_printable("山🌙", "sans")
     assert not are_chars_printable("山𠀁", "sans")
     assert not are_chars_printable("山邉\U000e0104", "sans")  # The selector might follow 山 in a cell.
@@ -168,7 +168,7 @@ def test_characters_that_depend_on_context_are_not_cleared_in_bulk():
 
 
 @pytest.mark.parametrize("text", [*EMOJI, *VARIANTS, *NEW_SCRIPTS])
-def test_typesetter_1_keeps_its_coverage(text):
+def test_typesetter_1_still_rejects_characters_added_in_version_2(text):
     with use_typesetter(Typesetter.V1):
         assert describe_unprintable_char(text)
     assert get_typesetter() is Typesetter.V2

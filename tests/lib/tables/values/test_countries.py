@@ -19,7 +19,7 @@ NAMES = {
 
 
 @pytest.mark.parametrize(("code", "names"), NAMES.items(), ids=map(str, NAMES))
-def test_finds_countries(code, names):
+def test_country_is_found_by_code_or_name_in_any_language(code, names):
     assert {name: find_country(name) for name in names.split("|")} == dict.fromkeys(names.split("|"), code)
 
 

@@ -26,7 +26,7 @@ FORMS = {
 
 
 @pytest.mark.parametrize(("expected", "texts"), FORMS.items(), ids=FORMS)
-def test_reads_common_forms(expected, texts):
+def test_common_date_formats_are_parsed(expected, texts):
     assert {text: parse_date(text) for text in texts.split("|")} == dict.fromkeys(texts.split("|"), expected)
 
 
@@ -34,13 +34,13 @@ def test_reads_common_forms(expected, texts):
     "text",
     ["20155", "19988", "1998925", "25-Sep", "Sep 25", "9/25", "soon", "1998, 2003", "1998 - or not", "12"],
 )
-def test_rejects_what_would_be_a_guess(text):
+def test_incomplete_or_unclear_date_is_rejected(text):
     with pytest.raises(DateError):
         parse_date(text)
 
 
 @pytest.mark.parametrize("text", ["31/02/2015", "13/13/2015", "February 30, 2015", "2015-13", "1066"])
-def test_rejects_impossible_dates(text):
+def test_impossible_date_is_rejected(text):
     with pytest.raises(ImpossibleDateError):
         parse_date(text)
 
@@ -66,7 +66,7 @@ def test_one_value_decides_the_order_of_a_column():
 
 
 @pytest.mark.parametrize("others", [[], ["25/6/2007", "6/25/2007"]])
-def test_the_order_is_open_without_evidence_or_with_contradictions(others):
+def test_date_order_is_undecided_with_no_or_conflicting_evidence(others):
     style = infer_date_style([*others, "5/6/2007"])
     assert style == DateStyle(None, "5/6/2007", (DateOrder.day_first, DateOrder.month_first))
 
@@ -75,11 +75,11 @@ def test_a_column_without_ambiguous_dates_raises_no_question():
     assert infer_date_style(["2007-05-06", "5/5/2007", "May 2007", "n/a"]) == DateStyle()
 
 
-def test_an_assumed_century_is_reported():
+def test_two_digit_year_is_reported_in_date_style():
     assert infer_date_style(["May 2007", "Jun-25"]).short_year == "Jun-25"
 
 
-def test_the_column_tells_day_counts_from_mistyped_years():
+def test_column_values_distinguish_serial_dates_from_mistyped_years():
     assert parse_date("20155", serials=infer_date_style(["20155", "36063"]).serials) == "1955-03-07"
     among_years = infer_date_style(["2014", "2016", "2017", "22015", "36063"]).serials
     assert parse_date("36063", serials=among_years) == "1998-09-25"
