@@ -1,7 +1,7 @@
-"""What must not work in a letter, on its whole way: harmless text everywhere, or refused with its place.
+"""Hostile text in a letter is either shown literally everywhere or rejected with its location.
 
-`HARMLESS` texts are published together and read back wherever a letter is read (`READERS`); `REFUSED` ones are
-saved, since nothing is lost that somebody typed, and named with their places before anything is published.
+`HARMLESS` texts are published together and read back from each output format (`READERS`). `REJECTED`
+texts are saved, so that no input is lost, but are reported with their locations and block publishing.
 """
 
 from collections.abc import Callable, Mapping
@@ -25,7 +25,7 @@ from portal.letters.pdf.letter import render_letter_pdf
 from portal.notifications import delivery
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of
-from tests.drafting.views.test_editor import fields
+from tests.drafting.views.test_editor import get_form_fields
 from tests.letters.pdf.test_letter import without_furniture
 from tests.lib.pdf.examples import make_sample_letter
 from tests.lib.pdf.poppler import extract_pdf_pages
@@ -34,46 +34,46 @@ from tests.signoffs.stage import SignoffScenario, build_scenario
 pytestmark = pytest.mark.hostile("a text that is more than its words")
 
 HARMLESS = {
-    "one long word": "W" * 4_900,  # first: what a page cuts may have a footnote in between
+    "one long word": "W" * 4_900,  # First, because a page break could put a footnote inside it.
     "script": "<script>alert(document.cookie)</script>",
-    "picture": '<img src="/etc/passwd" onerror="alert(1)"> and <img src=//evil.example/a.png>',
-    "out of an attribute": "\"'><svg/onload=alert(1)><!--",
-    "out of other things": "]]> --> </textarea></title></p> <?xml?> <!DOCTYPE x [<!ENTITY e SYSTEM 'file:///etc/passwd'>]>",
+    "image tag": '<img src="/etc/passwd" onerror="alert(1)"> and <img src=//evil.example/a.png>',
+    "attribute breakout": "\"'><svg/onload=alert(1)><!--",
+    "element breakout": "]]> --> </textarea></title></p> <?xml?> <!DOCTYPE x [<!ENTITY e SYSTEM 'file:///etc/passwd'>]>",
     "entities": "&lt;b&gt; &amp;amp; &#x202E; &e;",
     "formats": "%s %(name)s %n $(id) `id",
-    "half a brace": "{{ 7*7 and {% raw",
+    "unclosed template syntax": "{{ 7*7 and {% raw",
     "PDF operators": r") Tj ET /JS (app.alert(1)) \) \051 >> endobj",
     "spreadsheet": '=HYPERLINK("https://evil.example","A1")',
     "header": "Bcc: everybody@association.example",
     "marks around markup": "*<b>not bold</b>* and a note^[<i>not italic</i> https://evil.example]",
-    "marks that are none": r"3 \* 4, \^[no note\], snake_case_name, a^2",
+    "escaped markup": r"3 \* 4, \^[no note\], snake_case_name, a^2",
     "right to left": "The companies שלום and *עולם* agree.",
     "many accents": "Z" + "\u0301" * 60 + "algo",
     "many marks": "*a* b^[c] " * 100 + "d",
 }
 
-REFUSED = {
-    "turned around": ("Acme \u202ecnI.", "U+202E"),
+REJECTED = {
+    "right-to-left override": ("Acme \u202ecnI.", "U+202E"),
     "isolated": ("Acme \u2067Inc.\u2069", "U+2067"),
     "zero width": ("Ac\u200bme", "U+200B"),
     "joined": ("Ac\u200dme", "U+200D"),
     "byte order mark": ("\ufeffAcme", "U+FEFF"),
     "soft hyphen": ("Ac\u00adme", "U+00AD"),
     "private use": ("Ac\ue000me", "U+E000"),
-    "no typeface": ("A clip 𠀀", "U+20000"),
+    "no glyph": ("A clip 𠀀", "U+20000"),
     "too long": ("long " * 2_000 + "end", "5,000 characters or fewer"),
 }  # fmt: skip
 
 NOT_BY_FORM = {
     "NUL": ("Ac\0me", "U+0000"),
     "escape": ("Ac\x1b[31mme", "U+001B"),
-    "half a pair": ("Ac\ud800me", "U+D800"),
+    "lone surrogate": ("Ac\ud800me", "U+D800"),
 }
-"""What no form lets in (`portal.web.access`); a file could."""
+"""Characters that forms reject (`portal.web.access`) but a file could contain."""
 
 
 def letter_of(texts: Mapping[str, str], subject: str = "A request") -> Document:
-    """The texts as paragraphs p1, p2 … of one section, the same in both languages, and a demand."""
+    """Return a letter with *texts* as paragraphs p1, p2, … and one demand, in both languages."""
     blocks = [Block(f"p{n}", BlockKind.paragraph, text) for n, text in enumerate(texts.values(), 1)]
     section = Section("standing", "Who we are", (*blocks, Block("d1", BlockKind.demand, "Stop.", 1)))
     codes = ("en", "ja")
@@ -81,67 +81,75 @@ def letter_of(texts: Mapping[str, str], subject: str = "A request") -> Document:
 
 
 @pytest.fixture
-def stage(app: Flask) -> SignoffScenario:
+def scenario(app: Flask) -> SignoffScenario:
     return build_scenario(2)
 
 
-def typed(app: Flask, stage: SignoffScenario, document: Document, **more: str) -> str:
-    """The editor's page after *document* was typed into it and saved (or looked at, with ``preview``)."""
-    client, address = client_of(app, stage.staff), f"/drafts/{stage.letter_id}/edit"
-    form = fields(client.get(address).text)
+def submit_in_editor(app: Flask, scenario: SignoffScenario, document: Document, **more: str) -> str:
+    """Submit *document* in the editor, to save it or with ``preview``, and return the resulting page."""
+    client, url = client_of(app, scenario.staff), f"/drafts/{scenario.letter_id}/edit"
+    form = get_form_fields(client.get(url).text)
     form |= {f"text_{code}": document_to_source(document, code) for code in document.languages}
-    answer = client.post(address, data=form | more, follow_redirects=True)
-    assert answer.status_code == 200
-    return str(answer.text)
+    response = client.post(url, data=form | more, follow_redirects=True)
+    assert response.status_code == 200
+    return str(response.text)
 
 
-# --- where a letter is read -------------------------------------------------------------------------
+# --- Output formats -------- -------------------------------------------------------------------------
 
 
-def on_pages(app: Flask, stage: SignoffScenario, document: Document) -> str:
-    """The text as a member reads it, in the vote; nothing in it is an element that a letter does not have."""
+def read_html_text(app: Flask, scenario: SignoffScenario, document: Document) -> str:
+    """Return the letter's text on the signing page, after checking that it has only allowed elements."""
     with pytest.MonkeyPatch.context() as patch:  # such a letter would not be put to the vote
         patch.setattr("portal.signoffs.rounds.readiness.allows_opening", lambda _items: True)
-        stage.open()
-    answer = client_of(app, stage.signatories[stage.member_ids[0]]).get(f"/rounds/{stage.round.id}/sign")
-    letter = next(one for one in page(answer.text).iter("article") if one.get("lang") == "en")
-    assert {one.tag for one in letter.iter()} <= {
+        scenario.open()
+    response = client_of(app, scenario.signatories[scenario.member_ids[0]]).get(
+        f"/rounds/{scenario.round.id}/sign"
+    )
+    letter = next(element for element in page(response.text).iter("article") if element.get("lang") == "en")
+    assert {element.tag for element in letter.iter()} <= {
         *("article", "h2", "h3", "p", "strong", "em", "sup", "a", "span", "ol", "li")
     }
-    ids = {f"#{one.get('id')}" for one in letter.iter() if one.get("id")}
-    assert {one.get("href") for one in letter.iter("a")} == ids  # each mark leads to its note, and back
+    ids = {f"#{element.get('id')}" for element in letter.iter() if element.get("id")}
+    assert {
+        element.get("href") for element in letter.iter("a")
+    } == ids  # each mark leads to its note, and back
     return text_of(letter)
 
 
-def on_paper(app: Flask, stage: SignoffScenario, document: Document) -> str:
-    """The text as it is copied out of the PDF."""
+def read_pdf_text(app: Flask, scenario: SignoffScenario, document: Document) -> str:
+    """Return the PDF's text, after checking that the file has no scripts or actions."""
     record, schedule = make_sample_letter()
     record |= {"sections": document.as_json()["sections"]}
     pdf = render_letter_pdf(record, schedule)
     assert not any(key in pdf for key in (b"/JavaScript", b"/JS", b"/URI", b"/Launch", b"/OpenAction"))
-    return "\n".join(without_furniture(one.partition("\n")[2]) for one in extract_pdf_pages(pdf, "-raw"))
+    return "\n".join(
+        without_furniture(page_text.partition("\n")[2]) for page_text in extract_pdf_pages(pdf, "-raw")
+    )
 
 
-def in_word(app: Flask, stage: SignoffScenario, document: Document) -> str:
-    """The text of the Word file, which refers to nothing outside of itself."""
-    revision = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).latest
-    answer = client_of(app, stage.signatories[stage.member_ids[0]]).get(f"/revisions/{revision.id}.docx")
-    with ZipFile(BytesIO(answer.data)) as file:
+def read_word_text(app: Flask, scenario: SignoffScenario, document: Document) -> str:
+    """Return the Word file's text, after checking that the file has no external references."""
+    revision = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).latest
+    response = client_of(app, scenario.signatories[scenario.member_ids[0]]).get(
+        f"/revisions/{revision.id}.docx"
+    )
+    with ZipFile(BytesIO(response.data)) as file:
         assert not any(b"TargetMode" in file.read(name) for name in file.namelist() if name.endswith(".rels"))
         words = etree.fromstring(file.read("word/document.xml")).iter("{*}t")
-    return "".join(one.text or "" for one in words)
+    return "".join(element.text or "" for element in words)
 
 
 READERS: dict[str, Callable[[Flask, SignoffScenario, Document], str]] = {
-    "pages": on_pages,
-    "paper": on_paper,
-    "Word": in_word,
+    "HTML": read_html_text,
+    "PDF": read_pdf_text,
+    "Word": read_word_text,
 }
-"""Each gives back what somebody reads there."""
+"""Functions that return the letter's text in each output format."""
 
 
-def bare(text: str) -> str:
-    """Letters in any order of writing, without spaces and direction marks, which each reader sets as it does."""
+def strip_spacing(text: str) -> str:
+    """Remove whitespace and direction marks, which differ between output formats."""
     return "".join(
         char for char in text if not char.isspace() and char not in "\u202a\u202b\u202c\u200e\u200f"
     )
@@ -149,49 +157,55 @@ def bare(text: str) -> str:
 
 @pytest.mark.integration
 @pytest.mark.asvs("1.1.2", "1.2.1", "1.3.5")
-def test_it_is_read_as_the_text_it_is(app: Flask, stage: SignoffScenario) -> None:
+def test_hostile_text_is_shown_literally_in_html_pdf_and_word(app: Flask, scenario: SignoffScenario) -> None:
     document = letter_of(HARMLESS)
     assert find_document_errors(document) == ()
-    typed(app, stage, document, preview="yes")
-    typed(app, stage, document)
-    kept = (
-        db.read(drafting.parse_working_copy, stage.staff, letter_id=stage.letter_id).sections["en"][0].blocks
+    submit_in_editor(app, scenario, document, preview="yes")
+    submit_in_editor(app, scenario, document)
+    saved_blocks = (
+        db.read(drafting.parse_working_copy, scenario.staff, letter_id=scenario.letter_id)
+        .sections["en"][0]
+        .blocks
     )
-    assert [block.text for block in kept] == [*HARMLESS.values(), "Stop."]
-    stage.publish("Hostile.")
-    for place, reader in READERS.items():
-        read = bare(reader(app, stage, document))
+    assert [block.text for block in saved_blocks] == [*HARMLESS.values(), "Stop."]
+    scenario.publish("Hostile.")
+    for output, reader in READERS.items():
+        read = strip_spacing(reader(app, scenario, document))
         for name, text in HARMLESS.items():
             words = takewhile(lambda span: span.kind is not SpanKind.note, parse_spans(text))
-            assert bare("".join(span.text for span in words)) in read, f"{name} is not whole on {place}"
+            assert strip_spacing("".join(span.text for span in words)) in read, (
+                f"{name} is incomplete in {output}"
+            )
 
 
 @pytest.mark.asvs("1.1.2", "2.2.1")
-def test_what_cannot_be_printed_is_kept_and_named_with_its_place(app: Flask, stage: SignoffScenario) -> None:
-    document = letter_of({name: text for name, (text, _) in REFUSED.items()})
-    typed(app, stage, document, preview="yes")
-    shown = text_of(page(typed(app, stage, document)))
-    found = {problem.where: problem.sentence.render("en") for problem in find_document_errors(document)}
-    for n, (name, (_, why)) in enumerate(REFUSED.items(), 1):
-        assert why in found[f"en/standing/p{n}"], name
-        assert f"{found[f'en/standing/p{n}']}" in shown, name
+def test_unprintable_text_is_saved_but_reported_and_blocks_publishing(
+    app: Flask, scenario: SignoffScenario
+) -> None:
+    document = letter_of({name: text for name, (text, _) in REJECTED.items()})
+    submit_in_editor(app, scenario, document, preview="yes")
+    page_text = text_of(page(submit_in_editor(app, scenario, document)))
+    errors = {problem.where: problem.sentence.render("en") for problem in find_document_errors(document)}
+    for n, (name, (_, reason)) in enumerate(REJECTED.items(), 1):
+        assert reason in errors[f"en/standing/p{n}"], name
+        assert f"{errors[f'en/standing/p{n}']}" in page_text, name
     with pytest.raises(ValidationError):
-        stage.publish("Hostile.")
+        scenario.publish("Hostile.")
 
 
 @pytest.mark.parametrize("name", NOT_BY_FORM)
-def test_what_no_form_lets_in_is_refused_from_elsewhere_too(name: str) -> None:
-    text, why = NOT_BY_FORM[name]
+def test_control_characters_and_surrogates_fail_document_validation(name: str) -> None:
+    text, reason = NOT_BY_FORM[name]
     (problem, _japanese) = find_document_errors(letter_of({name: text}))
     assert problem.where == "en/standing/p1"
-    assert why in problem.sentence.render("en")
+    assert reason in problem.sentence.render("en")
 
 
 HEADERS = "A request\r\nBcc: everybody@association.example\r\n\r\n<b>%(n)s</b> {{ 7 }}"
 
 
-def test_a_subject_is_one_line_of_a_mail() -> None:
-    """No text of a letter but its subject goes into mails; a line end in it begins no header."""
+def test_line_break_in_letter_subject_cannot_inject_email_header() -> None:
+    """The subject is the only text of a letter that goes into email."""
     context = {
         "subject": {"en": HEADERS, "ja": HEADERS}, "revision": 2, "deadline": "2026-12-05T09:00:00+00:00",
         "round_id": "r", "revision_digest": "sha256:0", "member": {}, "reader": "",

@@ -15,17 +15,17 @@ from portal.drafting.text.inline import normalize_runs, parse_inline, write_inli
 from portal.drafting.text.plain_text import parse_source, remove_ids, text_to_source
 from tests.drafting.strategies import RUNS, letter_texts, without_ids
 
-ABOUT = DocxMetadata(1, 1, datetime(2026, 12, 1, tzinfo=UTC))
+METADATA = DocxMetadata(1, 1, datetime(2026, 12, 1, tzinfo=UTC))
 
 
 @given(RUNS)
-def test_inline_markup_loses_nothing(runs):
+def test_inline_markup_round_trips(runs):
     assert parse_inline(write_inline(runs)) == normalize_runs(runs)
     assert normalize_runs(normalize_runs(runs)) == normalize_runs(runs)
 
 
 @given(letter_texts())
-def test_the_editing_format_and_the_canonical_form_lose_nothing(text):
+def test_letter_round_trips_through_editing_format_and_json(text):
     source = text_to_source(text, "en")
     assert parse_source(source) == text
     assert without_ids(parse_source(remove_ids(source))) == without_ids(text)
@@ -34,9 +34,9 @@ def test_the_editing_format_and_the_canonical_form_lose_nothing(text):
 
 
 @given(letter_texts(), letter_texts())
-def test_word_loses_nothing(german, japanese):
+def test_letter_round_trips_through_word(german, japanese):
     document = ImportedLetter({"de": german, "ja": japanese}).to_document("")
-    data = write_docx(document, ABOUT)
+    data = write_docx(document, METADATA)
 
     imported = import_file(data, "letter.docx")
     assert imported.notices == ()
@@ -45,12 +45,12 @@ def test_word_loses_nothing(german, japanese):
         "ja": without_ids(japanese),
     }
 
-    edits = read_docx_edits(open_docx(data), document, ABOUT.revision)
+    edits = read_docx_edits(open_docx(data), document, METADATA.revision)
     assert (edits.changes, edits.unplaced, edits.missing, edits.formatting) == ((), (), (), 0)
 
 
 @given(letter_texts())
-def test_the_editors_json_loses_nothing(text):
+def test_letter_round_trips_through_editor_json(text):
     """``tests/browser/test_editor.py`` passes such documents through the editor itself."""
     document = json.dumps(source_to_json(text_to_source(text, "en"), EditorMode.letter))
     assert without_ids(parse_source(json_to_source(document, EditorMode.letter, "en"))) == without_ids(text)

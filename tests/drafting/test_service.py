@@ -1,4 +1,4 @@
-"""The shared draft: composed, saved without overwriting, published, read."""
+"""The drafting service: composing, saving with conflict detection, publishing and reading."""
 
 import pytest
 import sqlalchemy as sa
@@ -17,75 +17,77 @@ from tests.signoffs.stage import AT, DUE, EXAMPLE, LATER, build_scenario
 
 
 @pytest.fixture
-def stage(database):
+def scenario(database):
     return build_scenario(2)
 
 
-@pytest.fixture
-def lite(database):
-    return build_scenario(2)
+def get_working_copy(scenario):
+    return db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
 
 
-def copy_of(stage):
-    return db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
+def save(scenario, versions=None, **texts):
+    versions = versions or {code: draft.version for code, draft in get_working_copy(scenario).items()}
+    return db.run(
+        drafting.save_texts, scenario.staff, letter_id=scenario.letter_id, texts=texts, versions=versions
+    )
 
 
-def save(stage, versions=None, **texts):
-    versions = versions or {code: one.version for code, one in copy_of(stage).items()}
-    return db.run(drafting.save_texts, stage.staff, letter_id=stage.letter_id, texts=texts, versions=versions)
-
-
-def test_a_letter_is_composed_from_the_brief(stage):
-    view = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id)
+def test_a_letter_is_composed_from_the_brief(scenario):
+    view = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id)
     assert view.number == 1
     assert view.languages == ("en", "ja")
     assert view.latest.number == 1
-    assert "Fictional Content Association" in copy_of(stage)["en"].text
+    assert "Fictional Content Association" in get_working_copy(scenario)["en"].text
     assert view.brief["delivery"]["en"]
-    second = db.run(drafting.create_letter, stage.staff, campaign_id=stage.campaign_id, brief=view.brief)
+    second = db.run(
+        drafting.create_letter, scenario.staff, campaign_id=scenario.campaign_id, brief=view.brief
+    )
     assert second.number == 2
     assert second.title == view.brief["title"]
     assert [
-        one.number for one in db.read(drafting.list_letters, stage.staff, campaign_id=stage.campaign_id)
+        letter.number
+        for letter in db.read(drafting.list_letters, scenario.staff, campaign_id=scenario.campaign_id)
     ] == [2, 1]
 
 
-def test_a_stale_save_is_refused_with_both_texts(stage):
-    shown = {code: one.version for code, one in copy_of(stage).items()}
-    text = copy_of(stage)["en"].text
-    save(stage, shown, en=text + "\nMine.\n")
+def test_stale_save_is_rejected_with_both_texts(scenario):
+    versions = {code: draft.version for code, draft in get_working_copy(scenario).items()}
+    text = get_working_copy(scenario)["en"].text
+    save(scenario, versions, en=text + "\nMine.\n")
     with pytest.raises(StaleTextError) as caught:
-        save(stage, shown, en=text + "\nYours.\n")
+        save(scenario, versions, en=text + "\nYours.\n")
     assert "Mine." in caught.value.theirs.text
     assert "Yours." in caught.value.yours
-    assert "Mine." in copy_of(stage)["en"].text
-    save(stage, shown, ja=copy_of(stage)["ja"].text + "\n追記。\n")  # the other language is another text
-    assert copy_of(stage)["ja"].version == 2
+    assert "Mine." in get_working_copy(scenario)["en"].text
+    save(
+        scenario, versions, ja=get_working_copy(scenario)["ja"].text + "\n追記。\n"
+    )  # Each language has its own version.
+    assert get_working_copy(scenario)["ja"].version == 2
 
 
-def test_a_save_that_changes_nothing_keeps_the_version(lite):
-    text = copy_of(lite)["en"].text
-    save(lite, {"en": 99, "ja": 99}, en=text.replace("\n", "\r\n"))
-    assert copy_of(lite)["en"].version == 1
+def test_unchanged_save_keeps_version_and_overlong_text_is_rejected(scenario):
+    text = get_working_copy(scenario)["en"].text
+    save(scenario, {"en": 99, "ja": 99}, en=text.replace("\n", "\r\n"))
+    assert get_working_copy(scenario)["en"].version == 1
     with pytest.raises(ValidationError):
-        save(lite, en="x" * 200_001)
+        save(scenario, en="x" * 200_001)
 
 
-def test_publishing_makes_an_immutable_numbered_revision(stage):
-    view = stage.publish("Deadline moved.", lambda code, text: text.replace(DUE, LATER))
+def test_publishing_makes_an_immutable_numbered_revision(scenario):
+    view = scenario.publish("Deadline moved.", lambda code, text: text.replace(DUE, LATER))
     assert view.number == 2
     assert view.digest == view.document.digest
     assert view.kind is RevisionKind.material
-    again = db.read(drafting.get_revision, stage.staff, revision_id=view.id)
+    again = db.read(drafting.get_revision, scenario.staff, revision_id=view.id)
     assert again == view
     with pytest.raises(sa.exc.DBAPIError, match="append-only"), db.transaction() as session:
         session.execute(sa.text("UPDATE revision SET note = 'x'"))
 
 
-def test_publishing_emails_the_members_that_take_part(stage):
-    leaver = stage.signatories[stage.member_ids[0]]
-    db.run(campaigns.end_participation, leaver, campaign_id=stage.campaign_id, member_id=leaver.member_id)
-    view = stage.publish("Deadline moved.", lambda code, text: text.replace(DUE, LATER))
+def test_publishing_emails_the_members_that_take_part(scenario):
+    leaver = scenario.signatories[scenario.member_ids[0]]
+    db.run(campaigns.end_participation, leaver, campaign_id=scenario.campaign_id, member_id=leaver.member_id)
+    view = scenario.publish("Deadline moved.", lambda code, text: text.replace(DUE, LATER))
     messages = db.Base.metadata.tables["message"]
     with db.transaction() as session:
         contexts = session.scalars(
@@ -98,137 +100,159 @@ def test_publishing_emails_the_members_that_take_part(stage):
     assert f"/revisions/{view.id}\n" in text
 
 
-def test_a_paragraph_keeps_its_id_while_others_come_and_go(stage):
+def test_paragraph_ids_are_stable_across_revisions_and_never_reused(scenario):
     def blocks(view):
         return {block.text: block.id for block in view.document.sections["en"][1].blocks}
 
-    first = db.read(drafting.get_revision, stage.staff, revision_id=latest(stage).id)
+    first = db.read(drafting.get_revision, scenario.staff, revision_id=latest(scenario).id)
     heading = first.document.sections["en"][1].id
     new = {"en": "Something new stands before it.", "ja": "その前に新しい段落が入ります。"}
-    second = stage.publish(
+    second = scenario.publish(
         "One more.", lambda code, text: text.replace(f"{{#{heading}}}", f"{{#{heading}}}\n\n{new[code]}", 1)
     )
     assert blocks(second).items() > blocks(first).items()
     assert blocks(second)[new["en"]] not in blocks(first).values()
-    assert [line.change for line in changed(stage)] == []
+    assert [line.change for line in list_changed_lines(scenario)] == []
     with pytest.raises(Conflict, match="Nothing has changed since revision"):
-        stage.publish("The same.", lambda code, text: text)
-    third = stage.publish("One less.", lambda code, text: text.replace(f"\n\n{new[code]}", "", 1))
+        scenario.publish("The same.", lambda code, text: text)
+    third = scenario.publish("One less.", lambda code, text: text.replace(f"\n\n{new[code]}", "", 1))
     assert third.digest == first.digest
-    again = stage.publish(
+    again = scenario.publish(
         "Another.", lambda code, text: text.replace(f"{{#{heading}}}", f"{{#{heading}}}\n\nX {code}.", 1)
     )
     assert blocks(again)["X en."] not in {*blocks(first).values(), *blocks(second).values()}
 
 
-def latest(stage):
-    return db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).latest
+def latest(scenario):
+    return db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).latest
 
 
-def changed(stage):
-    lines = db.read(drafting.compare_working_copy, stage.staff, letter_id=stage.letter_id)
-    return [line for some in lines.values() for line in some if line.change is not DiffKind.same]
+def list_changed_lines(scenario):
+    lines = db.read(drafting.compare_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    return [
+        line
+        for language_lines in lines.values()
+        for line in language_lines
+        if line.change is not DiffKind.same
+    ]
 
 
-def test_publishing_is_refused_where_the_text_moved_or_is_not_fit(lite):
-    versions = {code: one.version for code, one in copy_of(lite).items()}
+def test_publishing_unchanged_stale_or_invalid_draft_is_rejected(scenario):
+    versions = {code: draft.version for code, draft in get_working_copy(scenario).items()}
 
     def publish(note="A note.", versions=versions):
         return db.run(
-            drafting.publish_revision, lite.staff, letter_id=lite.letter_id, versions=versions, note=note
+            drafting.publish_revision,
+            scenario.staff,
+            letter_id=scenario.letter_id,
+            versions=versions,
+            note=note,
         )
 
     with pytest.raises(Conflict, match="Nothing has changed since revision"):
         publish()
     with pytest.raises(ValidationError):
         publish(note=" ")
-    save(lite, en=copy_of(lite)["en"].text.replace("{#law}", "{#Lex}"))
+    save(scenario, en=get_working_copy(scenario)["en"].text.replace("{#law}", "{#Lex}"))
     with pytest.raises(StaleDataError):
         publish()
     with pytest.raises(ValidationError) as caught:
-        publish(versions={code: one.version for code, one in copy_of(lite).items()})
+        publish(versions={code: draft.version for code, draft in get_working_copy(scenario).items()})
     assert caught.value.problems[0].where == "en/Lex"
-    save(lite, en="nonsense")
+    save(scenario, en="nonsense")
     with pytest.raises(ValidationError) as caught:
-        db.read(drafting.parse_working_copy, lite.staff, letter_id=lite.letter_id)
+        db.read(drafting.parse_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert caught.value.problems[0].where == "en/line 1"
 
 
-def test_the_changes_between_revisions(lite):
-    first = db.read(drafting.get_letter, lite.staff, letter_id=lite.letter_id).latest
-    save(lite, **{code: one.text.replace(DUE, LATER) for code, one in copy_of(lite).items()})
-    lines = db.read(drafting.compare_working_copy, lite.staff, letter_id=lite.letter_id)
+def test_working_copy_and_revisions_can_be_compared(scenario):
+    first = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).latest
+    save(
+        scenario,
+        **{code: draft.text.replace(DUE, LATER) for code, draft in get_working_copy(scenario).items()},
+    )
+    lines = db.read(drafting.compare_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert sum(line.change is not DiffKind.same for line in lines["ja"]) == EXAMPLE.count(f"deadline = {DUE}")
-    second = lite.publish()
-    old, new, lines = db.read(drafting.compare_revisions, lite.staff, old_id=first.id, new_id=second.id)
+    second = scenario.publish()
+    old, new, lines = db.read(drafting.compare_revisions, scenario.staff, old_id=first.id, new_id=second.id)
     assert (old.number, new.number) == (1, 2)
     assert set(lines) == {"en", "ja"}
 
 
-def test_members_read_what_is_published_in_their_campaigns(stage):
-    me = stage.signatories[stage.member_ids[0]]
-    (view,) = db.read(drafting.list_letters, me, campaign_id=stage.campaign_id)
-    revision = db.read(drafting.get_revision, me, revision_id=view.latest.id)
-    assert db.read(drafting.get_read_time, me, revision_id=revision.id) is None
-    db.run(drafting.confirm_read, me, revision_id=revision.id)
-    db.run(drafting.confirm_read, me, revision_id=revision.id)
-    assert db.read(drafting.get_read_time, me, revision_id=revision.id) == AT
+def test_participant_can_read_revision_but_not_working_copy(scenario):
+    signatory = scenario.signatories[scenario.member_ids[0]]
+    (view,) = db.read(drafting.list_letters, signatory, campaign_id=scenario.campaign_id)
+    revision = db.read(drafting.get_revision, signatory, revision_id=view.latest.id)
+    assert db.read(drafting.get_read_time, signatory, revision_id=revision.id) is None
+    db.run(drafting.confirm_read, signatory, revision_id=revision.id)
+    db.run(drafting.confirm_read, signatory, revision_id=revision.id)
+    assert db.read(drafting.get_read_time, signatory, revision_id=revision.id) == AT
     assert db.read(
-        lambda session, _act: drafting.list_revision_readers(session, revision.id), stage.staff
-    ) == {stage.member_ids[0]: AT}
+        lambda session, _act: drafting.list_revision_readers(session, revision.id), scenario.staff
+    ) == {scenario.member_ids[0]: AT}
     with pytest.raises(Forbidden):
-        db.read(drafting.get_working_copy, me, letter_id=stage.letter_id)
+        db.read(drafting.get_working_copy, signatory, letter_id=scenario.letter_id)
     with pytest.raises(Forbidden):
-        db.run(drafting.save_texts, me, letter_id=stage.letter_id, texts={}, versions={})
-    stranger = make_act(Role.manager, member_id="f" * 32, at=AT)
+        db.run(drafting.save_texts, signatory, letter_id=scenario.letter_id, texts={}, versions={})
+    outsider = make_act(Role.manager, member_id="f" * 32, at=AT)
     for query, kw in [
-        (drafting.get_letter, {"letter_id": stage.letter_id}),
-        (drafting.list_letters, {"campaign_id": stage.campaign_id}),
+        (drafting.get_letter, {"letter_id": scenario.letter_id}),
+        (drafting.list_letters, {"campaign_id": scenario.campaign_id}),
         (drafting.get_revision, {"revision_id": revision.id}),
         (drafting.confirm_read, {"revision_id": revision.id}),
     ]:
         with pytest.raises(NotFound):
-            db.run(query, stranger, **kw)
+            db.run(query, outsider, **kw)
 
 
-def test_an_unpublished_letter_is_not_the_members(lite):
+def test_unpublished_letter_is_hidden_from_members(scenario):
     from portal.drafting.composition.brief import brief_from_toml
 
     brief = brief_from_toml(EXAMPLE.encode())
-    second = db.run(drafting.create_letter, lite.staff, campaign_id=lite.campaign_id, brief=brief)
-    me = lite.signatories[lite.member_ids[0]]
-    assert [one.number for one in db.read(drafting.list_letters, me, campaign_id=lite.campaign_id)] == [1]
+    second = db.run(drafting.create_letter, scenario.staff, campaign_id=scenario.campaign_id, brief=brief)
+    signatory = scenario.signatories[scenario.member_ids[0]]
+    assert [
+        letter.number
+        for letter in db.read(drafting.list_letters, signatory, campaign_id=scenario.campaign_id)
+    ] == [1]
     with pytest.raises(NotFound):
-        db.read(drafting.get_letter, me, letter_id=second.id)
+        db.read(drafting.get_letter, signatory, letter_id=second.id)
 
 
-def test_an_abandoned_letter_rests(lite):
-    db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
-    db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
+def test_abandoned_letter_cannot_be_saved_or_published(scenario):
+    db.run(drafting.mark_letter_abandoned, scenario.staff, letter_id=scenario.letter_id)
+    db.run(drafting.mark_letter_abandoned, scenario.staff, letter_id=scenario.letter_id)
     with pytest.raises(Conflict, match="was discarded"):
-        save(lite, en="# New\n")
+        save(scenario, en="# New\n")
     with pytest.raises(Conflict, match="was discarded"):
-        lite.publish()
+        scenario.publish()
 
 
-def test_a_bad_brief_makes_no_letter(lite):
+def test_creating_letter_with_invalid_brief_or_unknown_campaign_fails(scenario):
     with pytest.raises(ValidationError):
-        db.run(drafting.create_letter, lite.staff, campaign_id=lite.campaign_id, brief={"languages": ["en"]})
-    brief = db.read(drafting.get_letter, lite.staff, letter_id=lite.letter_id).brief
+        db.run(
+            drafting.create_letter,
+            scenario.staff,
+            campaign_id=scenario.campaign_id,
+            brief={"languages": ["en"]},
+        )
+    brief = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).brief
     with pytest.raises(NotFound):
-        db.run(drafting.create_letter, lite.staff, campaign_id="0" * 32, brief=brief)
+        db.run(drafting.create_letter, scenario.staff, campaign_id="0" * 32, brief=brief)
 
 
-def test_a_campaign_without_works_lists_gets_no_reference_to_a_schedule(lite):
-    brief = db.read(drafting.get_letter, lite.staff, letter_id=lite.letter_id).brief
+def test_a_campaign_without_works_lists_gets_no_reference_to_a_schedule(scenario):
+    brief = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).brief
     campaign = db.run(
         campaigns.create_campaign,
-        lite.staff,
+        scenario.staff,
         title={"en": "No lists"},
-        addressee=db.read(campaigns.get_campaign, lite.staff, lite.campaign_id).addressee,
+        addressee=db.read(campaigns.get_campaign, scenario.staff, scenario.campaign_id).addressee,
         summary={},
         collects_works=False,
     )
-    letter = db.run(drafting.create_letter, lite.staff, campaign_id=campaign.id, brief=brief)
-    assert "Schedule of Works" in copy_of(lite)["en"].text
-    assert "Schedule" not in db.read(drafting.get_working_copy, lite.staff, letter_id=letter.id)["en"].text
+    letter = db.run(drafting.create_letter, scenario.staff, campaign_id=campaign.id, brief=brief)
+    assert "Schedule of Works" in get_working_copy(scenario)["en"].text
+    assert (
+        "Schedule" not in db.read(drafting.get_working_copy, scenario.staff, letter_id=letter.id)["en"].text
+    )

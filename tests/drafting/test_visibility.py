@@ -1,4 +1,4 @@
-"""Who may read what is written about a draft: the rule alone."""
+"""The visibility rule for comments and proposals, without a database."""
 
 import pytest
 from hypothesis import given
@@ -20,31 +20,31 @@ MEMBERS = ("one", "other", None)
 
 @st.composite
 def discussions(draw):
-    """Comments of two members and of staff, each an answer to an earlier one or none."""
-    made = []
+    """Draw comments by two members and staff, each optionally a reply to an earlier one."""
+    contributions = []
     for number in range(draw(st.integers(1, 8))):
-        answers = draw(st.sampled_from([None, *(one.id for one in made)]))
+        answers = draw(st.sampled_from([None, *(item.id for item in contributions)]))
         sharing, held = draw(st.sampled_from(SharingState)), draw(st.booleans())
-        made.append(
+        contributions.append(
             ContributionVisibility(str(number), answers, draw(st.sampled_from(MEMBERS)), sharing, held)
         )
-    return made
+    return contributions
 
 
 @given(discussions(), st.sampled_from(SharingMode))
-def test_nobody_reads_what_another_keeps_to_staff_or_an_answer_to_it(written, when):
-    known = {one.id: one for one in written}
-    found = filter_readable_ids(written, "one", when)
-    assert {one.id for one in written if one.member_id == "one"} <= found
-    for one in (known[key] for key in found if known[key].member_id != "one"):
-        assert one.sharing is SharingState.shared
-        assert not one.held
-        assert one.answers is None or one.answers in found
-        assert when is not SharingMode.nobody or (one.member_id is None and one.answers is not None)
+def test_member_reads_only_own_and_shared_contributions(contributions, mode):
+    by_id = {item.id: item for item in contributions}
+    readable = filter_readable_ids(contributions, "one", mode)
+    assert {item.id for item in contributions if item.member_id == "one"} <= readable
+    for item in (by_id[key] for key in readable if by_id[key].member_id != "one"):
+        assert item.sharing is SharingState.shared
+        assert not item.held
+        assert item.answers is None or item.answers in readable
+        assert mode is not SharingMode.nobody or (item.member_id is None and item.answers is not None)
 
 
 @pytest.mark.parametrize(
-    ("audience", "when", "by_staff", "sharing"),
+    ("audience", "mode", "by_staff", "sharing"),
     [
         (Audience.staff, SharingMode.at_once, False, SharingState.staff),
         (Audience.staff, SharingMode.at_once, True, SharingState.staff),
@@ -53,11 +53,11 @@ def test_nobody_reads_what_another_keeps_to_staff_or_an_answer_to_it(written, wh
         (Audience.participants, SharingMode.nobody, True, SharingState.shared),
     ],
 )
-def test_how_something_new_is_shared(audience, when, by_staff, sharing):
-    assert get_initial_sharing(audience, when, by_staff=by_staff) is sharing
+def test_initial_sharing_state_follows_audience_and_campaign_mode(audience, mode, by_staff, sharing):
+    assert get_initial_sharing(audience, mode, by_staff=by_staff) is sharing
 
 
-def test_what_is_for_the_secretariat_stays_there():
+def test_disabled_sharing_is_enforced_and_private_state_is_final():
     with pytest.raises(ValidationError):
         get_initial_sharing(Audience.participants, SharingMode.nobody, by_staff=False)
     assert SHARING_TRANSITIONS[SharingState.staff] == frozenset()

@@ -1,4 +1,4 @@
-"""Which words wait for counsel: real sentences of members and staff, and the letter's own."""
+"""Antitrust screening of typical sentences by members and staff, and of the built-in letter text."""
 
 from datetime import date
 
@@ -113,7 +113,7 @@ refusal: 会員は同社に対して許諾を行わない。
 refusal: 会員は、全員、許諾を与えないものとする。
 """,
 }
-QUIET = {
+HARMLESS = {
     "en": """
 Whether, to whom and on what terms a work is licensed is decided by each Member for itself.
 Each member decides for itself whether it grants a licence.
@@ -221,47 +221,47 @@ The association does not negotiate terms for its members.
 }
 
 
-def rows(table):
+def list_samples(table):
     return [(language, line) for language, lines in table.items() for line in lines.strip().splitlines()]
 
 
-def test_the_tables_are_as_long_as_they_must_be():
-    assert len(rows(FLAGGED)) >= 40
-    assert len(rows(QUIET)) >= 40
+def test_screening_samples_have_at_least_forty_sentences_each():
+    assert len(list_samples(FLAGGED)) >= 40
+    assert len(list_samples(HARMLESS)) >= 40
 
 
-@pytest.mark.parametrize(("language", "line"), rows(FLAGGED))
-def test_these_words_wait_for_counsel(language, line):
+@pytest.mark.parametrize(("language", "line"), list_samples(FLAGGED))
+def test_anticompetitive_sentence_is_flagged_with_its_concern(language, line):
     concern, _, text = line.partition(": ")
-    found = screen_text(text, language)
-    assert AntitrustConcern(concern) in {one for finding in found for one in finding.concerns}, found
-    assert all(text[one.start : one.end].strip() for one in found)
+    findings = screen_text(text, language)
+    assert AntitrustConcern(concern) in {item for finding in findings for item in finding.concerns}, findings
+    assert all(text[item.start : item.end].strip() for item in findings)
 
 
-@pytest.mark.parametrize(("language", "text"), rows(QUIET))
-def test_these_words_do_not(language, text):
-    assert [text[one.start : one.end] for one in screen_text(text, language)] == []
+@pytest.mark.parametrize(("language", "text"), list_samples(HARMLESS))
+def test_harmless_sentence_is_not_flagged(language, text):
+    assert [text[finding.start : finding.end] for finding in screen_text(text, language)] == []
 
 
 @pytest.mark.parametrize("clause", load_builtin_clauses(), ids=lambda clause: clause.id)
-def test_the_library_is_quiet(clause):
+def test_builtin_clause_is_not_flagged(clause):
     assert {language: screen_text(text, language) for language, text in clause.text.items()} == dict.fromkeys(
         clause.text, ()
     )
 
 
-def test_the_example_letter_is_quiet():
+def test_example_letter_is_not_flagged():
     brief = briefs.brief_from_toml(EXAMPLE.encode())
     document = compose_draft(
         brief, {"en": "Fictional Content Association", "ja": "架空協会"}, on=date(2026, 11, 21)
     ).document
     for language, sections in document.sections.items():
         for text in (block.text for section in sections for block in section.blocks):
-            assert [text[one.start : one.end] for one in screen_text(text, language)] == []
+            assert [text[finding.start : finding.end] for finding in screen_text(text, language)] == []
 
 
 @pytest.mark.parametrize(
-    ("text", "words"),
+    ("text", "expected"),
     [
         ("Dear all, we should ask for the *same* rate, please.", "same* rate"),
         ("So: none of us\nwill  license.", "none of us\nwill  license"),
@@ -271,16 +271,18 @@ def test_the_example_letter_is_quiet():
         ("会員の方へ。ﾎﾞｲｺｯﾄしましょう", "ﾎﾞｲｺｯﾄ"),
     ],
 )
-def test_the_words_are_found_where_they_stand_however_they_are_written(text, words):
-    (found,) = screen_text(text, "en")
-    assert text[found.start : found.end] == words
-    assert finding_from_json(found.as_json()) == found
+def test_flagged_span_is_located_despite_markup_case_and_spacing(text, expected):
+    (finding,) = screen_text(text, "en")
+    assert text[finding.start : finding.end] == expected
+    assert finding_from_json(finding.as_json()) == finding
 
 
 @given(
     st.text(alphabet="we all 一律の料率ﾎﾞｲ*\n3%license boycott.", max_size=60), st.sampled_from(["en", "ja"])
 )
-def test_findings_are_in_order_and_apart(text, language):
-    found = screen_text(text, language)
-    ends = [0, *(one.end for one in found)]
-    assert all(end <= one.start < one.end <= len(text) for end, one in zip(ends, found, strict=False))
+def test_screening_findings_are_ordered_and_do_not_overlap(text, language):
+    findings = screen_text(text, language)
+    ends = [0, *(finding.end for finding in findings)]
+    assert all(
+        end <= finding.start < finding.end <= len(text) for end, finding in zip(ends, findings, strict=False)
+    )

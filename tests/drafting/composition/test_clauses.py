@@ -1,4 +1,4 @@
-"""The clause library that ships: every file is whole, and says what it rests on and who checked it."""
+"""Built-in clauses: each file is complete and states its legal source and who checked it."""
 
 import dataclasses
 import re
@@ -26,11 +26,11 @@ FRAMES = {
     "uk": ["opt-out", "research-exception"],
     "us": ["opt-out", "fair-use"],
 }
-SOUND = 'id = "x"\npurpose = "talks"\n[text]\nen = "We may talk."\nja = "協議いたします。"\n'
+VALID_SOURCE = 'id = "x"\npurpose = "talks"\n[text]\nen = "We may talk."\nja = "協議いたします。"\n'
 
 
 @pytest.mark.parametrize("clause", load_builtin_clauses(), ids=lambda clause: clause.id)
-def test_a_shipped_clause_is_whole(clause: Clause):
+def test_builtin_clause_has_both_languages_and_legal_source(clause: Clause):
     assert clause.jurisdiction in JURISDICTIONS
     assert set(clause.text) == {"en", "ja"}
     assert set(SLOT.findall(clause.text["en"])) == set(SLOT.findall(clause.text["ja"]))
@@ -45,7 +45,7 @@ def test_a_shipped_clause_is_whole(clause: Clause):
         assert not getattr(clause, name) or re.search(r"[ぁ-ん]", clause.note(name, "ja")), name
 
 
-def test_only_what_nobody_has_checked_is_kept_out_of_letters():
+def test_only_unverified_builtin_clause_is_unusable():
     assert [clause.id for clause in load_builtin_clauses() if check_clause_usable(clause, DAY)] == [
         "jp-article-47-5"
     ]
@@ -53,7 +53,7 @@ def test_only_what_nobody_has_checked_is_kept_out_of_letters():
 
 @pytest.mark.parametrize("jurisdiction", list(FRAMES))
 @pytest.mark.parametrize("tone", list(Tone))
-def test_every_jurisdiction_pleads_its_law_and_answers_the_other_side(jurisdiction, tone):
+def test_every_jurisdiction_has_law_clauses_and_rebuttals(jurisdiction, tone):
     law = select_clauses(load_builtin_clauses(), ClausePurpose.law, jurisdiction, tone)
     assert len(law) >= 3
     assert all(check_clause_usable(clause, DAY) is None for clause in law)
@@ -65,7 +65,7 @@ def test_every_jurisdiction_pleads_its_law_and_answers_the_other_side(jurisdicti
     assert "any-frame-publicly-available" in answers
 
 
-def test_an_optional_clause_is_there_where_it_is_named():
+def test_optional_clause_is_selected_only_when_named():
     def law(*named):
         return {
             clause.id
@@ -75,15 +75,17 @@ def test_an_optional_clause_is_there_where_it_is_named():
     assert law("uk-trained-there") - law() == {"uk-trained-there"}
 
 
-def test_a_clause_is_usable_while_it_holds():
-    clause = dataclasses.replace(parse_clause(SOUND, "any"), verified_on=DAY, valid_from=DAY, valid_until=DAY)
+def test_clause_is_usable_only_within_validity_period():
+    clause = dataclasses.replace(
+        parse_clause(VALID_SOURCE, "any"), verified_on=DAY, valid_from=DAY, valid_until=DAY
+    )
     assert check_clause_usable(clause, DAY) is None
     assert "18 Dec 2026" in str(check_clause_usable(clause, DAY - timedelta(1)))
     assert "18 Dec 2026" in str(check_clause_usable(clause, DAY + timedelta(1)))
 
 
-def test_a_clause_that_nobody_verified_waits_for_counsel():
-    clause = parse_clause(SOUND, "any")
+def test_unverified_clause_is_unusable_until_counsel_releases_it():
+    clause = parse_clause(VALID_SOURCE, "any")
     assert "Counsel must review" in str(check_clause_usable(clause, DAY))
     assert (
         check_clause_usable(dataclasses.replace(clause, released_on=DAY, released_by="Somebody"), DAY) is None
@@ -100,9 +102,9 @@ def test_a_clause_that_nobody_verified_waits_for_counsel():
         ("[text]", '[ja]\ncited = "x"\n[text]', "cited"),
     ],
 )
-def test_a_file_that_is_wrong_says_where(old, new, message):
+def test_invalid_clause_file_error_names_the_problem(old, new, message):
     with pytest.raises(ValueError, match=message):
-        parse_clause(SOUND.replace(old, new, 1), "any")
+        parse_clause(VALID_SOURCE.replace(old, new, 1), "any")
 
 
 def test_japanese_lines_join_without_a_space_and_latin_words_keep_theirs():
@@ -112,10 +114,10 @@ def test_japanese_lines_join_without_a_space_and_latin_words_keep_theirs():
     assert clause.text["ja"] == "会員は、Fable Video 2のA B"
 
 
-def test_the_digest_is_of_the_words_and_of_what_they_plead():
-    clause = parse_clause(SOUND, "any")
+def test_clause_digest_covers_text_citation_and_validity_only():
+    clause = parse_clause(VALID_SOURCE, "any")
     same = dataclasses.replace(clause, order=1, contested_by="Somebody.", released_on=DAY)
     assert same.digest == clause.digest
     assert dataclasses.replace(clause, citation="Article 1").digest != clause.digest
     assert dataclasses.replace(clause, valid_until=DAY).digest != clause.digest
-    assert parse_clause(SOUND.replace("may", "must"), "any").digest != clause.digest
+    assert parse_clause(VALID_SOURCE.replace("may", "must"), "any").digest != clause.digest

@@ -1,4 +1,4 @@
-"""From a brief to a letter."""
+"""Composing a letter from a brief."""
 
 import dataclasses
 import json
@@ -36,16 +36,28 @@ def brief(source):
 
 def text_of(document, language, section):
     return " ".join(
-        block.text for one in document.sections[language] if one.id == section for block in one.blocks
+        block.text
+        for candidate in document.sections[language]
+        if candidate.id == section
+        for block in candidate.blocks
     )
 
 
-def test_the_example_makes_a_letter_with_all_five_elements(brief):
+def test_example_brief_composes_letter_with_all_sections(brief):
     document = compose_draft(brief, NAMES, on=DAY).document
     assert find_document_errors(document) == ()
     assert [section.id for section in document.sections["en"]] == [
-        "text", "standing", "facts", "finding", "law", "frame", "demands", "talks", "rights", "about",
-    ]  # fmt: skip
+        "text",
+        "standing",
+        "facts",
+        "finding",
+        "law",
+        "frame",
+        "demands",
+        "talks",
+        "rights",
+        "about",
+    ]
     assert "Fictional Content Association" in text_of(document, "en", "text")
     assert "Fable Video 2" in text_of(document, "en", "facts")
     assert "証拠1・2" in text_of(document, "ja", "facts")
@@ -58,7 +70,7 @@ def test_the_example_makes_a_letter_with_all_five_elements(brief):
     assert "ready" in text_of(document, "en", "talks")
 
 
-def test_the_need_for_permission_is_qualified(brief):
+def test_permission_requirement_is_qualified_by_exceptions(brief):
     document = compose_draft(brief, NAMES, on=DAY).document
     assert "prior permission unless an exception applies" in text_of(document, "en", "law")
     assert "適用される場合を除き" in text_of(document, "ja", "law")
@@ -66,14 +78,14 @@ def test_the_need_for_permission_is_qualified(brief):
         assert "without prejudice" not in json.dumps(document.as_json(), ensure_ascii=False).lower(), language
 
 
-def test_no_count_and_no_empty_place(brief):
+def test_composed_letter_has_no_member_count_or_unfilled_placeholder(brief):
     composition = compose_draft(brief, NAMES, on=DAY)
     text = json.dumps(composition.document.as_json(), ensure_ascii=False)
     assert not SLOT.search(text.replace('{"', ""))
     assert "36" not in text
 
 
-def test_every_passage_knows_its_clause(brief):
+def test_every_composed_passage_records_its_source_clause(brief):
     composition = compose_draft(brief, NAMES, on=DAY)
     places = {
         f"{section.id}/{block.id}"
@@ -85,7 +97,7 @@ def test_every_passage_knows_its_clause(brief):
     assert set(composition.origins.values()) <= known
 
 
-def test_same_input_same_text(brief):
+def test_composition_is_deterministic(brief):
     assert (
         compose_draft(brief, NAMES, on=DAY).document.digest
         == compose_draft(brief, NAMES, on=DAY).document.digest
@@ -93,13 +105,13 @@ def test_same_input_same_text(brief):
 
 
 @pytest.mark.parametrize("tone", list(Tone))
-def test_every_tone_makes_a_whole_letter(brief, tone):
+def test_every_tone_composes_valid_letter(brief, tone):
     document = compose_draft(dataclasses.replace(brief, tone=tone), NAMES, on=DAY).document
     assert find_document_errors(document) == ()
     assert {"request": "要望書", "notice": "申入書", "warning": "警告書"}[tone] in document.subject["ja"]
 
 
-def test_an_unverified_clause_is_refused(brief):
+def test_composing_with_unverified_clause_is_rejected(brief):
     clauses = [
         dataclasses.replace(clause, verified_on=None) if clause.id == "jp-output" else clause
         for clause in load_builtin_clauses()
@@ -113,26 +125,26 @@ def test_an_unverified_clause_is_refused(brief):
     "purpose",
     ["summary", "belief", "standing", "trigger", "finding", "law", "demands", "talks", "rights", "subject"],
 )
-def test_a_missing_part_is_named(brief, purpose):
+def test_composing_without_required_clause_purpose_is_rejected(brief, purpose):
     clauses = [clause for clause in load_builtin_clauses() if clause.purpose != ClausePurpose(purpose)]
     with pytest.raises(ValidationError):
         compose_draft(brief, NAMES, clauses, on=DAY)
 
 
 @pytest.mark.parametrize("jurisdiction", ["eu", "uk", "us"])
-def test_every_jurisdiction_makes_a_whole_letter(brief, jurisdiction):
+def test_other_jurisdiction_composes_valid_letter_without_japanese_law(brief, jurisdiction):
     document = compose_draft(
         dataclasses.replace(brief, jurisdictions=(jurisdiction,), about=None, facts=brief.facts[:-1]),
         NAMES,
         on=DAY,
     ).document
     assert find_document_errors(document) == ()
-    whole = json.dumps(document.as_json(), ensure_ascii=False)
-    assert "Japan" not in whole
-    assert "日本" not in whole
+    text = json.dumps(document.as_json(), ensure_ascii=False)
+    assert "Japan" not in text
+    assert "日本" not in text
 
 
-def test_each_law_has_its_own_passages_and_the_first_governs(brief):
+def test_each_jurisdiction_gets_own_law_section_in_brief_order(brief):
     composition = compose_draft(dataclasses.replace(brief, jurisdictions=("eu", "jp")), NAMES, on=DAY)
     document = composition.document
     assert [section.id for section in document.sections["en"]][4:7] == ["law", "law-jp", "frame"]
@@ -142,29 +154,29 @@ def test_each_law_has_its_own_passages_and_the_first_governs(brief):
     assert answers == ["any-frame-opt-out-3", "eu-frame-opt-out", "jp-frame-opt-out", "any-frame-opt-out-2"]
 
 
-def test_clauses_that_exclude_each_other_are_refused(brief):
+def test_mutually_exclusive_clauses_are_rejected(brief):
     demands = (Demand("answer-claims", None, None), Demand("answer-claims-by-channel", None, None))
-    asked = dataclasses.replace(brief, demands=demands, channel={"en": "the form", "ja": "フォーム"})
+    changed_brief = dataclasses.replace(brief, demands=demands, channel={"en": "the form", "ja": "フォーム"})
     with pytest.raises(ValidationError) as caught:
-        compose_draft(asked, NAMES, on=DAY)
+        compose_draft(changed_brief, NAMES, on=DAY)
     assert [problem.where for problem in caught.value.problems] == ["answer-claims-by-channel"]
 
 
-def test_a_passage_that_is_asked_for_takes_the_place_of_the_usual_one(brief):
+def test_requested_optional_clause_replaces_default_clause(brief):
     british = dataclasses.replace(brief, jurisdictions=("uk",), clauses=("uk-trained-there",))
     used = set(compose_draft(british, NAMES, on=DAY).origins.values())
     assert "uk-trained-there" in used
     assert "uk-territory" not in used
 
 
-def test_what_a_clause_speaks_of_has_to_be_in_the_brief(brief):
-    asked = dataclasses.replace(brief, demands=(Demand("answer-claims-by-channel", None, None),))
+def test_clause_placeholder_missing_from_brief_is_rejected(brief):
+    changed_brief = dataclasses.replace(brief, demands=(Demand("answer-claims-by-channel", None, None),))
     with pytest.raises(ValidationError) as caught:
-        compose_draft(asked, NAMES, on=DAY)
+        compose_draft(changed_brief, NAMES, on=DAY)
     assert {problem.where for problem in caught.value.problems} == {"channel"}
 
 
-def test_a_clause_is_not_used_before_its_day(brief):
+def test_clause_is_rejected_before_its_start_date(brief):
     with pytest.raises(ValidationError) as caught:
         compose_draft(dataclasses.replace(brief, jurisdictions=("eu",)), NAMES, on=date(2025, 8, 1))
     assert "eu-ai-act-policy" in {problem.where for problem in caught.value.problems}
@@ -174,15 +186,15 @@ def test_a_clause_is_not_used_before_its_day(brief):
     ("publication", "words"),
     [(None, None), ("nothing", None), ("letter", "without"), ("names", "with the names")],
 )
-def test_the_addressee_is_told_what_goes_public(brief, publication, words):
+def test_letter_states_what_will_be_published(brief, publication, words):
     publication = publication and Publication(publication)
     document = compose_draft(dataclasses.replace(brief, publication=publication), NAMES, on=DAY).document
-    told = [block.text for block in document.iter_blocks("en") if "publish this letter" in block.text]
-    assert len(told) == (words is not None)
-    assert words is None or words in told[0]
+    notices = [block.text for block in document.iter_blocks("en") if "publish this letter" in block.text]
+    assert len(notices) == (words is not None)
+    assert words is None or words in notices[0]
 
 
-def test_names_that_look_like_marks_stay_names(brief):
+def test_asterisks_in_product_name_are_not_markup(brief):
     product = dataclasses.replace(brief.product, names={"en": "Fable*2*", "ja": "Fable*2*"}, version="3")
     document = compose_draft(dataclasses.replace(brief, product=product), NAMES, on=DAY).document
     assert "Fable*2*" in document.subject["en"]
@@ -191,13 +203,13 @@ def test_names_that_look_like_marks_stay_names(brief):
 
 
 @pytest.mark.parametrize("day", [date(2026, 12, 18), "2026-12-18"])
-def test_a_deadline_is_shown_as_it_is_printed(day):
+def test_deadline_is_formatted_as_in_printed_letter(day):
     printed = {language: WORDS["by_deadline"][language] for language in ("en", "ja")}
     assert format_deadline(day, "en") == printed["en"].format(date="18 December 2026")
     assert format_deadline(day, "ja") == printed["ja"].format(date="2026年12月18日")
 
 
-def test_what_people_type_keeps_its_asterisks(brief):
+def test_markup_characters_in_facts_and_demands_are_kept_literally(brief):
     typed = {"en": "It said *hello*^[1].", "ja": "*こんにちは*^[1]と出力されました。"}
     fact = dataclasses.replace(brief.facts[0], text=typed, exhibits=())
     demand = Demand(None, typed, None)
@@ -209,7 +221,7 @@ def test_what_people_type_keeps_its_asterisks(brief):
         assert strip_markup(document.demands(language)[0].text) == words
 
 
-def test_own_words_of_a_demand(brief, source):
+def test_demand_can_have_custom_text(brief, source):
     changed = source.replace('clause = "answer-claims"', 'text = { en = "Do a thing.", ja = "あること。" }')
     document = compose_draft(brief_from_toml(changed.encode()), NAMES, on=DAY).document
     assert document.demands("en")[3].text == "Do a thing."
@@ -232,7 +244,7 @@ def test_own_words_of_a_demand(brief, source):
         ("general Counsel".title(), "A\u202eB", "addressee.office.en"),
     ],
 )
-def test_a_bad_brief_says_line_and_field(source, old, new, where):
+def test_invalid_brief_error_names_file_and_location(source, old, new, where):
     assert old in source
     with pytest.raises(ValidationError) as caught:
         brief_from_toml(source.replace(old, new, 1).encode(), "my.toml")
@@ -240,7 +252,7 @@ def test_a_bad_brief_says_line_and_field(source, old, new, where):
     assert any(where in place and place.startswith("my.toml") for place in places), places
 
 
-def test_a_bad_field_of_a_list_has_its_own_line(source):
+def test_error_in_brief_list_item_has_line_of_that_item(source):
     changed = source.replace("exhibits = [3]", "exhibits = [7]")
     with pytest.raises(ValidationError) as caught:
         brief_from_toml(changed.encode())
@@ -248,7 +260,7 @@ def test_a_bad_field_of_a_list_has_its_own_line(source):
     assert caught.value.problems[0].where == f"brief.toml, line {line}, facts[2].exhibits"
 
 
-EVERYTHING = """
+OPTIONAL_FIELDS = """
 jurisdictions = ["us", "eu"]
 publication = "letter"
 paper = "letter"
@@ -268,9 +280,9 @@ works = ["霧の灯台守"]
 
 
 @pytest.fixture(scope="module")
-def full(source):
-    """A brief with every field there is."""
-    changed = source.replace('jurisdiction = "jp"', EVERYTHING).replace('publication = "names"', "")
+def full_brief(source):
+    """A brief with every field set."""
+    changed = source.replace('jurisdiction = "jp"', OPTIONAL_FIELDS).replace('publication = "names"', "")
     changed = changed.replace("categories = true", f"categories = true\n{FLAGSHIPS}")
     changed = changed.replace("[addressee]", f"[addressee]\n{AGENT}").replace(
         "[product]", '[product]\nversion = "2"'
@@ -278,36 +290,37 @@ def full(source):
     return brief_from_toml(changed.encode())
 
 
-def test_a_brief_survives_json(brief, full):
-    for one in (brief, full):
-        assert brief_from_json(json.loads(json.dumps(one.as_json()))) == one
-    assert full.jurisdiction == "us"
-    assert all(value for value in vars(full).values())
-    assert all(value for value in vars(full.addressee).values() if value != full.addressee.person)
+def test_brief_round_trips_through_json(brief, full_brief):
+    for original in (brief, full_brief):
+        assert brief_from_json(json.loads(json.dumps(original.as_json()))) == original
+    assert full_brief.jurisdiction == "us"
+    assert all(value for value in vars(full_brief).values())
+    assert all(value for value in vars(full_brief.addressee).values() if value != full_brief.addressee.person)
 
 
-def test_a_brief_survives_a_file(brief, full):
-    for one in (brief, full):
-        assert brief_from_toml(dump_toml(one.as_json()).encode()) == one
+def test_brief_round_trips_through_toml(brief, full_brief):
+    for original in (brief, full_brief):
+        assert brief_from_toml(dump_toml(original.as_json()).encode()) == original
 
 
-def test_a_brief_survives_the_pages(full):
-    """Each step's fields, filled in as a page shows them and read again, give the same brief."""
+def test_brief_round_trips_through_wizard_forms(full_brief):
     members = (WizardMember({"ja": "髙橋映像株式会社"}, "髙橋映像株式会社", "animation"),)
-    plain = full.as_json()
-    known = WizardContext(
-        full.title, plain["addressee"], tuple(plain["exhibits"]), members, load_builtin_clauses()
+    plain = full_brief.as_json()
+    context = WizardContext(
+        full_brief.title, plain["addressee"], tuple(plain["exhibits"]), members, load_builtin_clauses()
     )
     parts = {}
-    for step, part in split_brief(plain, known).items():
-        groups = build_questions(step, part, known, full.languages, "en")
-        typed = {one.name: to_form_value(one) for group in groups for one in group.questions}
+    for step, part in split_brief(plain, context).items():
+        groups = build_questions(step, part, context, full_brief.languages, "en")
+        typed = {question.name: to_form_value(question) for group in groups for question in group.questions}
         parts[step] = parse_step_answers(step, groups, typed)
-    again = brief_from_json(assemble_brief(parts, known))
-    assert again == dataclasses.replace(full, languages=("ja", "en")), "the addressee's language comes first"
+    rebuilt = brief_from_json(assemble_brief(parts, context))
+    assert rebuilt == dataclasses.replace(full_brief, languages=("ja", "en")), (
+        "the addressee's language comes first"
+    )
 
 
-def test_bytes_that_are_no_text_are_refused():
+def test_brief_with_invalid_utf8_is_rejected_with_line_number():
     with pytest.raises(ValidationError) as caught:
         brief_from_toml("a = 1\nb = \x82".encode("latin-1"))
     assert caught.value.problems[0].where == "brief.toml, line 2"
@@ -317,6 +330,6 @@ def test_bytes_that_are_no_text_are_refused():
     ("numbers", "en", "ja"),
     [((), "", ""), ((1,), "Exhibit 1", "証拠1"), ((1, 2, 5), "Exhibits 1, 2 and 5", "証拠1・2・5")],
 )
-def test_exhibits_in_words(numbers, en, ja):
+def test_exhibit_numbers_are_formatted_in_both_languages(numbers, en, ja):
     assert format_exhibit_numbers(numbers, "en") == en
     assert format_exhibit_numbers(numbers, "ja") == ja

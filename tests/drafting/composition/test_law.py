@@ -59,10 +59,10 @@ def test_us_clauses_use_us_spelling_and_mention_no_annex():
         ({}, None),
     ],
 )
-def test_the_country_is_read_from_the_address(address, country):
-    found = find_national_clauses(address)
-    assert found <= set(CLAUSES)
-    assert found & {"eu-germany", "eu-france"} == ({f"eu-{country}"} if country else set())
+def test_national_clauses_are_chosen_from_addressee_country(address, country):
+    clause_ids = find_national_clauses(address)
+    assert clause_ids <= set(CLAUSES)
+    assert clause_ids & {"eu-germany", "eu-france"} == ({f"eu-{country}"} if country else set())
 
 
 def test_national_law_is_pleaded_only_under_eu_law_and_for_its_country():
@@ -99,7 +99,7 @@ def test_a_uk_letter_asks_where_the_model_was_trained_by_default(laws, is_asked)
         ),
     ],
 )
-def test_the_label_says_who_checked_what(changes, label):
+def test_review_label_states_who_drafted_and_checked_clause(changes, label):
     assert str(describe_review(replace(CLAUSES["us-output"], **changes))) == label
 
 

@@ -25,7 +25,7 @@ def compose(annexes=None, clauses=None, **changes):
     return compose_draft(replace(BRIEF, **changes), NAMES, clauses, on=DAY, annexes=annexes)
 
 
-def read(composition, language="en"):
+def get_text(composition, language="en"):
     return "\n".join(block.text for block in composition.document.iter_blocks(language))
 
 
@@ -76,27 +76,27 @@ def test_the_summary_names_only_demands_that_are_made(clause_ids, english, japan
 def test_only_attached_annexes_are_cited(has_exhibits, has_schedule, cited):
     changes = {} if has_exhibits else {"exhibits": (), "facts": BRIEF.facts[-1:]}
     composition = compose(assign_annex_letters(has_exhibits, has_schedule), **changes)
-    assert set(re.findall(r"Annex \w \([^)]+\)", read(composition))) == cited
-    assert read(composition, "ja").count("別紙") == len(cited)
-    assert ("exhibit" in read(composition).lower()) == has_exhibits
+    assert set(re.findall(r"Annex \w \([^)]+\)", get_text(composition))) == cited
+    assert get_text(composition, "ja").count("別紙") == len(cited)
+    assert ("exhibit" in get_text(composition).lower()) == has_exhibits
 
 
 @pytest.mark.parametrize("tone", list(Tone))
-def test_culture_is_in_every_tone_and_remedies_only_in_a_warning(tone):
+def test_culture_clause_is_in_every_tone_and_remedies_only_in_warning(tone):
     used = set(compose(tone=tone).origins.values())
     assert "any-finding-culture" in used
     assert ("jp-remedies" in used) == (tone is Tone.warning)
 
 
 def test_the_opt_out_notice_is_cited_only_if_the_brief_dates_it():
-    assert "Your notice of 2 October 2026" in read(compose())
-    undated = read(compose(opt_out_notice=None))
+    assert "Your notice of 2 October 2026" in get_text(compose())
+    undated = get_text(compose(opt_out_notice=None))
     assert "our notice" not in undated
     assert "opt-out scheme" in undated
 
 
 def test_us_spelling_applies_to_built_in_wording_only():
-    american = read(compose(paper=PaperSize.letter))
+    american = get_text(compose(paper=PaperSize.letter))
     assert "On September 30, 2026, you" in american
     assert "a license," in american
     assert "colours" in american  # From the brief.
@@ -106,16 +106,16 @@ def test_us_spelling_applies_to_built_in_wording_only():
         else clause
         for clause in load_builtin_clauses()
     ]
-    assert "No licence." in read(compose(clauses=own, paper=PaperSize.letter))
+    assert "No licence." in get_text(compose(clauses=own, paper=PaperSize.letter))
 
 
-def test_dates_take_their_commas_and_quotations_keep_their_spelling():
+def test_us_english_conversion_reformats_dates_and_skips_quotations():
     british = "On 1 May 2026 the “Licence defence” was a defence, as on 2 May 2026, and 3 May 2026."
     american = "On May 1, 2026, the “Licence defence” was a defense, as on May 2, 2026, and May 3, 2026."
     assert convert_to_us_english(british) == american
 
 
-def test_common_clauses_convert_fully_and_use_curly_quotes():
+def test_common_clauses_convert_fully_to_us_english_and_use_curly_quotes():
     british = re.compile(r"\w+(?:[^mcrw]is(?:e|ed|ing|ation|able)|[^yhf ]our)\b|licence|defence|['\"]")
     texts = [clause.text["en"] for clause in load_builtin_clauses() if clause.jurisdiction in {"any", "jp"}]
     assert british.findall(convert_to_us_english(" ".join(texts))) == []

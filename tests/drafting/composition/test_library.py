@@ -1,4 +1,4 @@
-"""The association's own clauses and counsel's release of exact words."""
+"""Custom clauses, and counsel's release of their exact wording."""
 
 from dataclasses import replace
 from datetime import date
@@ -22,8 +22,8 @@ from portal.drafting.composition.clauses import (
 from portal.identity import service as identity
 from tests.conftest import make_act
 
-WHY = "Read against the official text."
-OWN = Clause(
+REASON = "Read against the official text."
+CUSTOM_CLAUSE = Clause(
     id="uk-voice",
     purpose=ClausePurpose.law,
     jurisdiction="uk",
@@ -39,7 +39,7 @@ OWN = Clause(
 )
 
 
-def somebody(role, name):
+def create_user(role, name):
     def make(session, act):
         return identity.create_person(
             session, act, email=f"{role}@association.example", name=name, language="en"
@@ -50,109 +50,109 @@ def somebody(role, name):
 
 @pytest.fixture
 def staff():
-    return somebody(Role.case_manager, "Fumi Example")
+    return create_user(Role.case_manager, "Fumi Example")
 
 
 @pytest.fixture
 def counsel():
-    return somebody(Role.counsel, "Nori Example")
+    return create_user(Role.counsel, "Nori Example")
 
 
-def now(clause_id):
-    found = db.read(lambda session, _act: library.load_current_clauses(session), make_act(Role.auditor))
-    return next((one for one in found if one.id == clause_id), None)
+def get_current_clause(clause_id):
+    clauses = db.read(lambda session, _act: library.load_current_clauses(session), make_act(Role.auditor))
+    return next((clause for clause in clauses if clause.id == clause_id), None)
 
 
-def wrong(clause_id):
-    return check_clause_usable(now(clause_id), date(2026, 12, 18))
+def get_usability_error(clause_id):
+    return check_clause_usable(get_current_clause(clause_id), date(2026, 12, 18))
 
 
-def write(act, clause=OWN, after=None, note="Asked for by a member."):
+def add_version(act, clause=CUSTOM_CLAUSE, after=None, note="Asked for by a member."):
     db.run(library.add_clause_version, act, clause=clause, after=after, note=note)
 
 
-def decide(use_case, act, clause=OWN, reason=WHY):
+def decide(use_case, act, clause=CUSTOM_CLAUSE, reason=REASON):
     db.run(use_case, act, clause_id=clause.id, digest=clause.digest, reason=reason)
 
 
-def test_words_are_usable_once_counsel_released_them_and_other_words_are_not(database, staff, counsel):
-    write(staff)
-    assert now("uk-voice").state is ClauseStatus.unverified
-    assert now("uk-voice").optional  # it keeps no letter from being composed
-    assert wrong("uk-voice")
+def test_custom_clause_is_usable_only_in_wording_that_counsel_released(database, staff, counsel):
+    add_version(staff)
+    assert get_current_clause("uk-voice").state is ClauseStatus.unverified
+    assert get_current_clause("uk-voice").optional  # so it does not block composition
+    assert get_usability_error("uk-voice")
     decide(library.release_clause, counsel)
-    assert wrong("uk-voice") is None
-    assert now("uk-voice").released_by == counsel.person_name
-    assert now("uk-voice").released_on == counsel.at.date()
-    assert not now("uk-voice").optional
-    changed = replace(OWN, text=OWN.text | {"en": "The Members generally hold that."})
-    write(staff, changed, after=1)
-    assert wrong("uk-voice")
-    write(staff, OWN, after=2, note="As it was.")  # the very words that counsel released
-    assert wrong("uk-voice") is None
+    assert get_usability_error("uk-voice") is None
+    assert get_current_clause("uk-voice").released_by == counsel.person_name
+    assert get_current_clause("uk-voice").released_on == counsel.at.date()
+    assert not get_current_clause("uk-voice").optional
+    changed = replace(CUSTOM_CLAUSE, text=CUSTOM_CLAUSE.text | {"en": "The Members generally hold that."})
+    add_version(staff, changed, after=1)
+    assert get_usability_error("uk-voice")
+    add_version(staff, CUSTOM_CLAUSE, after=2, note="As it was.")  # the wording that counsel released
+    assert get_usability_error("uk-voice") is None
 
 
-def test_a_release_is_taken_back_and_given_again(database, staff, counsel):
-    write(staff)
+def test_clause_release_can_be_withdrawn_and_repeated(database, staff, counsel):
+    add_version(staff)
     for _ in range(2):
         decide(library.release_clause, counsel)
-        assert wrong("uk-voice") is None
+        assert get_usability_error("uk-voice") is None
         with pytest.raises(Conflict):
             decide(library.release_clause, counsel)
         decide(library.withdraw_clause_release, counsel, reason="Repealed.")
-        assert wrong("uk-voice")
+        assert get_usability_error("uk-voice")
         with pytest.raises(Conflict):
             decide(library.withdraw_clause_release, counsel)
-    seen = db.read(library.get_clause_history, counsel, clause_id="uk-voice")
-    assert len(seen.decisions) == 4
+    history = db.read(library.get_clause_history, counsel, clause_id="uk-voice")
+    assert len(history.decisions) == 4
 
 
-def test_a_shipped_clause_that_nobody_verified_is_released_too(database, counsel):
-    (clause,) = (one for one in load_builtin_clauses() if one.state is ClauseStatus.unverified)
-    assert wrong(clause.id)
+def test_counsel_can_release_unverified_builtin_clause(database, counsel):
+    (clause,) = (builtin for builtin in load_builtin_clauses() if builtin.state is ClauseStatus.unverified)
+    assert get_usability_error(clause.id)
     decide(library.release_clause, counsel, clause)
-    assert wrong(clause.id) is None
+    assert get_usability_error(clause.id) is None
 
 
 def test_only_counsel_marks_a_model_checked_clause_as_reviewed_and_can_undo_it(database, staff, counsel):
-    clause = now("us-output")
+    clause = get_current_clause("us-output")
     assert clause.state is ClauseStatus.verified
-    for actor in (staff, somebody(Role.administrator, "Ada Example")):
+    for actor in (staff, create_user(Role.administrator, "Ada Example")):
         with pytest.raises(Forbidden):
             decide(library.release_clause, actor, clause)
     decide(library.release_clause, counsel, clause)
-    assert now(clause.id).state is ClauseStatus.released
+    assert get_current_clause(clause.id).state is ClauseStatus.released
     decide(library.withdraw_clause_release, counsel, clause)
-    assert now(clause.id) == clause
-    assert wrong(clause.id) is None
+    assert get_current_clause(clause.id) == clause
+    assert get_usability_error(clause.id) is None
 
 
 def test_a_built_in_clause_loses_its_review_when_an_upgrade_changes_it(database, counsel, monkeypatch):
-    clause = now("us-output")
+    clause = get_current_clause("us-output")
     decide(library.release_clause, counsel, clause)
     upgraded = replace(clause, text=clause.text | {"ja": "別の文言です。"})
     monkeypatch.setattr(library, "load_builtin_clauses", lambda: (upgraded,))
-    assert now(clause.id).state is ClauseStatus.verified
-    assert now(clause.id).released_by is None
+    assert get_current_clause(clause.id).state is ClauseStatus.verified
+    assert get_current_clause(clause.id).released_by is None
 
 
-def test_an_own_version_of_a_shipped_clause_takes_its_place_when_it_is_released(database, staff, counsel):
-    before = now("uk-output")
+def test_custom_version_replaces_builtin_clause_once_released(database, staff, counsel):
+    before = get_current_clause("uk-output")
     own = replace(before, text=before.text | {"en": "Output may infringe copyright."}, keep={})
-    write(staff, own, after=0)
-    assert now("uk-output") == before
-    (entry,) = (one for one in db.read(library.list_clause_entries, staff) if one.clause.id == "uk-output")
+    add_version(staff, own, after=0)
+    assert get_current_clause("uk-output") == before
+    (entry,) = (item for item in db.read(library.list_clause_entries, staff) if item.clause.id == "uk-output")
     assert entry.waiting.text == own.text
     decide(library.release_clause, counsel, own)
-    assert now("uk-output").text == own.text
-    seen = db.read(library.get_clause_history, staff, clause_id="uk-output")
-    assert [one.number for one in seen.versions] == [1, 0]
+    assert get_current_clause("uk-output").text == own.text
+    history = db.read(library.get_clause_history, staff, clause_id="uk-output")
+    assert [item.number for item in history.versions] == [1, 0]
 
 
-def test_who_may_what(database, staff, counsel):
+def test_clause_library_operations_require_matching_role(database, staff, counsel):
     with pytest.raises(Forbidden):
-        write(make_act(Role.auditor))
-    write(staff)
+        add_version(make_act(Role.auditor))
+    add_version(staff)
     with pytest.raises(Forbidden):
         decide(library.release_clause, staff)
     with pytest.raises(Forbidden):
@@ -161,22 +161,22 @@ def test_who_may_what(database, staff, counsel):
         db.read(library.get_clause_history, staff, clause_id="nothing")
 
 
-def test_what_is_on_the_screen_counts(database, staff, counsel):
-    write(staff)
-    later = replace(OWN, citation="An Act, section 2")
-    write(staff, later, after=1)
+def test_stale_duplicate_or_unexplained_clause_change_is_rejected(database, staff, counsel):
+    add_version(staff)
+    later = replace(CUSTOM_CLAUSE, citation="An Act, section 2")
+    add_version(staff, later, after=1)
     with pytest.raises(StaleDataError):
-        write(staff, replace(OWN, order=1), after=1)
+        add_version(staff, replace(CUSTOM_CLAUSE, order=1), after=1)
     with pytest.raises(StaleDataError):
-        decide(library.release_clause, counsel)  # the words before
+        decide(library.release_clause, counsel)  # the previous wording
     with pytest.raises(Conflict):
-        write(staff, later, after=2)
+        add_version(staff, later, after=2)
     with pytest.raises(ValidationError):
         decide(library.release_clause, counsel, later, reason=" ")
 
 
-def test_versions_and_decisions_never_change_and_are_in_the_log(database, staff, counsel):
-    write(staff)
+def test_clause_versions_and_releases_are_append_only_and_logged(database, staff, counsel):
+    add_version(staff)
     decide(library.release_clause, counsel)
     for statement in ("UPDATE clause_version SET note = 'x'", "DELETE FROM clause_release"):
         with pytest.raises(sa.exc.DBAPIError, match="append-only"), db.transaction() as session:
@@ -208,14 +208,14 @@ def test_versions_and_decisions_never_change_and_are_in_the_log(database, staff,
         ({"not_with": frozenset({"nothing"})}, "not_with"),
     ],
 )
-def test_a_clause_that_is_not_fit_says_where(database, staff, change, where):
+def test_invalid_clause_error_names_the_field(database, staff, change, where):
     with pytest.raises(ValidationError) as caught:
-        write(staff, replace(OWN, **change))
+        add_version(staff, replace(CUSTOM_CLAUSE, **change))
     assert where in [problem.where for problem in caught.value.problems]
 
 
-@pytest.mark.parametrize("clause", [*load_builtin_clauses(), OWN], ids=lambda clause: clause.id)
-def test_a_clause_survives_json(clause):
-    again = custom_clauses.clause_from_json(custom_clauses.clause_to_json(clause))
-    assert again == replace(clause, verified_by="", verified_on=None, notes={}, model_drafted=False)
-    assert not custom_clauses.find_clause_errors(clause, {one.id for one in load_builtin_clauses()})
+@pytest.mark.parametrize("clause", [*load_builtin_clauses(), CUSTOM_CLAUSE], ids=lambda clause: clause.id)
+def test_clause_round_trips_through_json(clause):
+    restored = custom_clauses.clause_from_json(custom_clauses.clause_to_json(clause))
+    assert restored == replace(clause, verified_by="", verified_on=None, notes={}, model_drafted=False)
+    assert not custom_clauses.find_clause_errors(clause, {builtin.id for builtin in load_builtin_clauses()})

@@ -1,4 +1,4 @@
-"""Comments on passages: who reads them, how they follow their passage, what staff do with them."""
+"""Comments on passages: visibility, tracking across revisions, and moderation."""
 
 from dataclasses import replace
 
@@ -20,155 +20,173 @@ from tests.signoffs.stage import build_scenario
 
 
 @pytest.fixture
-def stage(database):
+def scenario(database):
     return build_scenario(3)
 
 
-@pytest.fixture
-def lite(database):
-    return build_scenario(3)
+def get_signatory(scenario, n=0):
+    return scenario.signatories[scenario.member_ids[n]]
 
 
-def member(stage, n=0):
-    return stage.signatories[stage.member_ids[n]]
+def get_latest_revision(scenario):
+    return db.read(service.get_letter, scenario.staff, letter_id=scenario.letter_id).latest
 
 
-def latest(stage):
-    return db.read(service.get_letter, stage.staff, letter_id=stage.letter_id).latest
-
-
-def block(stage, language="en", section=1, n=0):
-    """A passage of the latest revision, and its words."""
-    document = db.read(service.get_revision, stage.staff, revision_id=latest(stage).id).document
+def get_passage(scenario, language="en", section=1, n=0):
+    """Return the location and text of a passage in the latest revision."""
+    document = db.read(
+        service.get_revision, scenario.staff, revision_id=get_latest_revision(scenario).id
+    ).document
     section = document.sections[language][section]
     return (section.id, section.blocks[n].id), section.blocks[n].text
 
 
-def text_at(stage, place):
-    """The words of a passage of the latest revision."""
-    document = db.read(service.get_revision, stage.staff, revision_id=latest(stage).id).document
+def text_at(scenario, place):
+    """Return the text of a passage in the latest revision."""
+    document = db.read(
+        service.get_revision, scenario.staff, revision_id=get_latest_revision(scenario).id
+    ).document
     return edits.get_passage_source(plain_text.ParsedText("", document.sections["en"]), place)
 
 
-def say_something(stage, act, text="Too strong.", **kw):
-    given = {
-        "revision_id": latest(stage).id,
+def post_comment(scenario, act, text="Too strong.", **kw):
+    arguments = {
+        "revision_id": get_latest_revision(scenario).id,
         "language": "en",
-        "place": block(stage)[0],
+        "place": get_passage(scenario)[0],
         "quote": "",
         "audience": Audience.staff,
         **kw,
     }
-    return db.run(comments.add_comment, act, text=text, **given)
+    return db.run(comments.add_comment, act, text=text, **arguments)
 
 
-def read_by(stage, act, revision=None):
-    """The texts of the comments that the act may read."""
-    found = db.read(comments.list_threads, act, revision_id=(revision or latest(stage)).id)
-    return [one.text for thread in found for one in thread.comments]
+def list_visible_texts(scenario, act, revision=None):
+    """Return the texts of the comments that the actor may read."""
+    threads = db.read(comments.list_threads, act, revision_id=(revision or get_latest_revision(scenario)).id)
+    return [comment.text for thread in threads for comment in thread.comments]
 
 
-def allow(stage, shared, *, named=False):
+def set_sharing(scenario, shared, *, named=False):
     db.run(
-        policy.set_discussion_rules, stage.staff, campaign_id=stage.campaign_id, shared=shared, named=named
+        policy.set_discussion_rules,
+        scenario.staff,
+        campaign_id=scenario.campaign_id,
+        shared=shared,
+        named=named,
     )
 
 
-def test_what_is_written_for_the_secretariat_is_read_by_it_and_its_company_only(stage):
-    say_something(stage, member(stage))
-    colleague = replace(member(stage), person_id=new_id(), roles=frozenset({Role.viewer}))
-    assert read_by(stage, member(stage)) == read_by(stage, colleague) == ["Too strong."]
-    assert read_by(stage, stage.staff) == ["Too strong."]
-    assert read_by(stage, member(stage, 1)) == []
-    allow(stage, SharingMode.at_once)
-    assert read_by(stage, member(stage, 1)) == []
+def test_private_comment_is_visible_only_to_staff_and_own_company(scenario):
+    post_comment(scenario, get_signatory(scenario))
+    colleague = replace(get_signatory(scenario), person_id=new_id(), roles=frozenset({Role.viewer}))
+    assert (
+        list_visible_texts(scenario, get_signatory(scenario))
+        == list_visible_texts(scenario, colleague)
+        == ["Too strong."]
+    )
+    assert list_visible_texts(scenario, scenario.staff) == ["Too strong."]
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
+    set_sharing(scenario, SharingMode.at_once)
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
 
 
-def test_an_officer_reads_what_participants_do_and_no_more(lite):
+def test_officer_sees_only_shared_comments_without_author(scenario):
     """Officers are mostly executives of members."""
-    officer = lite.officers[0]
-    allow(lite, SharingMode.at_once)
-    say_something(lite, member(lite))
-    say_something(lite, member(lite), "For all.", audience=Audience.participants)
-    assert read_by(lite, officer) == ["For all."]
-    (thread,) = db.read(comments.list_threads, officer, revision_id=latest(lite).id)
+    officer = scenario.officers[0]
+    set_sharing(scenario, SharingMode.at_once)
+    post_comment(scenario, get_signatory(scenario))
+    post_comment(scenario, get_signatory(scenario), "For all.", audience=Audience.participants)
+    assert list_visible_texts(scenario, officer) == ["For all."]
+    (thread,) = db.read(comments.list_threads, officer, revision_id=get_latest_revision(scenario).id)
     assert thread.comments[0].author.member is None
-    auditor = make_act(Role.auditor, at=lite.staff.at)
-    assert read_by(lite, auditor) == ["Too strong.", "For all."]
+    auditor = make_act(Role.auditor, at=scenario.staff.at)
+    assert list_visible_texts(scenario, auditor) == ["Too strong.", "For all."]
 
 
-def test_members_write_to_each_other_only_where_the_campaign_allows_it(lite):
+def test_shared_comment_requires_campaign_setting_and_staff_approval(scenario):
     with pytest.raises(ValidationError, match="Correct 1 error"):
-        say_something(lite, member(lite), audience=Audience.participants)
-    allow(lite, SharingMode.moderated)
-    written = say_something(lite, member(lite), audience=Audience.participants)
-    assert read_by(lite, member(lite, 1)) == []
+        post_comment(scenario, get_signatory(scenario), audience=Audience.participants)
+    set_sharing(scenario, SharingMode.moderated)
+    comment = post_comment(scenario, get_signatory(scenario), audience=Audience.participants)
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
     with pytest.raises(Forbidden):
-        db.run(comments.moderate_comment, member(lite, 1), comment_id=written.id, let=True)
-    db.run(comments.moderate_comment, lite.staff, comment_id=written.id, let=True)
-    assert read_by(lite, member(lite, 1)) == ["Too strong."]
+        db.run(comments.moderate_comment, get_signatory(scenario, 1), comment_id=comment.id, let=True)
+    db.run(comments.moderate_comment, scenario.staff, comment_id=comment.id, let=True)
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == ["Too strong."]
     db.run(
-        comments.moderate_comment, lite.staff, comment_id=written.id, let=False, reason="It names a price."
+        comments.moderate_comment,
+        scenario.staff,
+        comment_id=comment.id,
+        let=False,
+        reason="It names a price.",
     )
-    assert read_by(lite, member(lite, 1)) == []
-    (thread,) = db.read(comments.list_threads, member(lite), revision_id=latest(lite).id)
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
+    (thread,) = db.read(
+        comments.list_threads, get_signatory(scenario), revision_id=get_latest_revision(scenario).id
+    )
     assert thread.comments[0].sharing_reason == "It names a price."
 
 
-def test_nobody_lets_others_read_what_was_written_for_the_secretariat(lite):
-    allow(lite, SharingMode.at_once)
-    written = say_something(lite, member(lite))
+def test_staff_cannot_share_private_comment(scenario):
+    set_sharing(scenario, SharingMode.at_once)
+    comment = post_comment(scenario, get_signatory(scenario))
     with pytest.raises(Conflict):
-        db.run(comments.moderate_comment, lite.staff, comment_id=written.id, let=True)
-    assert read_by(lite, member(lite, 1)) == []
+        db.run(comments.moderate_comment, scenario.staff, comment_id=comment.id, let=True)
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
 
 
-def test_the_author_is_named_to_other_members_only_where_the_campaign_says_so(lite):
-    allow(lite, SharingMode.at_once)
-    say_something(lite, member(lite), audience=Audience.participants)
+def test_comment_author_company_is_shown_only_if_campaign_allows(scenario):
+    set_sharing(scenario, SharingMode.at_once)
+    post_comment(scenario, get_signatory(scenario), audience=Audience.participants)
 
     def author(act):
-        (thread,) = db.read(comments.list_threads, act, revision_id=latest(lite).id)
+        (thread,) = db.read(comments.list_threads, act, revision_id=get_latest_revision(scenario).id)
         return thread.comments[0].author
 
-    other = author(member(lite, 1))
+    other = author(get_signatory(scenario, 1))
     assert (other.member, other.member_id, other.person, other.is_mine) == (None, None, "", False)
-    allow(lite, SharingMode.at_once, named=True)
-    other = author(member(lite, 1))
+    set_sharing(scenario, SharingMode.at_once, named=True)
+    other = author(get_signatory(scenario, 1))
     assert other.member
     assert (other.member_id, other.person) == (None, "")
-    assert author(lite.staff).person == member(lite).person_name
+    assert author(scenario.staff).person == get_signatory(scenario).person_name
 
 
-def test_an_answer_is_read_by_whoever_may_read_what_it_answers(stage):
-    allow(stage, SharingMode.at_once)
-    private = say_something(stage, member(stage), "For you only.")
-    answer = say_something(
-        stage, stage.staff, "We see.", audience=Audience.participants, answers=private.id, place=("", "")
+def test_reply_is_visible_only_to_readers_of_parent_comment(scenario):
+    set_sharing(scenario, SharingMode.at_once)
+    private = post_comment(scenario, get_signatory(scenario), "For you only.")
+    reply = post_comment(
+        scenario,
+        scenario.staff,
+        "We see.",
+        audience=Audience.participants,
+        answers=private.id,
+        place=("", ""),
     )
-    assert answer.answers == private.id
-    say_something(stage, stage.staff, "A note of ours.", answers=private.id)
-    assert read_by(stage, member(stage)) == ["For you only.", "We see."]
-    assert read_by(stage, member(stage, 1)) == []
+    assert reply.answers == private.id
+    post_comment(scenario, scenario.staff, "A note of ours.", answers=private.id)
+    assert list_visible_texts(scenario, get_signatory(scenario)) == ["For you only.", "We see."]
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
     with pytest.raises(NotFound):
-        say_something(stage, member(stage, 1), answers=private.id)
+        post_comment(scenario, get_signatory(scenario, 1), answers=private.id)
     with db.transaction() as session:
-        told = session.execute(
+        messages = session.execute(
             sa.text(
                 "SELECT recipient, context FROM message"
                 " WHERE template LIKE 'drafting/%' AND template != 'drafting/published'"
             )
         ).all()
-    assert len(told) == 1
-    assert "We see." not in told[0].context
+    assert len(messages) == 1
+    assert "We see." not in messages[0].context
 
 
-def test_a_comment_survives_three_revisions(stage):
-    place, words = block(stage)
-    say_something(stage, member(stage), place=place, quote=words[:12])
+def test_comment_follows_passage_through_reword_move_and_removal(scenario):
+    place, words = get_passage(scenario)
+    post_comment(scenario, get_signatory(scenario), place=place, quote=words[:12])
 
     def publish(change):
-        return stage.publish(
+        return scenario.publish(
             "A change.",
             lambda code, text: plain_text.text_to_source(
                 edits.apply_changes(plain_text.parse_source(text), [change]), code
@@ -176,53 +194,55 @@ def test_a_comment_survives_three_revisions(stage):
         )
 
     def thread(revision):
-        (found,) = db.read(comments.list_threads, member(stage), revision_id=revision.id)
-        assert (found.passage, found.quote, found.revision_number) == (words, words[:12], 1)
-        return found
+        (result,) = db.read(comments.list_threads, get_signatory(scenario), revision_id=revision.id)
+        assert (result.passage, result.quote, result.revision_number) == (words, words[:12], 1)
+        return result
 
     reworded = publish(TextChange(ChangeKind.reword, place, 0, 0, "Now, "))
     assert thread(reworded).place == place
     moved = publish(TextChange(ChangeKind.move, place, behind=("law", "p1")))
     assert thread(moved).place[0] == "law"
-    assert text_at(stage, thread(moved).place) == "Now, " + words
+    assert text_at(scenario, thread(moved).place) == "Now, " + words
     gone = publish(TextChange(ChangeKind.remove, thread(moved).place))
     assert thread(gone).place is None
-    assert thread(reworded).place == place  # whoever reads an older revision finds it there
-    say_something(stage, member(stage), "New.")
-    assert len(db.read(comments.list_threads, member(stage), revision_id=moved.id)) == 1
+    assert thread(reworded).place == place  # The older revision still has the passage.
+    post_comment(scenario, get_signatory(scenario), "New.")
+    assert len(db.read(comments.list_threads, get_signatory(scenario), revision_id=moved.id)) == 1
 
 
-def test_threads_are_resolved_by_staff_and_by_whoever_began_them(lite):
-    allow(lite, SharingMode.at_once)
-    written = say_something(lite, member(lite), audience=Audience.participants)
+def test_thread_is_resolved_by_staff_and_reopened_by_author_or_reply(scenario):
+    set_sharing(scenario, SharingMode.at_once)
+    comment = post_comment(scenario, get_signatory(scenario), audience=Audience.participants)
     with pytest.raises(NotFound):
-        db.run(comments.resolve_thread, member(lite, 1), comment_id=written.id)
-    db.run(comments.resolve_thread, lite.staff, comment_id=written.id)
+        db.run(comments.resolve_thread, get_signatory(scenario, 1), comment_id=comment.id)
+    db.run(comments.resolve_thread, scenario.staff, comment_id=comment.id)
     with pytest.raises(Conflict):
-        db.run(comments.resolve_thread, lite.staff, comment_id=written.id)
+        db.run(comments.resolve_thread, scenario.staff, comment_id=comment.id)
 
     def is_resolved():
-        return db.read(comments.list_threads, lite.staff, revision_id=latest(lite).id)[0].is_resolved
+        return db.read(comments.list_threads, scenario.staff, revision_id=get_latest_revision(scenario).id)[
+            0
+        ].is_resolved
 
     assert is_resolved()
-    db.run(comments.reopen_thread, member(lite), comment_id=written.id)
-    db.run(comments.resolve_thread, lite.staff, comment_id=written.id)
-    say_something(lite, member(lite), "But…", answers=written.id)
+    db.run(comments.reopen_thread, get_signatory(scenario), comment_id=comment.id)
+    db.run(comments.resolve_thread, scenario.staff, comment_id=comment.id)
+    post_comment(scenario, get_signatory(scenario), "But…", answers=comment.id)
     assert not is_resolved()
 
 
-def test_a_withdrawn_comment_is_shown_as_withdrawn(lite):
-    allow(lite, SharingMode.at_once)
-    written = say_something(lite, member(lite), audience=Audience.participants)
+def test_withdrawn_comment_text_is_hidden_from_members_but_not_staff(scenario):
+    set_sharing(scenario, SharingMode.at_once)
+    comment = post_comment(scenario, get_signatory(scenario), audience=Audience.participants)
     with pytest.raises(NotFound):
-        db.run(comments.withdraw_comment, member(lite, 1), comment_id=written.id)
-    db.run(comments.withdraw_comment, member(lite), comment_id=written.id)
-    assert read_by(lite, member(lite, 1)) == [""]
-    assert read_by(lite, lite.staff) == ["Too strong."]
+        db.run(comments.withdraw_comment, get_signatory(scenario, 1), comment_id=comment.id)
+    db.run(comments.withdraw_comment, get_signatory(scenario), comment_id=comment.id)
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == [""]
+    assert list_visible_texts(scenario, scenario.staff) == ["Too strong."]
 
 
 @pytest.mark.parametrize(
-    ("wrong", "error"),
+    ("overrides", "error"),
     [
         ({"text": " "}, ValidationError),
         ({"text": "x" * 4_001}, ValidationError),
@@ -233,46 +253,59 @@ def test_a_withdrawn_comment_is_shown_as_withdrawn(lite):
         ({"answers": "0" * 32}, NotFound),
     ],
 )
-def test_what_cannot_be_a_comment_is_refused(lite, wrong, error):
+def test_invalid_comment_is_rejected(scenario, overrides, error):
     with pytest.raises(error):
-        say_something(lite, member(lite), **wrong)
+        post_comment(scenario, get_signatory(scenario), **overrides)
 
 
-def test_who_takes_no_part_neither_reads_nor_writes(lite):
-    stranger = make_act(Role.contributor, member_id=new_id())
+def test_non_participant_cannot_access_comments_and_viewer_cannot_write(scenario):
+    outsider = make_act(Role.contributor, member_id=new_id())
     with pytest.raises(NotFound):
-        say_something(lite, stranger)
+        post_comment(scenario, outsider)
     with pytest.raises(NotFound):
-        read_by(lite, stranger)
+        list_visible_texts(scenario, outsider)
     with pytest.raises(Forbidden):
-        say_something(lite, replace(member(lite), roles=frozenset({Role.viewer})))
+        post_comment(scenario, replace(get_signatory(scenario), roles=frozenset({Role.viewer})))
 
 
-def test_words_that_could_touch_competition_law_wait_for_counsel(stage):
-    allow(stage, SharingMode.at_once)
+def test_flagged_comment_is_hidden_from_members_until_counsel_clears_it(scenario):
+    set_sharing(scenario, SharingMode.at_once)
     text = "We should all charge the same licence fee."
-    written = say_something(stage, member(stage), text, audience=Audience.participants)
-    assert written.is_held
-    assert (read_by(stage, member(stage)), read_by(stage, stage.staff)) == ([text], [text])
-    assert read_by(stage, member(stage, 1)) == []
-    (waiting,) = db.read(holds.list_pending_holds, stage.staff, campaign_id=stage.campaign_id)
+    comment = post_comment(scenario, get_signatory(scenario), text, audience=Audience.participants)
+    assert comment.is_held
+    assert (
+        list_visible_texts(scenario, get_signatory(scenario)),
+        list_visible_texts(scenario, scenario.staff),
+    ) == (
+        [text],
+        [text],
+    )
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
+    (waiting,) = db.read(holds.list_pending_holds, scenario.staff, campaign_id=scenario.campaign_id)
 
     def decide(clear):
-        db.run(holds.decide_hold, stage.staff, hold_id=waiting.id, clear=clear, reason="It is a price.")
+        db.run(holds.decide_hold, scenario.staff, hold_id=waiting.id, clear=clear, reason="It is a price.")
 
     decide(False)
-    assert read_by(stage, member(stage, 1)) == []
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == []
     assert (
-        db.read(comments.list_threads, member(stage), revision_id=latest(stage).id)[0].comments[0].held_reason
+        db.read(comments.list_threads, get_signatory(scenario), revision_id=get_latest_revision(scenario).id)[
+            0
+        ]
+        .comments[0]
+        .held_reason
     )
     decide(True)
-    assert read_by(stage, member(stage, 1)) == [text]
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == [text]
 
 
-def test_what_a_company_said_goes_with_it_where_two_entries_become_one(lite):
-    say_something(lite, member(lite))
-    twin, kept = lite.member_ids[:2]
-    assert db.read(lambda session, _act: policy.count_member_contributions(session, twin), lite.staff) == 1
-    db.run(policy.reassign_contributions, lite.staff, twin_id=twin, kept_id=kept)
-    assert read_by(lite, member(lite, 1)) == ["Too strong."]
-    assert read_by(lite, member(lite)) == []
+def test_member_merge_reassigns_comments(scenario):
+    post_comment(scenario, get_signatory(scenario))
+    duplicate, survivor = scenario.member_ids[:2]
+    assert (
+        db.read(lambda session, _act: policy.count_member_contributions(session, duplicate), scenario.staff)
+        == 1
+    )
+    db.run(policy.reassign_contributions, scenario.staff, twin_id=duplicate, kept_id=survivor)
+    assert list_visible_texts(scenario, get_signatory(scenario, 1)) == ["Too strong."]
+    assert list_visible_texts(scenario, get_signatory(scenario)) == []

@@ -28,7 +28,7 @@ def with_headings(pattern):
 
 
 @pytest.mark.parametrize("pattern", ["{}", "I. {}", ""], ids=["headings", "typed numbers", "no headings"])
-def test_word_counts_as_the_pdf_does(pattern):
+def test_word_export_numbering_matches_pdf(pattern):
     document = with_headings(pattern)
     data = writer.write_docx(document, ABOUT, numbered=True)
     expected = []
@@ -55,7 +55,7 @@ def test_word_counts_as_the_pdf_does(pattern):
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_a_paragraph_added_in_word_comes_back_without_its_number(language):
+def test_paragraph_added_in_word_is_imported_without_its_number(language):
     word = WordSimulator(writer.write_docx(LETTER, ABOUT, numbered=True))
     word.add(LETTER.sections[language][0].blocks[0].text[:8], "A new paragraph.")
     added = apply_imported_changes(import_letter(word.save()), language).sections[0].blocks[1]

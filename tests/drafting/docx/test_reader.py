@@ -1,4 +1,4 @@
-"""A letter goes to Word, is edited there, and comes back as changes of its passages."""
+"""Importing an edited Word export as changes to the letter's passages."""
 
 from datetime import UTC, datetime
 from pathlib import Path
@@ -24,32 +24,32 @@ from tests.drafting.docx.word_letter import (
 from tests.support.tiers import sample_size
 
 AOI, REN = "Aoi Minato", "Ren Aoki"
-MADE = Path(__file__).parent / "word"
+FIXTURE_DIR = Path(__file__).parent / "word"
 FILE = export_letter()
 
 
-def told(reading):
-    """What each change is, shortly."""
+def describe_changes(reading):
+    """Return a one-line description of each imported change."""
     return [
         " ".join(
             filter(
                 None,
                 (
-                    one.language,
-                    one.change.kind.value,
-                    "/".join(one.change.place),
-                    f"behind {'/'.join(one.change.behind)}" if one.change.behind else "",
-                    "demand" if one.change.demand else "",
-                    f"[{one.change.text}]" if one.change.text else "",
+                    imported.language,
+                    imported.change.kind.value,
+                    "/".join(imported.change.place),
+                    f"behind {'/'.join(imported.change.behind)}" if imported.change.behind else "",
+                    "demand" if imported.change.demand else "",
+                    f"[{imported.change.text}]" if imported.change.text else "",
                 ),
             )
         )
-        for one in reading.changes
+        for imported in reading.changes
     ]
 
 
-def shown(word):
-    """What Word shows of the letter once all is accepted."""
+def list_accepted_lines(word):
+    """Return the lines that Word shows with all changes accepted."""
     guides = ("Turn on Track Changes", "as you are used to")  # Saved files have the released instructions.
     return [text.replace("  [", " [") for text in word.texts() if not any(guide in text for guide in guides)]
 
@@ -61,8 +61,8 @@ CASES = {
         [("type", "They state this", 47, " They may be wrong.")],
         ["en reword facts/p3 [ They may be wrong.]"],
     ),
-    "words are put in": ([("type", "以上は、", 4, "現時点で")], ["ja reword facts/p3 [現時点で]"]),
-    "words go": ([("delete", "Nobody asked", 0, 7)], ["en reword facts/p2"]),
+    "words are inserted": ([("type", "以上は、", 4, "現時点で")], ["ja reword facts/p3 [現時点で]"]),
+    "words are deleted": ([("delete", "Nobody asked", 0, 7)], ["en reword facts/p2"]),
     "the subject": (
         [("replace", "Request concerning", "Formal request on")],
         ["en reword / [Formal request on]"],
@@ -72,7 +72,7 @@ CASES = {
         [("replace", "training on their works", "training and delete the copies")],
         ["en reword demands/d1 [training and delete the copies]"],
     ),
-    "a demand with a deadline goes on": (
+    "a demand with a deadline is extended": (
         [("type", "学習を停止", 20, "書面で確認してください。")],
         ["ja reword demands/d1 [書面で確認してください。]"],
     ),
@@ -80,7 +80,7 @@ CASES = {
         [("add", "To name a person", "To disclose the sources.")],
         ["en insert demands/d2 demand [To disclose the sources.]"],
     ),
-    "a demand goes": ([("remove", "回答の担当者")], ["ja remove demands/d2"]),
+    "a demand is deleted": ([("remove", "回答の担当者")], ["ja remove demands/d2"]),
     "a new paragraph": (
         [("add", "公開前に許諾を", "映像は保存しています。")],
         ["ja insert facts/p2 [映像は保存しています。]"],
@@ -93,7 +93,7 @@ CASES = {
         [("add", "They state this", "One."), ("add", "One.", "Two.")],
         ["en insert facts/p3 [One.]", "en insert facts/p3 [Two.]"],
     ),
-    "a paragraph goes": ([("remove", "Nobody asked")], ["en remove facts/p2"]),
+    "a paragraph is deleted": ([("remove", "Nobody asked")], ["en remove facts/p2"]),
     "a paragraph is split": (
         [("enter", "The Members have seen", 29)],
         ["en insert facts/ [The Members have seen three c]", "en reword facts/p1"],
@@ -114,11 +114,11 @@ CASES = {
         [("move", "To name a person", "therefore ask")],
         ["en move demands/d2 behind demands/p1"],
     ),
-    "a paragraph is written anew": (
+    "a paragraph is retyped": (
         [("add", "Nobody asked", "Nobody asked any of them before it."), ("remove", "permission")],
         ["en reword facts/p2 [any of them]", "en reword facts/p2 [it]"],
     ),
-    "an emphasis is taken out": ([("delete", "resembles one", 39, 51)], ["en reword facts/p1"]),
+    "emphasised text is deleted": ([("delete", "resembles one", 39, 51)], ["en reword facts/p1"]),
     "words across the edge of an emphasis": (
         [("replace", "them resembles", "these clips resembles")],
         ["en reword facts/p1 [* these clips]"],
@@ -136,8 +136,8 @@ CASES = {
         ["en reword facts/p3 [: ]"],
     ),
     "not tracked": ([("replace", "three", "four", None)], ["en reword facts/p1 [four]"]),
-    "not tracked, a paragraph goes": ([("remove", "以上は、", None)], ["ja remove facts/p3"]),
-    "not tracked, a paragraph comes": (
+    "not tracked, a paragraph is deleted": ([("remove", "以上は、", None)], ["ja remove facts/p3"]),
+    "not tracked, a paragraph is added": (
         [("add", "以上は、", "別の段落です。", None)],
         ["ja insert facts/p3 [別の段落です。]"],
     ),
@@ -153,16 +153,16 @@ CASES = {
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_edits_come_back_as_changes_of_their_passages(name):
+def test_word_edits_are_imported_as_passage_changes(name):
     edits, expected = CASES[name]
     word = WordSimulator(FILE)
-    for what, *values in edits:
-        getattr(word, what)(*values)
+    for method, *values in edits:
+        getattr(word, method)(*values)
     reading = import_letter(word.save())
-    assert told(reading) == expected
-    assert list_all_displayed_lines(reading) == shown(word)
+    assert describe_changes(reading) == expected
+    assert list_all_displayed_lines(reading) == list_accepted_lines(word)
     assert reading.unplaced == ()
-    assert all(one.by.tracked is ("not tracked" not in name) for one in reading.changes)
+    assert all(imported.by.tracked is ("not tracked" not in name) for imported in reading.changes)
 
 
 FROM_LIBREOFFICE = {
@@ -197,21 +197,21 @@ FROM_LIBREOFFICE = {
 
 
 @pytest.mark.parametrize("name", FROM_LIBREOFFICE)
-def test_files_that_libreoffice_saved(name):
-    data = (MADE / f"{name}.docx").read_bytes()
+def test_edits_saved_by_libreoffice_are_imported(name):
+    data = (FIXTURE_DIR / f"{name}.docx").read_bytes()
     reading = import_letter(data)
-    assert told(reading) == FROM_LIBREOFFICE[name]
-    assert list_all_displayed_lines(reading) == shown(WordSimulator(data))
+    assert describe_changes(reading) == FROM_LIBREOFFICE[name]
+    assert list_all_displayed_lines(reading) == list_accepted_lines(WordSimulator(data))
     assert (reading.unplaced, reading.missing) == ((), ())
-    assert {one.by.author for one in reading.changes} <= {AOI, REN}
+    assert {imported.by.author for imported in reading.changes} <= {AOI, REN}
     assert reader.get_source_digest(package.open_docx(data)) == LETTER.digest
 
 
-def test_every_file_made_with_libreoffice_is_read():
-    assert {one.stem for one in MADE.glob("*.docx")} == set(FROM_LIBREOFFICE)
+def test_every_libreoffice_fixture_has_expected_changes():
+    assert {path.stem for path in FIXTURE_DIR.glob("*.docx")} == set(FROM_LIBREOFFICE)
 
 
-AS_WORD_WRITES = """<w:p xmlns:w="http://schemas.openxmlformats.org/wordprocessingml/2006/main"
+NATIVE_WORD_PARAGRAPH = """<w:p xmlns:w="http://schemas.openxmlformats.org/wordprocessingml/2006/main"
  xmlns:w16du="http://schemas.microsoft.com/office/word/2023/wordml/word16du" w:rsidR="00D42F11" w:rsidP="00D42F11">
 <w:pPr><w:pStyle w:val="BodyText"/><w:jc w:val="both"/><w:rPr><w:lang w:val="en-GB"/></w:rPr>
 <w:pPrChange w:id="1" w:author="Ren Aoki" w:date="2026-11-25T19:15:00Z"><w:pPr><w:pStyle w:val="BodyText"/></w:pPr>
@@ -228,23 +228,23 @@ AS_WORD_WRITES = """<w:p xmlns:w="http://schemas.openxmlformats.org/wordprocessi
 <w:r><w:lastRenderedPageBreak/><w:t>.</w:t></w:r></w:p>"""
 
 
-def test_a_paragraph_as_word_writes_it():
-    """Runs cut by revision marks and the spelling check, formatting changed, a deletion in an insertion."""
+def test_tracked_change_in_native_word_markup_is_imported():
+    """Covers runs split by revision and spelling marks, format changes and a deletion in an insertion."""
     from lxml import etree
 
     word = WordSimulator(FILE)
     old = word.find("They state this")
-    word.body.replace(old, etree.fromstring(AS_WORD_WRITES, etree.XMLParser(remove_blank_text=True)))
+    word.body.replace(old, etree.fromstring(NATIVE_WORD_PARAGRAPH, etree.XMLParser(remove_blank_text=True)))
     reading = import_letter(word.save())
-    (found,) = reading.changes
-    assert (found.change.place, found.change.text) == (("facts", "p3"), "the above")
-    assert LETTER.sections["en"][0].blocks[2].text[found.change.start : found.change.end] == "this"
-    # Word's own clock stands in w:date as if it were UTC; where it says the true time, that counts.
-    assert found.by == ChangeAuthor(REN, datetime(2026, 11, 25, 10, 15, tzinfo=UTC))
+    (imported,) = reading.changes
+    assert (imported.change.place, imported.change.text) == (("facts", "p3"), "the above")
+    assert LETTER.sections["en"][0].blocks[2].text[imported.change.start : imported.change.end] == "this"
+    # Word writes local time in w:date as if it were UTC, so w16du:dateUtc takes precedence.
+    assert imported.by == ChangeAuthor(REN, datetime(2026, 11, 25, 10, 15, tzinfo=UTC))
     assert reading.formatting == 2
 
 
-def test_comments_come_back_with_their_passage_and_words():
+def test_word_comments_are_imported_with_passage_and_quote():
     word = WordSimulator(FILE)
     word.remark("three clips", "Which ones?")
     word.remark("担当者", "役職も。", AOI)
@@ -253,16 +253,19 @@ def test_comments_come_back_with_their_passage_and_words():
     word.remark("In short", "Is it?")
     word.remark("Upload edited Word file", "Where is that?")
     reading = import_letter(word.save())
-    assert [(one.language, one.place, one.quoted, one.text, one.by.author) for one in reading.comments] == [
+    assert [
+        (comment.language, comment.place, comment.quoted, comment.text, comment.by.author)
+        for comment in reading.comments
+    ] == [
         ("en", ("facts", "p1"), "three clips", "Which ones?", REN),
         ("ja", ("demands", "d2"), "担当者", "役職も。", AOI),
         ("en", ("facts", "p1"), "each of them", "Really?", REN),
         ("en", ("facts", "p3"), "", "Is it?", REN),
     ]
-    assert [one.text for one in reading.unplaced] == ["Where is that?"]
+    assert [comment.text for comment in reading.unplaced] == ["Where is that?"]
 
 
-def test_what_fits_nowhere_is_listed_with_its_text():
+def test_edits_that_match_no_passage_are_listed_as_unplaced():
     word = WordSimulator(FILE)
     word.add("Upload edited Word file", "A line above the letter.")
     word.replace("2026-12-18]", "soon]")
@@ -273,7 +276,7 @@ def test_what_fits_nowhere_is_listed_with_its_text():
     )
     word.type("以上は、", 0, "𠀀")
     reading = import_letter(word.save())
-    assert sorted((one.text, one.by.author) for one in reading.unplaced) == [
+    assert sorted((item.text, item.by.author) for item in reading.unplaced) == [
         ("A line above the letter.", AOI),
         ("Another heading", AOI),
         ("To stop training on their works. [by soon]", AOI),
@@ -281,34 +284,34 @@ def test_what_fits_nowhere_is_listed_with_its_text():
         ("𠀀", AOI),
     ]
     assert reading.changes == ()
-    assert all(str(one.why) for one in reading.unplaced)
+    assert all(str(item.why) for item in reading.unplaced)
 
 
-def test_damaged_bookmarks_do_not_matter():
+def test_import_tolerates_damaged_or_missing_bookmarks():
     word = WordSimulator(FILE)
     word.replace("three", "four")
     word.replace("担当者", "責任者")
-    expected = told(import_letter(word.save()))
-    for one in list(word.body.iter(qualify_name("bookmarkStart"))):
-        one.set(qualify_name("name"), "en_demands_d2")  # all say that they are the same passage
-    assert told(import_letter(word.save())) == expected
+    expected = describe_changes(import_letter(word.save()))
+    for bookmark in list(word.body.iter(qualify_name("bookmarkStart"))):
+        bookmark.set(qualify_name("name"), "en_demands_d2")  # Every bookmark names one passage.
+    assert describe_changes(import_letter(word.save())) == expected
     for name in ("bookmarkStart", "bookmarkEnd"):
-        for one in list(word.body.iter(qualify_name(name))):
-            one.getparent().remove(one)
-    assert told(import_letter(word.save())) == expected
+        for bookmark in list(word.body.iter(qualify_name(name))):
+            bookmark.getparent().remove(bookmark)
+    assert describe_changes(import_letter(word.save())) == expected
 
 
-def test_a_language_that_was_cut_out_is_not_taken_for_removed():
+def test_language_cut_from_file_is_reported_missing_not_deleted():
     word = WordSimulator(FILE)
     word.replace("三つ", "四つ")
-    for one in list(word.body)[: next(n for n, p in enumerate(word.body) if "要望書" in word.live(p))]:
-        word.body.remove(one)
+    for element in list(word.body)[: next(n for n, p in enumerate(word.body) if "要望書" in word.live(p))]:
+        word.body.remove(element)
     reading = import_letter(word.save())
     assert reading.missing == ("en",)
-    assert told(reading) == ["ja reword facts/p1 [四つ]"]
+    assert describe_changes(reading) == ["ja reword facts/p1 [四つ]"]
 
 
-def test_another_text_is_refused():
+def test_word_file_of_different_letter_is_rejected():
     blocks = (replace(LETTER.sections["en"][0].blocks[0], text="完全に別の文書です。"),)
     section = replace(LETTER.sections["en"][0], heading="別", blocks=blocks)
     other = replace(LETTER, languages=("en",), subject={"en": "別件"}, sections={"en": (section,)})
@@ -316,7 +319,7 @@ def test_another_text_is_refused():
         import_letter(FILE, other)
 
 
-PLACES = [
+ANCHORS = [
     "three clips",
     "Nobody asked",
     "They state",
@@ -329,7 +332,7 @@ PLACES = [
 ]
 EDIT = st.tuples(
     st.sampled_from(["type", "delete", "enter", "join", "add", "remove"]),
-    st.sampled_from(PLACES),
+    st.sampled_from(ANCHORS),
     st.integers(0, 60),
     st.integers(1, 30),
     st.text(st.sampled_from("ab 会、。*^[]\\1."), min_size=1, max_size=8),
@@ -337,42 +340,44 @@ EDIT = st.tuples(
 )
 
 
-def _make(word, edit):
-    """An edit where the letter still has such a place."""
-    what, where, at, length, text, who = edit
-    paragraph = next((one for one in word.body.iter(qualify_name("p")) if where in word.live(one)), None)
+def apply_edit(word, edit):
+    """Apply *edit* if its target paragraph still exists."""
+    method, where, at, length, text, author = edit
+    paragraph = next(
+        (element for element in word.body.iter(qualify_name("p")) if where in word.live(element)), None
+    )
     if paragraph is None or word._joined(paragraph):
         return
     end = len(word.live(paragraph))
     at = min(at, end)
-    if what == "type":
-        word.type(paragraph, at, text, who)
-    elif what == "delete" and at < end:
-        word.delete(paragraph, at, min(end, at + length), who)
-    elif what == "enter":
-        word.enter(paragraph, at, who)
-    elif what == "join" and where in {"three clips", "Nobody asked", "三つの", "許諾を"}:
-        word.join(paragraph, who)
-    elif what == "add":
-        word.add(paragraph, "A" + text, who)
-    elif what == "remove":
-        word.remove(paragraph, who)
+    if method == "type":
+        word.type(paragraph, at, text, author)
+    elif method == "delete" and at < end:
+        word.delete(paragraph, at, min(end, at + length), author)
+    elif method == "enter":
+        word.enter(paragraph, at, author)
+    elif method == "join" and where in {"three clips", "Nobody asked", "三つの", "許諾を"}:
+        word.join(paragraph, author)
+    elif method == "add":
+        word.add(paragraph, "A" + text, author)
+    elif method == "remove":
+        word.remove(paragraph, author)
 
 
 @settings(max_examples=sample_size(60), deadline=None)
 @given(st.lists(EDIT, min_size=1, max_size=6))
-def test_accepting_all_gives_the_text_that_word_shows(edits):
+def test_applying_imported_changes_gives_text_that_word_shows(edits):
     word = WordSimulator(FILE)
     for edit in edits:
-        _make(word, edit)
+        apply_edit(word, edit)
     reading = import_letter(word.save())
-    if not reading.unplaced:  # what a letter cannot hold is told instead
-        assert list_all_displayed_lines(reading) == shown(word)
+    if not reading.unplaced:  # Unsupported content is reported instead.
+        assert list_all_displayed_lines(reading) == list_accepted_lines(word)
     for language in LETTER.languages:
-        apply_imported_changes(reading, language)  # whatever was done, the changes can be made together
+        apply_imported_changes(reading, language)  # The changes must never conflict.
 
 
-# --- files that mean harm -------------------------------------------------------------------------
+# --- Malicious files ------------------------------------------------------------------------------
 
 
 def with_body(text):
@@ -392,46 +397,50 @@ LAUGHS = (
 )
 
 
-def outside(kind, target):
+def with_external_relationship(kind, target):
     kind = f"http://schemas.openxmlformats.org/officeDocument/2006/relationships/{kind}"
-    one = f'<Relationship Id="rId99" Type="{kind}" Target="{target}" TargetMode="External"/></Relationships>'
-    return with_part("word/_rels/document.xml.rels", RELATIONS.replace("</Relationships>", one))
+    relationship = (
+        f'<Relationship Id="rId99" Type="{kind}" Target="{target}" TargetMode="External"/></Relationships>'
+    )
+    return with_part("word/_rels/document.xml.rels", RELATIONS.replace("</Relationships>", relationship))
 
 
 def with_parts(parts, body=BODY):
-    """The file with more parts, each by its kind, which names it as often as it is said, and its text."""
-    address = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
-    named = "".join(
-        f'<Relationship Id="{kind}{n}" Type="{address}/{kind}" Target="own-{kind}.xml"/>'
+    """Return the file with extra parts. *parts* maps a type to its number of relationships and its XML."""
+    namespace = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
+    relationships = "".join(
+        f'<Relationship Id="{kind}{n}" Type="{namespace}/{kind}" Target="own-{kind}.xml"/>'
         for kind, (times, _text) in parts.items()
         for n in range(times)
     )
-    relations = RELATIONS.replace("</Relationships>", f"{named}</Relationships>")
-    made = {f"word/own-{kind}.xml": text for kind, (_times, text) in parts.items()}
-    return repack_docx(FILE, {"word/document.xml": body, "word/_rels/document.xml.rels": relations, **made})
+    relations = RELATIONS.replace("</Relationships>", f"{relationships}</Relationships>")
+    new_parts = {f"word/own-{kind}.xml": text for kind, (_times, text) in parts.items()}
+    return repack_docx(
+        FILE, {"word/document.xml": body, "word/_rels/document.xml.rels": relations, **new_parts}
+    )
 
 
-def all_remarked():
-    """A thousand comments, each on a hundred thousand characters."""
+def with_overlapping_comments():
+    """Return a file with 1,000 comments, each spanning 100,000 characters."""
     comments = "".join(f'<w:comment w:id="{n}"/>' for n in range(1_000))
-    begun = "".join(f'<w:commentRangeStart w:id="{n}"/>' for n in range(1_000))
-    words = f"<w:body><w:p>{begun}<w:r><w:t>{'x' * 100_000}</w:t></w:r></w:p>"
+    range_starts = "".join(f'<w:commentRangeStart w:id="{n}"/>' for n in range(1_000))
+    words = f"<w:body><w:p>{range_starts}<w:r><w:t>{'x' * 100_000}</w:t></w:r></w:p>"
     part = f'<w:comments xmlns:w="{W}">{comments}</w:comments>'
     return with_parts({"comments": (1, part)}, BODY.replace("<w:body>", words))
 
 
 HOSTILE = {
-    "no file": (lambda: b"", "not a Word document"),
+    "empty file": (lambda: b"", "not a Word document"),
     "text": (lambda: b"Dear Sirs", "not a Word document"),
     "old Word": (lambda: b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1" + b"\0" * 600, ".doc files are not supported"),
     "another ZIP": (lambda: repack_docx(FILE, {"[Content_Types].xml": None}), "not a Word document"),
     "cut off": (lambda: FILE[: len(FILE) // 2], "not a Word document"),
-    "entity of a file": (lambda: with_body(BODY.replace("?>", "?>" + ENTITY, 1)), "DOCTYPE"),
-    "laughs": (lambda: with_body(BODY.replace("?>", "?>" + LAUGHS, 1).replace("three", "&c;")), "DOCTYPE"),
-    "bomb": (lambda: with_body(BODY.replace("three", "x" * (31 * 2**20))), "too much text"),
+    "external entity": (lambda: with_body(BODY.replace("?>", "?>" + ENTITY, 1)), "DOCTYPE"),
+    "entity expansion": (lambda: with_body(BODY.replace("?>", "?>" + LAUGHS, 1).replace("three", "&c;")), "DOCTYPE"),
+    "ZIP bomb": (lambda: with_body(BODY.replace("three", "x" * (31 * 2**20))), "too much text"),
     "one part many times": (lambda: with_parts({"header": (10, f"<a>{' ' * 4 * 2**20}</a>")}), "too much text"),
-    "comments on everything": (all_remarked, "too much text"),
-    "deep": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:sdt>" * 9_000)), "could not be read"),
+    "comments on everything": (with_overlapping_comments, "too much text"),
+    "deep nesting": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:sdt>" * 9_000)), "could not be read"),
     "much text": (lambda: with_body(BODY.replace("three", "x" * 1_100_000)), "too much text"),
     "many paragraphs": (lambda: with_body(BODY.replace("<w:body>", "<w:body>" + "<w:p/>" * 11_000)), "too much text"),
     "macros": (lambda: with_part("word/vbaProject.bin", b"x"), "macros"),
@@ -439,21 +448,21 @@ HOSTILE = {
         lambda: with_part("[Content_Types].xml", TYPES.replace("document.main+xml", "document.macroEnabled.main+xml")),
         "macros",
     ),
-    "picture of a file": (lambda: outside("image", "file:///etc/passwd"), "file:///etc/passwd"),
-    "frame": (lambda: outside("frame", "http://intranet.example/"), "intranet"),
+    "external image": (lambda: with_external_relationship("image", "file:///etc/passwd"), "file:///etc/passwd"),
+    "frame": (lambda: with_external_relationship("frame", "http://intranet.example/"), "intranet"),
 }  # fmt: skip
 
 
 @pytest.mark.hostile
 @pytest.mark.parametrize("name", HOSTILE)
-def test_a_file_that_means_harm_is_refused_with_the_reason(name):
+def test_malformed_or_malicious_word_file_is_rejected_with_reason(name):
     make, reason = HOSTILE[name]
     with pytest.raises(ValidationError, match=reason):
         import_letter(make())
 
 
 @pytest.mark.hostile
-def test_footnotes_that_name_each_other_are_read_once():
+def test_recursive_footnotes_are_read_once():
     mark = '<w:r><w:footnoteReference w:id="{}"/></w:r>'
     notes = "".join(
         f'<w:footnote w:id="{n}"><w:p>{mark.format(n + 1) * 2}</w:p></w:footnote>'
@@ -466,24 +475,26 @@ def test_footnotes_that_name_each_other_are_read_once():
 
 
 @pytest.mark.hostile
-def test_hostile_words_are_harmless_text_or_listed():
+def test_import_strips_invisible_characters_and_lists_overlong_text():
     word = WordSimulator(FILE)
     word.type("They state this", 0, "\u202eevil\u200b <img src=/etc/passwd> ")
     word.add("以上は、", "あ" * 10_000)
     reading = import_letter(word.save())
-    assert told(reading) == ["en reword facts/p3 [evil <img src=/etc/passwd> ]"]
+    assert describe_changes(reading) == ["en reword facts/p3 [evil <img src=/etc/passwd> ]"]
     assert reading.hidden == 2
     (long,) = reading.unplaced
     assert (len(long.text), "5,000 characters or fewer" in str(long.why)) == (10_000, True)
 
 
 @pytest.mark.hostile
-def test_a_link_and_a_template_are_in_many_letters_and_never_followed():
+def test_external_hyperlink_and_template_are_accepted_and_ignored():
     for kind in ("hyperlink", "attachedTemplate"):
-        assert import_letter(outside(kind, "file:///C:/Templates/Letter.dotm")).changes == ()
+        assert (
+            import_letter(with_external_relationship(kind, "file:///C:/Templates/Letter.dotm")).changes == ()
+        )
 
 
-def test_text_boxes_and_pictures_are_told():
+def test_text_boxes_and_images_are_reported_as_removed():
     word = WordSimulator(FILE)
     box = make_element("p", make_element("r", make_element("t")))
     next(box.iter(qualify_name("t"))).text = "In a box"
@@ -491,14 +502,14 @@ def test_text_boxes_and_pictures_are_told():
     word.find("To name").append(make_element("r", make_element("drawing")))
     reading = import_letter(word.save())
     assert reading.changes == ()
-    assert sorted((one.text, str(one.why)) for one in reading.unplaced) == [
+    assert sorted((item.text, str(item.why)) for item in reading.unplaced) == [
         ("", "Images and drawings were removed."),
         ("In a box", "Text boxes were removed."),
     ]
 
 
-def test_the_line_that_says_how_it_comes_back_may_have_said_something_else():
-    """The portal's words change, and a file may have been written before."""
+def test_changed_return_instructions_are_ignored_on_import():
+    """The file may have been exported by a release with different instructions."""
     word = WordSimulator(FILE)
     guide = word.find("Upload edited Word file")
     word.delete(guide, 0, len(word.live(guide)), None)
@@ -507,17 +518,17 @@ def test_the_line_that_says_how_it_comes_back_may_have_said_something_else():
     assert (reading.changes, reading.unplaced) == ((), ())
 
 
-def test_the_same_words_written_again_are_no_change():
+def test_retyping_same_text_produces_no_change():
     word = WordSimulator(FILE)
     word.replace("three", "three")
     assert import_letter(word.save()).changes == ()
 
 
 @pytest.mark.hostile
-def test_a_comment_is_such_as_can_be_written_on_a_page():
+def test_word_comment_is_sanitized_and_limited_in_length():
     word = WordSimulator(FILE)
     word.remark("three clips", "\u202eWhich\u00ad ones?")
     word.remark("They state", "x" * (MAX_COMMENT_LENGTH + 1))
     reading = import_letter(word.save())
-    assert [one.text for one in reading.comments] == ["Which ones?"]
-    assert [len(one.text) for one in reading.unplaced] == [MAX_COMMENT_LENGTH + 1]
+    assert [item.text for item in reading.comments] == ["Which ones?"]
+    assert [len(item.text) for item in reading.unplaced] == [MAX_COMMENT_LENGTH + 1]

@@ -83,7 +83,7 @@ def test_new_items_keep_their_level_and_renumber_the_list(word):
     assert accept_all(word.save()) == (SOURCE.replace("2. Publish", added), 3)
 
 
-def test_cells_are_reworded_filled_and_added_in_place(word):
+def test_table_cells_edited_in_word_are_imported_in_place(word):
     _, north, south = get_rows(word)
     list(north.iter(qualify_name("p")))[2].append(make_run("Deep"))
     list(south.iter(qualify_name("t")))[1].text = "No"
@@ -92,30 +92,30 @@ def test_cells_are_reworded_filled_and_added_in_place(word):
     assert accept_all(word.save()) == (SOURCE.replace("| North | Yes |  |\n| South | Yes |", rows), 3)
 
 
-def test_a_deleted_row_is_removed(word):
+def test_table_row_deleted_in_word_is_removed(word):
     get_rows(word)[1].insert(0, make_element("trPr", make_element("del")))
     assert accept_all(word.save())[0] == SOURCE.replace("| North | Yes |  |\n", "")
 
 
-def test_a_new_table_is_one_change(word):
+def test_table_added_in_word_is_one_change(word):
     word.find("Publish the survey").addnext(make_element("tbl", make_row("a", "b"), make_row("c", "d")))
     assert accept_all(word.save()) == (SOURCE.replace("## Demands", "| a | b |\n| c | d |\n\n## Demands"), 1)
 
 
-def test_a_new_column_is_reported(word):
+def test_table_column_added_in_word_is_reported_as_unplaced(word):
     for row in get_rows(word):
         row.append(deepcopy(make_row("Extra")[0]))
     reading = read(word.save())
     assert (reading.changes, [item.text for item in reading.unplaced]) == ((), ["Extra"] * 3)
 
 
-def test_a_changed_link_address_is_a_change(word):
+def test_changed_link_url_is_imported_as_change(word):
     data, name = word.save(), "word/_rels/document.xml.rels"
     edited = repack_docx(data, {name: read_part(data, name).replace(b"example/a", b"example/b")})
     assert accept_all(edited) == (SOURCE.replace("example/a", "example/b"), 1)
 
 
-def test_a_salutation_has_a_place(word):
+def test_salutation_added_in_word_is_imported(word):
     word.find("Fees").addnext(make_element("p", make_run("Dear Sirs,")))
     assert accept_all(word.save()) == (SOURCE.replace("We ask", "Dear Sirs, {.salutation}\n\nWe ask"), 1)
 
@@ -133,12 +133,12 @@ def test_an_edit_that_reaches_into_the_deadline_is_one_whole_change(word, old, n
     assert accept_all(word.save()) == (SOURCE.replace(old, new), 1)
 
 
-def test_untracked_bold_is_counted(word):
+def test_untracked_bold_is_counted_as_formatting_change(word):
     word.find("Exempt").find(qualify_name("r")).find(qualify_name("rPr")).append(make_element("b"))
     assert read(word.save()).formatting == 1
 
 
-def test_a_file_that_shares_only_a_line_is_refused():
+def test_word_file_sharing_only_one_line_with_letter_is_rejected():
     other = parse_document(["en"], "en", {"en": "# Fees\n\nSomething else entirely.\n\nPublish the survey."})
     with pytest.raises(ValidationError, match="does not match this letter"):
         read(export_to_word(other))

@@ -1,4 +1,4 @@
-"""The Word file of a revision: what it says, and that it is the same each time."""
+"""The Word export of a revision: content and reproducibility."""
 
 import io
 import zipfile
@@ -34,19 +34,19 @@ def paragraphs(data):
     return list(WordSimulator(data).body.iter(qualify_name("p")))
 
 
-def val(parent, *path):
-    found = parent.find("/".join(qualify_name(one) for one in path))
-    return None if found is None else found.get(qualify_name("val"))
+def get_val_attribute(parent, *path):
+    element = parent.find("/".join(qualify_name(tag) for tag in path))
+    return None if element is None else element.get(qualify_name("val"))
 
 
-def test_the_same_revision_gives_the_same_bytes():
+def test_word_export_is_reproducible():
     assert export_letter() == export_letter()
     with zipfile.ZipFile(io.BytesIO(export_letter())) as archive:
-        assert {one.date_time for one in archive.infolist()} == {(1980, 1, 1, 0, 0, 0)}
+        assert {entry.date_time for entry in archive.infolist()} == {(1980, 1, 1, 0, 0, 0)}
         assert archive.namelist()[0] == "[Content_Types].xml"
 
 
-def test_it_has_both_languages_one_after_the_other_and_says_first_how_it_comes_back():
+def test_word_export_has_return_instructions_then_both_languages():
     word = WordSimulator(export_letter())
     texts = word.texts()
     english, japanese = (
@@ -57,31 +57,33 @@ def test_it_has_both_languages_one_after_the_other_and_says_first_how_it_comes_b
     assert "open revision 3" in word.live(next(word.body.iter(qualify_name("p"))))
 
 
-def test_the_demands_of_each_language_are_numbered_by_word():
-    found = [
-        (val(one, "pPr", "pStyle"), val(one, "pPr", "numPr", "numId"))
-        for one in paragraphs(export_letter())
-        if one.find(f"{qualify_name('pPr')}/{qualify_name('numPr')}") is not None
+def test_demands_use_separate_word_list_per_language():
+    numbering = [
+        (get_val_attribute(paragraph, "pPr", "pStyle"), get_val_attribute(paragraph, "pPr", "numPr", "numId"))
+        for paragraph in paragraphs(export_letter())
+        if paragraph.find(f"{qualify_name('pPr')}/{qualify_name('numPr')}") is not None
     ]
-    assert found == [("ListNumber", "1")] * 2 + [("ListNumber", "2")] * 2
+    assert numbering == [("ListNumber", "1")] * 2 + [("ListNumber", "2")] * 2
 
 
-def test_emphasis_and_footnotes_are_words_own():
-    english = next(one for one in paragraphs(export_letter()) if "three clips" in "".join(one.itertext()))
+def test_emphasis_and_footnotes_use_native_word_markup():
+    english = next(
+        element for element in paragraphs(export_letter()) if "three clips" in "".join(element.itertext())
+    )
     (run,) = [
-        one
-        for one in english.iter(qualify_name("r"))
-        if one.find(f"{qualify_name('rPr')}/{qualify_name('i')}") is not None
+        element
+        for element in english.iter(qualify_name("r"))
+        if element.find(f"{qualify_name('rPr')}/{qualify_name('i')}") is not None
     ]
     assert "".join(run.itertext()) == "each of them"
     notes = etree.fromstring(read_part(export_letter(), "word/footnotes.xml"))
-    assert ["".join(one.itertext()).strip() for one in notes][2:] == [
+    assert ["".join(element.itertext()).strip() for element in notes][2:] == [
         "As far as the Members know.",
         "会員の知る限りです。",
     ]
 
 
-def test_every_run_has_its_language_and_japanese_its_fonts():
+def test_every_run_has_language_tag_and_japanese_runs_set_fonts():
     for paragraph in paragraphs(export_letter()):
         for run in paragraph.findall(qualify_name("r")):
             if run.find(qualify_name("t")) is None:
@@ -91,27 +93,27 @@ def test_every_run_has_its_language_and_japanese_its_fonts():
             assert (language, fonts is not None) in {("en-GB", False), ("ja-JP", True)}
 
 
-def test_each_passage_is_in_a_bookmark_that_names_it():
+def test_each_passage_has_unique_named_bookmark():
     names = [
-        one.get(qualify_name("name"))
-        for one in WordSimulator(export_letter()).body.iter(qualify_name("bookmarkStart"))
+        bookmark.get(qualify_name("name"))
+        for bookmark in WordSimulator(export_letter()).body.iter(qualify_name("bookmarkStart"))
     ]
     assert len(set(names)) == len(names) == len(list_docx_passages(LETTER, 3))
     assert {"en_demands_d1", "ja_demands_d1", "ja_facts", "en_subject"} <= set(names)
 
 
-def test_a_bookmark_is_never_longer_than_word_takes():
+def test_bookmark_names_are_unique_and_within_word_length_limit():
     section = LETTER.sections["en"][0]
-    twins = tuple(replace(section, id="a-very-long-name-of-a-section-indeed-" + x) for x in "ab")
-    document = replace(LETTER, languages=("en",), sections={"en": twins})
+    sections = tuple(replace(section, id="a-very-long-name-of-a-section-indeed-" + x) for x in "ab")
+    document = replace(LETTER, languages=("en",), sections={"en": sections})
     names = list(assign_bookmark_names(list_docx_passages(document, 1)).values())
     assert len(set(names)) == len(names)
-    assert all(len(one) <= 40 and one.replace("_", "").isalnum() for one in names)
+    assert all(len(name) <= 40 and name.replace("_", "").isalnum() for name in names)
 
 
-def test_it_says_of_which_revision_it_is_and_tracks_changes():
-    about = read_part(export_letter(), "docProps/custom.xml").decode()
-    assert LETTER.digest in about
+def test_word_export_identifies_revision_and_enables_track_changes():
+    properties = read_part(export_letter(), "docProps/custom.xml").decode()
+    assert LETTER.digest in properties
     assert "trackRevisions" in read_part(export_letter(), "word/settings.xml").decode()
     for number, words in ((1, "Revision 3"), (2, "第3版")):
         header = read_part(export_letter(), f"word/header{number}.xml").decode()
@@ -132,22 +134,22 @@ SPAN = st.one_of(
 
 
 @given(SOURCES)
-def test_every_character_knows_where_it_stands_in_the_source(source):
+def test_every_character_maps_to_its_source_offsets(source):
     chars = map_source_chars(source)
     read = "".join(NOTE_MARK if run.note else run.text for run in parse_inline(source))
-    assert "".join(one.text for one in chars) == read
+    assert "".join(char.text for char in chars) == read
     end = 0
-    for one in chars:
-        assert end <= one.start < one.end
-        end = one.end
-        taken = source[one.start : one.end]
-        assert taken in {one.text, f"\\{one.text}"} or (taken.startswith("^[") and taken.endswith("]"))
-        for inner in one.note or ():
+    for char in chars:
+        assert end <= char.start < char.end
+        end = char.end
+        taken = source[char.start : char.end]
+        assert taken in {char.text, f"\\{char.text}"} or (taken.startswith("^[") and taken.endswith("]"))
+        for inner in char.note or ():
             assert source[inner.start : inner.end] in {inner.text, f"\\{inner.text}"}
 
 
 @given(st.lists(SPAN, min_size=1, max_size=6))
-def test_whatever_a_paragraph_holds_goes_out_and_comes_back(spans):
+def test_unedited_export_of_any_paragraph_imports_without_changes(spans):
     source = markup.spans_to_source(tuple(spans)).strip()
     if not markup.strip_markup(source).strip():
         return

@@ -40,7 +40,7 @@ def import_body(body):
     return to_source(imported).removeprefix("# \n"), lost
 
 
-def test_automatic_numbers_are_those_that_word_shows():
+def test_imported_list_numbers_match_word_numbering():
     body = (
         item("One", 1)
         + item("Detail", 1, 1)
@@ -56,7 +56,7 @@ def test_tracked_changes_are_accepted_with_a_notice():
     assert import_body(body) == ("Within five days.\n", {"tracked_changes": ()})
 
 
-def test_what_cannot_be_kept_is_listed_with_its_text():
+def test_unsupported_word_content_is_reported_with_its_text():
     instruction = '<w:r><w:instrText> HYPERLINK "{}" </w:instrText></w:r>'
     links = "".join(
         field("begin") + instruction.format(url) + field("separate") + run(text) + field("end")
@@ -71,13 +71,18 @@ def test_what_cannot_be_kept_is_listed_with_its_text():
     assert import_body(body) == (
         "Firm m² [web](https://a.example) disk\n| A |  | B<br>C |\n",
         {
-            "struck_text": ("Sold",), "hidden_text": ("Secret",), "image": (), "text_box": ("Boxed",),
-            "link": ("disk (file:///c/a.docx)",), "underline": ("Firm",), "merged_cells": (),
+            "struck_text": ("Sold",),
+            "hidden_text": ("Secret",),
+            "image": (),
+            "text_box": ("Boxed",),
+            "link": ("disk (file:///c/a.docx)",),
+            "underline": ("Firm",),
+            "merged_cells": (),
         },
-    )  # fmt: skip
+    )
 
 
-def test_a_file_with_only_a_picture_says_so():
+def test_image_only_word_file_is_rejected_with_explanation():
     with pytest.raises(ValidationError) as caught:
         import_body("<w:p><w:r><w:drawing/></w:r></w:p>")
     assert "Images and drawings were removed." in [str(problem.sentence) for problem in caught.value.problems]

@@ -14,7 +14,7 @@ def losses(imported):
     return {notice.loss.value: notice.examples for notice in imported.notices}
 
 
-def test_an_english_letter_keeps_its_structure():
+def test_imported_english_letter_keeps_its_structure():
     imported = import_text(ENGLISH, markdown=True)
     assert (list(imported.texts), imported.notices) == (["en"], ())
     expected = (
@@ -35,7 +35,7 @@ def test_an_english_letter_keeps_its_structure():
     ],
     ids=["de", "ja"],
 )  # fmt: skip
-def test_the_parts_of_a_letter_are_recognized(text, language, start, end, preamble):
+def test_subject_salutation_closing_and_preamble_are_recognized(text, language, start, end, preamble):
     imported = import_text(text, markdown=True)
     assert list(imported.texts) == [language]
     assert to_source(imported).startswith(start)
@@ -55,7 +55,7 @@ def test_a_wrapped_email_keeps_only_its_real_line_breaks():
     )
 
 
-def test_text_without_letter_formulas_loses_nothing():
+def test_text_without_salutation_or_closing_is_imported_in_full():
     imported = import_text("Short first line\n\nSecond line.\n\nBerth\tFee\nNorth\t12")
     assert to_source(imported) == "# \nShort first line\nSecond line.\n| Berth | Fee |\n| North | 12 |\n"
 
@@ -103,13 +103,13 @@ DOCS_HTML = """<meta charset="utf-8"><b style="font-weight:normal;" id="docs-int
     ],
     ids=["Word", "Google Docs", "hostile"],
 )  # fmt: skip
-def test_pasted_html_is_reduced_to_the_model(html, expected, lost):
+def test_pasted_html_is_converted_to_supported_markup(html, expected, lost):
     imported = build_letter(read_html(html))
     assert to_source(imported).partition("\n")[2] == expected
     assert list(losses(imported)) == lost
 
 
-def test_html_that_the_parser_would_cut_short_is_refused():
+def test_too_deeply_nested_html_is_rejected():
     with pytest.raises(ValidationError, match="formatting is too complex"):
         read_html("<div>" * 3_000 + "The end.")
 
@@ -117,7 +117,7 @@ def test_html_that_the_parser_would_cut_short_is_refused():
 @pytest.mark.parametrize(
     ("text", "encoding"), [(JAPANESE, "cp932"), (GERMAN, "cp1252"), (GERMAN, "utf-16"), (JAPANESE, "utf-8-sig")], ids=lambda value: value[:9]
 )  # fmt: skip
-def test_text_files_are_read_as_windows_saves_them(text, encoding):
+def test_text_file_in_windows_encoding_is_imported(text, encoding):
     assert import_file(text.replace("\n", "\r\n").encode(encoding), "letter.md") == import_text(
         text, markdown=True
     )
@@ -137,7 +137,7 @@ def test_text_files_are_read_as_windows_saves_them(text, encoding):
     ],
     ids=lambda value: str(value)[:16],
 )
-def test_a_bad_file_is_refused_with_its_cause(data, name, cause):
+def test_unimportable_file_is_rejected_with_cause(data, name, cause):
     with pytest.raises(ValidationError, match=cause):
         import_file(data, name)
 
@@ -153,11 +153,11 @@ def test_a_bad_file_is_refused_with_its_cause(data, name, cause):
         ("We write for 髙橋映像株式会社 and the other members of the association.", "en"),
     ],
 )
-def test_the_language_is_detected(text, language):
+def test_language_of_imported_text_is_detected(text, language):
     assert detect_language(text) == language
 
 
-def test_ordinary_sentences_are_no_formulas():
+def test_ordinary_sentence_is_not_taken_for_salutation_or_closing():
     assert is_salutation("Dear Mr. Mori and Dr. Okafor:")
     assert not is_salutation("Dear prices are hurting printers. We ask you to act.")
     assert not is_salutation("Minister Mori announced the fees in November")

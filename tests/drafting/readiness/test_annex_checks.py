@@ -35,7 +35,7 @@ def check(text, **changes):
         ("本書の別紙Aをご覧ください。", OWN, "no such annex"),
     ],
 )
-def test_wrong_reference_is_reported(text, changes, expected):
+def test_wrong_annex_reference_is_reported(text, changes, expected):
     (message,) = check(text, **changes)
     assert expected in message
 
@@ -53,5 +53,5 @@ def test_wrong_reference_is_reported(text, changes, expected):
         ("貴社規約の別紙Cをご覧ください。", {}),
     ],
 )
-def test_correct_and_foreign_references_pass(text, changes):
+def test_correct_and_third_party_annex_references_pass(text, changes):
     assert check(text, **changes) == []

@@ -1,4 +1,4 @@
-"""The readiness check of a letter's text: from a letter that passes, one thing is broken, and just that is named."""
+"""Readiness checks: each case breaks one thing in a passing letter and expects only that to be reported."""
 
 from dataclasses import replace
 from datetime import date
@@ -29,7 +29,7 @@ MEMBER = {"en": "Aozora Animation Inc.", "ja": "青空アニメーション株�
 EXAMPLE = ROOT / "portal" / "rehearsal" / "example" / "brief.toml"
 
 
-def given():
+def build_valid_input():
     coalition = Coalition(flagships=(Flagship(MEMBER["ja"], ("星空ニュース劇場",)),))
     brief = replace(brief_from_toml(EXAMPLE.read_bytes()), coalition=coalition)
     draft = compose_draft(brief, NAMES, on=TODAY)
@@ -38,8 +38,8 @@ def given():
         brief=brief,
         association=NAMES,
         origins=draft.origins,
-        clauses={one.id: one for one in load_builtin_clauses()},
-        exhibits=frozenset(one.number for one in brief.exhibits),
+        clauses={item.id: item for item in load_builtin_clauses()},
+        exhibits=frozenset(item.number for item in brief.exhibits),
         members=(MEMBER,),
         country="US",
         today=TODAY,
@@ -47,63 +47,65 @@ def given():
     )
 
 
-GOOD = given()
+GOOD = build_valid_input()
 
 
-def changed(change, *languages):
-    """The letter with each block replaced by what *change* makes of section id and block; None: it goes."""
+def map_blocks(change, *languages):
+    """Return the input with each block replaced by ``change(section_id, block)``, or removed if None."""
     document = GOOD.document
     sections = {}
     for language in document.languages:
         sections[language] = document.sections[language]
         if language in (languages or document.languages):
             new = (
-                replace(one, blocks=tuple(b for b in (change(one.id, b) for b in one.blocks) if b))
-                for one in document.sections[language]
+                replace(
+                    section, blocks=tuple(b for b in (change(section.id, b) for b in section.blocks) if b)
+                )
+                for section in document.sections[language]
             )
-            sections[language] = tuple(one for one in new if one.blocks)
+            sections[language] = tuple(section for section in new if section.blocks)
     return replace(GOOD, document=replace(document, sections=sections))
 
 
 def without(section, *blocks):
-    return changed(lambda s, b: None if s == section and (not blocks or b.id in blocks) else b)
+    return map_blocks(lambda s, b: None if s == section and (not blocks or b.id in blocks) else b)
 
 
-def words(old, new, *languages):
-    """Other words, which have to be there."""
+def with_text_replaced(old, new, *languages):
+    """Return the input with *old*, which must occur, replaced by *new*."""
     before = GOOD.document
-    result = changed(lambda _, b: replace(b, text=b.text.replace(old, new)), *languages)
+    result = map_blocks(lambda _, b: replace(b, text=b.text.replace(old, new)), *languages)
     assert result.document != before, old
     return result
 
 
-def added(section, english, japanese):
-    """One passage more, at the end of a section."""
+def with_paragraph(section, english, japanese):
+    """Return the input with a paragraph appended to *section*."""
     document = GOOD.document
     sections = {}
     for language, text in (("en", english), ("ja", japanese)):
         block = Block("new", BlockKind.paragraph, text)
         sections[language] = tuple(
-            replace(one, blocks=(*one.blocks, block)) if one.id == section else one
-            for one in document.sections[language]
+            replace(part, blocks=(*part.blocks, block)) if part.id == section else part
+            for part in document.sections[language]
         )
     return replace(GOOD, document=replace(document, sections=sections))
 
 
-def demand(english, japanese):
+def with_first_demand(english, japanese):
     """Replace the first demand, so that the letter does not have too many."""
     texts = {False: japanese, True: english}
-    return changed(lambda _, b: replace(b, text=texts[b.text[0].isascii()]) if b.number == 1 else b)
+    return map_blocks(lambda _, b: replace(b, text=texts[b.text[0].isascii()]) if b.number == 1 else b)
 
 
-def due(day):
-    return changed(lambda _, b: replace(b, deadline=day) if b.deadline else b)
+def with_deadline(day):
+    return map_blocks(lambda _, b: replace(b, deadline=day) if b.deadline else b)
 
 
-def plain_facts():
-    """The same facts, all of them believed and none shown."""
+def with_unsupported_facts():
+    """Return the input with each fact that cites an exhibit replaced by a statement of belief."""
 
-    def one(section, block):
+    def replace_fact(section, block):
         if section != "facts" or ("xhibit" not in block.text and "証拠" not in block.text):
             return block
         text = {True: "We believe that it is so.", False: "そのように考えております。"}[
@@ -111,13 +113,13 @@ def plain_facts():
         ]
         return replace(block, text=text)
 
-    return changed(one)
+    return map_blocks(replace_fact)
 
 
-def unverified(purpose):
+def with_unverified_clause(clause_id):
     clauses = {
-        key: replace(one, verified_on=None, model_drafted=False) if one.id == purpose else one
-        for key, one in GOOD.clauses.items()
+        key: replace(clause, verified_on=None, model_drafted=False) if clause.id == clause_id else clause
+        for key, clause in GOOD.clauses.items()
     }
     return replace(GOOD, clauses=clauses)
 
@@ -127,60 +129,60 @@ def brief(**change):
 
 
 BROKEN = {
-    "nobody writes": (changed(lambda s, b: None if s in {"text", "standing"} else b), {"sender", "categories"}),
-    "no name": (words("Fictional Content Association", "This association", "en"), {"sender"}),
-    "no name, Japanese": (words("一般社団法人架空コンテンツ協会", "弊協会", "ja"), {"sender"}),
-    "no fields": (words("animation, film, publishing, music and games", "many fields", "en"), {"categories"}),
+    "no sender": (map_blocks(lambda s, b: None if s in {"text", "standing"} else b), {"sender", "categories"}),
+    "no name": (with_text_replaced("Fictional Content Association", "This association", "en"), {"sender"}),
+    "no name, Japanese": (with_text_replaced("一般社団法人架空コンテンツ協会", "弊協会", "ja"), {"sender"}),
+    "no member categories": (with_text_replaced("animation, film, publishing, music and games", "many fields", "en"), {"categories"}),
     "no product": (without("facts", "p1"), {"product"}),
-    "no date of the release": (words("2026年9月30日、", "", "ja"), {"product", "numbers"}),
-    "no example": (plain_facts(), {"example"}),
+    "no date of the release": (with_text_replaced("2026年9月30日、", "", "ja"), {"product", "numbers"}),
+    "no example": (with_unsupported_facts(), {"example"}),
     "no law": (without("law"), {"law"}),
     "no frame": (without("frame"), {"frame"}),
     "another frame": (brief(frames=("opt-out", "style")), {"frame"}),
     "no demands": (without("demands"), {"demands"}),
     "no talks": (without("talks"), {"talks"}),
-    "a demand and so on": (demand("Stop the training, the copying, etc.", "学習、複製などを中止すること。"), {"concrete"}),
-    "appropriate measures": (demand("Take appropriate measures against this.", "適切な措置を講ずること。"), {"concrete"}),
-    "a demand in one language": (changed(lambda s, b: None if b.number == 6 else b, "ja"), {"languages"}),
-    "no verb": (demand("Full transparency about everything.", "完全な透明性。"), {"concrete"}),
-    "a fact without exhibit": (added("facts", "The Company copied a series.", "貴社はあるシリーズを複製されました。"), {"facts"}),
-    "an exhibit that is not there": (words("Exhibit 4", "Exhibit 3", "en"), {"numbers"}),
-    "an exhibit fewer": (replace(GOOD, exhibits=frozenset({1, 2, 3})), {"exhibits"}),
-    "braces": (words("a trade association", "{kind}", "en"), {"slots"}),
-    "to be done": (added("talks", "Please call TBD.", "●●までご連絡ください。"), {"slots"}),
-    "not translated": (changed(lambda s, b: replace(b, text="We are ready to talk at any time.") if s == "talks" else b, "ja"), {"languages", "talks"}),
-    "a paragraph less": (changed(lambda s, b: None if (s, b.id) == ("law", "p5") else b, "ja"), {"numbers"}),
-    "another date": (words("2 October 2026", "3 October 2026", "en"), {"numbers"}),
-    "another date, Japanese": (words("2026年10月2日", "令和8年10月3日", "ja"), {"numbers"}),
-    "the same date in kanji": (words("2026年10月2日", "令和八年十月二日", "ja"), set()),
-    "another article": (words("第23条", "第24条", "ja"), {"numbers"}),
-    "another amount": (added("talks", "An expert costs 5 million yen.", "専門家の費用は50万円です。"), {"numbers"}),
-    "an unverified clause": (unverified("jp-reproduction"), {"clauses"}),
-    "no hedge": (words(" unless an exception applies", "", "en"), {"hedges"}),
-    "no hedge, Japanese": (words("権利制限規定が適用される場合を除き、", "", "ja"), {"hedges"}),
-    "due before it is sent": (due(date(2026, 11, 21)), {"deadlines"}),
-    "due before the vote ends": (due(date(2026, 12, 4)), {"deadlines"}),
-    "due on a Sunday": (due(date(2026, 12, 20)), {"deadlines"}),
-    "due on Christmas": (due(date(2026, 12, 25)), {"deadlines"}),
-    "without prejudice": (added("rights", "This letter is written without prejudice.", "本書は和解協議用の書面です。"), {"admits"}),
-    "an admission": (added("rights", "The Members accept that training was lawful.", "会員は、学習が適法であったことを認めます。"), {"admits"}),
-    "a waiver": (added("rights", "The Members waive all claims for the past.", "会員は、過去の請求を放棄いたします。"), {"admits"}),
-    "an annex that is not attached": (added("rights", "See Annex D.", "別紙Dをご覧ください。"), {"annexes"}),
+    "open-ended demand": (with_first_demand("Stop the training, the copying, etc.", "学習、複製などを中止すること。"), {"concrete"}),
+    "appropriate measures": (with_first_demand("Take appropriate measures against this.", "適切な措置を講ずること。"), {"concrete"}),
+    "a demand in one language": (map_blocks(lambda s, b: None if b.number == 6 else b, "ja"), {"languages"}),
+    "no verb": (with_first_demand("Full transparency about everything.", "完全な透明性。"), {"concrete"}),
+    "a fact without exhibit": (with_paragraph("facts", "The Company copied a series.", "貴社はあるシリーズを複製されました。"), {"facts"}),
+    "different exhibit number": (with_text_replaced("Exhibit 4", "Exhibit 3", "en"), {"numbers"}),
+    "missing exhibit": (replace(GOOD, exhibits=frozenset({1, 2, 3})), {"exhibits"}),
+    "braces": (with_text_replaced("a trade association", "{kind}", "en"), {"slots"}),
+    "TBD placeholder": (with_paragraph("talks", "Please call TBD.", "●●までご連絡ください。"), {"slots"}),
+    "not translated": (map_blocks(lambda s, b: replace(b, text="We are ready to talk at any time.") if s == "talks" else b, "ja"), {"languages", "talks"}),
+    "paragraph missing in Japanese": (map_blocks(lambda s, b: None if (s, b.id) == ("law", "p5") else b, "ja"), {"numbers"}),
+    "another date": (with_text_replaced("2 October 2026", "3 October 2026", "en"), {"numbers"}),
+    "another date, Japanese": (with_text_replaced("2026年10月2日", "令和8年10月3日", "ja"), {"numbers"}),
+    "the same date in kanji": (with_text_replaced("2026年10月2日", "令和八年十月二日", "ja"), set()),
+    "another article": (with_text_replaced("第23条", "第24条", "ja"), {"numbers"}),
+    "another amount": (with_paragraph("talks", "An expert costs 5 million yen.", "専門家の費用は50万円です。"), {"numbers"}),
+    "an unverified clause": (with_unverified_clause("jp-reproduction"), {"clauses"}),
+    "no hedge": (with_text_replaced(" unless an exception applies", "", "en"), {"hedges"}),
+    "no hedge, Japanese": (with_text_replaced("権利制限規定が適用される場合を除き、", "", "ja"), {"hedges"}),
+    "due before it is sent": (with_deadline(date(2026, 11, 21)), {"deadlines"}),
+    "due before the vote ends": (with_deadline(date(2026, 12, 4)), {"deadlines"}),
+    "due on a Sunday": (with_deadline(date(2026, 12, 20)), {"deadlines"}),
+    "due on Christmas": (with_deadline(date(2026, 12, 25)), {"deadlines"}),
+    "without prejudice": (with_paragraph("rights", "This letter is written without prejudice.", "本書は和解協議用の書面です。"), {"admits"}),
+    "an admission": (with_paragraph("rights", "The Members accept that training was lawful.", "会員は、学習が適法であったことを認めます。"), {"admits"}),
+    "a waiver": (with_paragraph("rights", "The Members waive all claims for the past.", "会員は、過去の請求を放棄いたします。"), {"admits"}),
+    "an annex that is not attached": (with_paragraph("rights", "See Annex D.", "別紙Dをご覧ください。"), {"annexes"}),
     "a flagship that left": (replace(GOOD, members=()), {"flagships"}),
     "no flagship": (brief(coalition=Coalition()), {"flagships"}),
-    "a boycott": (added("talks", "Until then none of the Members will license.", "それまで会員は一致して許諾を拒否します。"), {"competition"}),
+    "a boycott": (with_paragraph("talks", "Until then none of the Members will license.", "それまで会員は一致して許諾を拒否します。"), {"competition"}),
 }  # fmt: skip
 
 
-def test_the_example_passes():
+def test_example_letter_passes_every_readiness_check():
     items = run_readiness_checks(GOOD)
-    assert [one.code for one in items if one.standing is not Severity.good] == []
-    assert [one.code for one in items] == [code for code, _, _ in CHECKS]
+    assert [item.code for item in items if item.standing is not Severity.good] == []
+    assert [item.code for item in items] == [code for code, _, _ in CHECKS]
     assert allows_opening(items)
 
 
 @pytest.mark.parametrize("jurisdiction", EXAMPLE_BRIEFS)
-def test_every_example_passes(jurisdiction):
+def test_example_of_each_jurisdiction_passes_readiness_checks(jurisdiction):
     brief = load_example_brief(jurisdiction)
     draft = compose_draft(brief, NAMES, on=TODAY)
     letter = replace(
@@ -188,62 +190,74 @@ def test_every_example_passes(jurisdiction):
         document=draft.document,
         brief=brief,
         origins=draft.origins,
-        exhibits=frozenset(one.number for one in brief.exhibits),
-        members=tuple(one["names"] for one in load_example_association()["member"]),
+        exhibits=frozenset(item.number for item in brief.exhibits),
+        members=tuple(item["names"] for item in load_example_association()["member"]),
         country=detect_country(brief.addressee.address),
     )
     assert letter.country == {"jp": "US", "uk": "GB", "us": "US", "eu": "DE"}[jurisdiction]
-    wrong = {one.code for one in run_readiness_checks(letter) if one.standing is not Severity.good}
-    assert wrong <= ({"flagships"} if not brief.coalition.flagships else set())
+    failed = {item.code for item in run_readiness_checks(letter) if item.standing is not Severity.good}
+    assert failed <= ({"flagships"} if not brief.coalition.flagships else set())
 
 
 @pytest.mark.parametrize("name", BROKEN)
-def test_what_is_broken_is_named_and_nothing_else(name):
+def test_defect_is_reported_by_expected_readiness_checks_only(name):
     letter, codes = BROKEN[name]
-    items = [one for one in run_readiness_checks(letter) if one.standing is not Severity.good]
-    assert {one.code for one in items} == codes, [
-        (one.code, str(one.where), str(one.sentence)) for one in items
+    items = [item for item in run_readiness_checks(letter) if item.standing is not Severity.good]
+    assert {item.code for item in items} == codes, [
+        (item.code, str(item.where), str(item.sentence)) for item in items
     ]
     assert allows_opening(items)
-    assert all(one.fix for one in items)
+    assert all(item.fix for item in items)
 
 
-def test_the_table_breaks_everything():
+def test_every_readiness_check_has_failing_case():
     assert {code for _, codes in BROKEN.values() for code in codes} == {code for code, _, _ in CHECKS}
 
 
-def test_the_passage_is_named():
-    (item,) = (one for one in run_readiness_checks(words("第23条", "第24条", "ja")) if one.language == "ja")
+def test_readiness_result_names_the_passage():
+    (item,) = (
+        result
+        for result in run_readiness_checks(with_text_replaced("第23条", "第24条", "ja"))
+        if result.language == "ja"
+    )
     assert (str(item.where), item.language) == ("“法的見解”, paragraph 5", "ja")
 
 
-def test_what_counsel_cleared_is_clear():
-    letter = added("talks", "A joint refusal is not meant.", "共同の取引拒絶を意味するものではありません。")
-    texts = {one.text for some in letter.document.sections.values() for s in some for one in s.blocks}
+def test_competition_check_severity_follows_counsel_decision():
+    letter = with_paragraph(
+        "talks", "A joint refusal is not meant.", "共同の取引拒絶を意味するものではありません。"
+    )
+    texts = {
+        item.text for sections in letter.document.sections.values() for s in sections for item in s.blocks
+    }
 
-    def weigh(**holds):
+    def get_severities(**holds):
         return {
-            one.standing
-            for one in run_readiness_checks(replace(letter, **holds))
-            if one.code == "competition"
+            item.standing
+            for item in run_readiness_checks(replace(letter, **holds))
+            if item.code == "competition"
         }
 
-    assert weigh() == {Severity.mind}
-    assert weigh(asked=frozenset(texts)) == weigh(refused=dict.fromkeys(texts, "No.")) == {Severity.stop}
-    assert weigh(cleared=frozenset(texts)) == {Severity.good}
+    assert get_severities() == {Severity.mind}
+    assert (
+        get_severities(asked=frozenset(texts))
+        == get_severities(refused=dict.fromkeys(texts, "No."))
+        == {Severity.stop}
+    )
+    assert get_severities(cleared=frozenset(texts)) == {Severity.good}
 
 
 def test_a_letter_on_another_subject_gets_only_the_general_checks():
     items = run_readiness_checks(replace(without("demands"), brief=None))
-    assert {one.code for one in items} == GENERAL_CHECKS
-    assert {one.standing for one in items} == {Severity.good}
+    assert {item.code for item in items} == GENERAL_CHECKS
+    assert {item.standing for item in items} == {Severity.good}
 
 
-def test_an_unknown_country_has_its_weekend():
+def test_weekend_deadline_is_flagged_for_unknown_country():
     assert allows_opening(run_readiness_checks(replace(GOOD, country="")))
     (item,) = (
-        one
-        for one in run_readiness_checks(replace(due(date(2026, 12, 20)), country=""))
-        if one.code == "deadlines"
+        result
+        for result in run_readiness_checks(replace(with_deadline(date(2026, 12, 20)), country=""))
+        if result.code == "deadlines"
     )
     assert item.standing is Severity.mind

@@ -1,4 +1,4 @@
-"""A passage is found again when others come and go, when it moves, and when it is reworded."""
+"""Matching passages across revisions despite insertions, deletions, moves and rewording."""
 
 import cProfile
 import random
@@ -20,19 +20,23 @@ TEXTS = {
 }
 
 
-def sections(**given_):
+def sections(**texts_by_section):
     return tuple(
-        Section(one, one, tuple(Block(f"p{n}", BlockKind.paragraph, text) for n, text in enumerate(texts, 1)))
-        for one, texts in given_.items()
+        Section(
+            section_id,
+            section_id,
+            tuple(Block(f"p{n}", BlockKind.paragraph, text) for n, text in enumerate(texts, 1)),
+        )
+        for section_id, texts in texts_by_section.items()
     )
 
 
-def document(**given_):
-    made = sections(**given_)
-    return Document(("en", "ja"), "en", {"en": "S", "ja": "S"}, {"en": made, "ja": made})
+def document(**texts_by_section):
+    built = sections(**texts_by_section)
+    return Document(("en", "ja"), "en", {"en": "S", "ja": "S"}, {"en": built, "ja": built})
 
 
-def test_a_paragraph_before_it_moves_no_comment():
+def test_passages_are_matched_after_insertion_before_them():
     old, new = (
         sections(facts=[TEXTS["stop"], TEXTS["tell"]]),
         sections(facts=["Now.", TEXTS["stop"], TEXTS["tell"]]),
@@ -40,7 +44,7 @@ def test_a_paragraph_before_it_moves_no_comment():
     assert match_blocks(old, new) == {("facts", "p2"): ("facts", "p1"), ("facts", "p3"): ("facts", "p2")}
 
 
-def test_reworded_moved_and_gone():
+def test_passage_is_tracked_through_reword_move_and_removal():
     first = sections(facts=[TEXTS["stop"], TEXTS["tell"]], law=[TEXTS["law"], TEXTS["opt"]])
     second = sections(
         facts=[TEXTS["tell"].replace("tells", "informs")], law=[TEXTS["opt"], TEXTS["law"], TEXTS["stop"]]
@@ -55,7 +59,7 @@ def test_reworded_moved_and_gone():
     assert track_passage(("law", ""), [first, sections(facts=["A"])]) is None
 
 
-def test_ids_stay_and_are_never_used_again():
+def test_block_ids_are_preserved_and_never_reused():
     first = document(facts=[TEXTS["stop"], TEXTS["tell"]])
     second = preserve_block_ids(first, document(facts=[TEXTS["filter"], TEXTS["tell"]]))
     assert [block.id for block in second.sections["ja"][0].blocks] == ["p3", "p2"]
@@ -68,8 +72,8 @@ def test_ids_stay_and_are_never_used_again():
     st.lists(st.lists(st.sampled_from(list(TEXTS.values())), max_size=4), min_size=1, max_size=3),
     st.lists(st.lists(st.sampled_from(list(TEXTS.values())), max_size=4), min_size=1, max_size=3),
 )
-def test_the_same_text_gets_the_same_ids_again(first, second):
-    """So that its digest is the same, however the editing format counts its paragraphs."""
+def test_republishing_same_text_gives_same_ids_and_digest(first, second):
+    """The editing format's own paragraph numbering must not affect the digest."""
     names = "abc"
     older = document(**dict(zip(names, first, strict=False)))
     counted = document(**dict(zip(names, second, strict=False)))
@@ -78,22 +82,15 @@ def test_the_same_text_gets_the_same_ids_again(first, second):
 
 
 @given(st.permutations(list(TEXTS.values())), st.integers(0, 5))
-def test_however_they_are_ordered_each_is_found(order, cut):
+def test_every_passage_is_matched_after_any_reordering(order, cut):
     old = sections(a=list(TEXTS.values()))
     new = sections(a=order[:cut], b=order[cut:])
-    texts = {
-        (section.id, block.id): block.text
-        for some in (old, new)
-        for section in some
-        for block in section.blocks
-    }
-    found = match_blocks(old, new)
-    assert len(found) == len(TEXTS)
-    for here, there in found.items():
-        old_text = next(block.text for block in old[0].blocks if ("a", block.id) == there)
-        new_text = next(b.text for s in new for b in s.blocks if (s.id, b.id) == here)
+    matches = match_blocks(old, new)
+    assert len(matches) == len(TEXTS)
+    for new_location, old_location in matches.items():
+        old_text = next(block.text for block in old[0].blocks if ("a", block.id) == old_location)
+        new_text = next(b.text for s in new for b in s.blocks if (s.id, b.id) == new_location)
         assert old_text == new_text
-    assert texts
 
 
 def test_matching_compares_a_linear_number_of_pairs(monkeypatch):
@@ -110,13 +107,13 @@ def test_matching_compares_a_linear_number_of_pairs(monkeypatch):
     assert len(calls) < 2 * 12 * 1_000
 
 
-def test_a_redline_of_ten_times_the_reworded_paragraphs_takes_about_ten_times_the_calls():
-    chance = random.Random(1)
-    words = ["".join(chance.choices("abcdefgh", k=chance.randint(2, 8))) for _ in range(400)]
+def test_redline_work_grows_linearly_with_reworded_paragraphs():
+    rng = random.Random(1)
+    words = ["".join(rng.choices("abcdefgh", k=rng.randint(2, 8))) for _ in range(400)]
 
     def build(count):
         def build_blocks():
-            texts = (" ".join(chance.choices(words, k=7)) for _ in range(60))
+            texts = (" ".join(rng.choices(words, k=7)) for _ in range(60))
             return tuple(Block(f"p{n}", BlockKind.paragraph, text) for n, text in enumerate(texts))
 
         sections = tuple(Section(f"s{n}", f"H{n}", build_blocks()) for n in range(count))

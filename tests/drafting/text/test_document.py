@@ -63,7 +63,7 @@ def letter(en=EN, ja=JA):
     return parse_document(("en", "ja"), "en", {"en": en, "ja": ja})
 
 
-def test_parses_into_the_form_of_the_record():
+def test_source_is_parsed_into_record_json_format():
     document = validate_document(letter())
     assert document.as_json()["sections"]["en"][1] == {
         "id": "demands",
@@ -79,7 +79,7 @@ def test_parses_into_the_form_of_the_record():
     assert document.demands("ja")[0].deadline == date(2026, 12, 18)
 
 
-def test_the_digest_is_that_of_the_records_four_fields():
+def test_document_digest_covers_exactly_four_record_fields():
     document = letter()
     record = {**document.as_json(), "reference": "FCA-2026-0001"}
     four = {key: record[key] for key in ("languages", "prevails", "subject", "sections")}
@@ -110,7 +110,7 @@ def test_any_change_in_any_language_changes_the_digest(change):
         ("", 1, "subject"),
     ],
 )
-def test_a_source_that_cannot_be_read_says_the_line(source, line, word):
+def test_source_syntax_error_reports_line_number(source, line, word):
     with pytest.raises(ValidationError) as caught:
         parse_source(source)
     assert any(
@@ -130,28 +130,28 @@ def test_a_source_that_cannot_be_read_says_the_line(source, line, word):
         (EN.replace("{#demands}", "{#facts}"), JA, "en/facts"),
     ],
 )
-def test_what_may_not_be_published_is_named_with_its_place(en, ja, where):
-    found = find_document_errors(letter(en, ja))
-    assert where in {problem.where for problem in found}
+def test_document_validation_error_names_its_location(en, ja, where):
+    errors = find_document_errors(letter(en, ja))
+    assert where in {problem.where for problem in errors}
     with pytest.raises(ValidationError):
         validate_document(letter(en, ja))
 
 
-def test_markup_is_harmless_text():
+def test_html_in_letter_is_kept_as_plain_text():
     hostile = '<script>alert(1)</script> <img src="/etc/passwd"> &amp; {%'
     document = validate_document(letter(EN.replace("Explain.", hostile)))
     assert document.demands("en")[1].text == hostile
 
 
 @pytest.mark.parametrize("name", ["髙橋", "山﨑", "𠮷田", "é", "e\u0301", "葛\U000e0100城", "㈱", "ヴ"])
-def test_names_as_people_write_them_pass(name):
+def test_names_with_variant_or_combining_characters_are_printable(name):
     assert find_unprintable(name) is None
 
 
 @pytest.mark.parametrize(
     "text", ["a\nb", "a\tb", "\ufeffa", "a\u2028b", "a\u2066b", "\ud800", "\ue000", "a\xadb"]
 )
-def test_invisible_characters_do_not(text):
+def test_invisible_characters_are_unprintable(text):
     assert find_unprintable(text) is not None
 
 
@@ -172,21 +172,21 @@ BLOCKS = st.lists(
 
 
 @given(subject=PLAIN, sections=st.lists(st.tuples(PLAIN, BLOCKS), min_size=1, max_size=4), ja=st.booleans())
-def test_every_document_survives_the_editing_format(subject, sections, ja):
+def test_every_document_round_trips_through_editing_format(subject, sections, ja):
     number = 0
-    made = []
+    built_sections = []
     for n, (heading, blocks) in enumerate(sections):
-        out = []
+        built_blocks = []
         for m, (is_demand, text, deadline, own_id) in enumerate(blocks):
             if is_demand:
                 number += 1
-                out.append(Block(f"d{number}", BlockKind.demand, text, number, deadline))
+                built_blocks.append(Block(f"d{number}", BlockKind.demand, text, number, deadline))
             else:
-                out.append(Block(f"own-{m}" if own_id else f"q{m}", BlockKind.paragraph, text))
-        made.append(Section(f"s{n}", heading, tuple(out)))
+                built_blocks.append(Block(f"own-{m}" if own_id else f"q{m}", BlockKind.paragraph, text))
+        built_sections.append(Section(f"s{n}", heading, tuple(built_blocks)))
     language = "ja" if ja else "en"
-    document = Document((language,), language, {language: subject}, {language: tuple(made)})
-    # Most characters there are no letter can print; they are told, and kept until somebody mends them.
+    document = Document((language,), language, {language: subject}, {language: tuple(built_sections)})
+    # The fonts lack most Unicode characters. These are reported, but stay in the text.
     assert all("fonts do not support" in problem.sentence.msgid for problem in find_document_errors(document))
     assert (
         parse_document((language,), language, {language: document_to_source(document, language)}) == document
@@ -194,8 +194,8 @@ def test_every_document_survives_the_editing_format(subject, sections, ja):
     assert document_from_json(json.loads(json.dumps(document.as_json()))) == document
 
 
-def test_what_is_taken_for_printable_without_a_look_at_the_typefaces_is():
-    """Every character of the two usual sets is in each style of the letter."""
+def test_common_characters_are_covered_by_every_letter_font():
+    """``_is_common_character`` lets these characters skip the font lookup."""
     common = [
         char
         for char in map(chr, range(0x20, 0x10000))
@@ -207,6 +207,6 @@ def test_what_is_taken_for_printable_without_a_look_at_the_typefaces_is():
         assert font_fallback.find_unprintable_char(text, style) == ""
 
 
-def test_a_character_that_no_typeface_has_is_refused_before_anybody_signs():
+def test_character_missing_from_all_fonts_is_reported():
     assert "U+20000" in check_font_coverage("A clip 𠀀").render("en")
     assert check_font_coverage("𠮷田、髙橋、葛󠄀城, Ђорђе, שלום, Đặng") is None

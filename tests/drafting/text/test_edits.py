@@ -1,4 +1,4 @@
-"""A change does what it says, together with others and after the text was edited."""
+"""Applying text changes singly, in combination, and to a text that was edited since."""
 
 import pytest
 from hypothesis import given
@@ -35,19 +35,19 @@ TEXT = ParsedText(
 )
 
 
-def read(text):
+def list_blocks(text):
     return [(block.number, block.text) for section in text.sections for block in section.blocks]
 
 
 @given(ANY, ANY)
-def test_a_rewording_makes_one_text_into_the_other(old, new):
+def test_rewording_turns_old_text_into_new_text(old, new):
     text = ParsedText("S", (Section("a", "A", (Block("p1", BlockKind.paragraph, old),)),))
     change = make_rewording(("a", "p1"), old, new)
     assert get_passage_source(apply_changes(text, [change]), ("a", "p1")) == (new or None)
     assert len(change.text) <= len(new)
 
 
-def test_changes_of_every_kind_at_once():
+def test_changes_of_every_kind_can_be_applied_together():
     after = apply_changes(
         TEXT,
         [
@@ -65,7 +65,7 @@ def test_changes_of_every_kind_at_once():
         "The law",
         (),
     )
-    assert read(after) == [
+    assert list_blocks(after) == [
         (1, "Say when."),
         (None, "The Members have seen four clips."),
         (None, "A new one."),
@@ -86,12 +86,12 @@ def test_changes_of_every_kind_at_once():
         [TextChange(ChangeKind.move, P1)],
     ],
 )
-def test_what_cannot_be_done_is_refused(changes):
+def test_overlapping_or_impossible_changes_raise_conflict(changes):
     with pytest.raises(EditConflict):
         apply_changes(TEXT, changes)
 
 
-def test_a_change_is_made_in_a_text_that_was_edited_since():
+def test_change_is_rebased_onto_edited_text():
     three = make_rewording(P1, "The Members have seen three clips.", "The Members have seen four clips.")
     edited = apply_changes(
         TEXT,
@@ -101,24 +101,21 @@ def test_a_change_is_made_in_a_text_that_was_edited_since():
         ],
     )
     later = rebase_change(three, TEXT, edited)
-    assert read(apply_changes(edited, [later]))[1] == (None, "All Members have seen four clips.")
-    assert (
-        rebase_change(three, TEXT, apply_changes(TEXT, [three])) is None
-    )  # done already, or by somebody else
+    assert list_blocks(apply_changes(edited, [later]))[1] == (None, "All Members have seen four clips.")
+    assert rebase_change(three, TEXT, apply_changes(TEXT, [three])) is None  # Already applied.
     assert rebase_change(three, TEXT, apply_changes(TEXT, [TextChange(ChangeKind.remove, P1)])) is None
     move = TextChange(ChangeKind.move, P1, behind=("law", "p1"))
-    assert read(apply_changes(edited, [rebase_change(move, TEXT, edited)]))[-1] == (
+    assert list_blocks(apply_changes(edited, [rebase_change(move, TEXT, edited)]))[-1] == (
         None,
         "All Members have seen three clips.",
     )
 
 
 @given(st.lists(st.tuples(st.integers(0, 33), st.integers(0, 3), ANY), max_size=5))
-def test_rewordings_apart_are_the_same_one_by_one_or_at_once(given_):
-    """Each is made in what the ones before it left."""
+def test_disjoint_rewordings_give_same_text_together_or_in_sequence(edits):
     source = TEXT.sections[0].blocks[0].text
     changes, end = [], -1
-    for start, length, text in sorted(given_):
+    for start, length, text in sorted(edits):
         if start > end + 1 and start + length <= len(source):
             changes.append(TextChange(ChangeKind.reword, P1, start, start + length, text))
             end = start + length

@@ -1,4 +1,4 @@
-"""Emphasis and footnotes come back as they were written; nothing else is taken for a mark."""
+"""Parsing and writing emphasis and footnote markup."""
 
 import pytest
 from hypothesis import given
@@ -31,14 +31,14 @@ SIGNS = st.text(st.sampled_from("ab 、会*^[]\\1"), min_size=1, max_size=12)
         ("", []),
     ],
 )
-def test_what_a_paragraph_holds(source, pieces):
-    assert parse_spans(source) == tuple(Span(*one) for one in pieces)
+def test_source_is_parsed_into_text_emphasis_and_footnote_spans(source, pieces):
+    assert parse_spans(source) == tuple(Span(*piece) for piece in pieces)
 
 
 @given(st.lists(st.tuples(st.sampled_from(SpanKind), SIGNS), max_size=6))
-def test_pieces_are_written_and_read_back(given_):
+def test_spans_round_trip_through_source(drawn):
     pieces = []
-    for kind, signs in given_:
+    for kind, signs in drawn:
         text = signs if kind is WORDS else signs.strip()
         if not text or (pieces and pieces[-1].kind is kind is WORDS):
             continue
@@ -47,7 +47,7 @@ def test_pieces_are_written_and_read_back(given_):
 
 
 @given(SIGNS)
-def test_any_words_can_be_written(words):
+def test_escaped_text_round_trips_through_strip_markup(words):
     assert strip_markup(escape_markup(words)) == words
 
 
@@ -64,7 +64,7 @@ def test_any_words_can_be_written(words):
         "a^[] b",
     ],
 )
-def test_what_it_cannot_hold_is_refused(source):
+def test_unsupported_or_unclosed_markup_is_rejected(source):
     assert check_marks(source) is not None
 
 
@@ -80,5 +80,5 @@ def test_what_it_cannot_hold_is_refused(source):
         "会員の*強調*です",
     ],
 )
-def test_plain_words_are_not(source):
+def test_plain_text_and_supported_markup_are_accepted(source):
     assert check_marks(source) is None

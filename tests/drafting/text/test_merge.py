@@ -1,4 +1,4 @@
-"""Two edits of one text: what does not touch is put together, and nothing that anybody wrote is lost."""
+"""Three-way merge of concurrent edits, which must lose neither author's text."""
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -10,22 +10,27 @@ from portal.drafting.text.redline import rebuild_new_text, rebuild_old_text
 BASE = "# Request\n\n## Facts {#facts}\n\nOne.\n\nTwo.\n\nThree.\n\n## Demands {#demands}\n\n1. Stop.\n2. Explain.\n3. Answer.\n"
 
 
-def test_edits_of_different_passages_are_put_together():
+def test_edits_to_different_passages_merge_without_conflict():
     theirs = BASE.replace("One.", "One, by them.").replace("Three.\n", "Three.\n\nFour, by them.\n")
     yours = BASE.replace("Two.", "Two, by you.").replace("# Request", "# Formal request")
-    both = merge_texts(BASE, theirs, yours)
-    assert both.touching == ()
-    assert split_passages(both.text)[:6] == [
-        "# Formal request", "## Facts {#facts}", "One, by them.", "Two, by you.", "Three.", "Four, by them.",
-    ]  # fmt: skip
+    merged = merge_texts(BASE, theirs, yours)
+    assert merged.touching == ()
+    assert split_passages(merged.text)[:6] == [
+        "# Formal request",
+        "## Facts {#facts}",
+        "One, by them.",
+        "Two, by you.",
+        "Three.",
+        "Four, by them.",
+    ]
 
 
-def test_a_demand_that_comes_does_not_touch_those_behind_it():
+def test_inserted_demand_does_not_conflict_with_edit_of_later_demand():
     theirs = BASE.replace("2. Explain.\n3. Answer.", "2. Delete.\n3. Explain.\n4. Answer.")
     yours = BASE.replace("3. Answer.", "3. Answer in writing.")
-    both = merge_texts(BASE, theirs, yours)
-    assert both.touching == ()
-    assert split_passages(both.text)[-4:] == [
+    merged = merge_texts(BASE, theirs, yours)
+    assert merged.touching == ()
+    assert split_passages(merged.text)[-4:] == [
         "1. Stop.",
         "2. Delete.",
         "3. Explain.",
@@ -33,10 +38,10 @@ def test_a_demand_that_comes_does_not_touch_those_behind_it():
     ]
 
 
-def test_where_both_changed_the_same_passage_both_versions_stand_there():
-    both = merge_texts(BASE, BASE.replace("Two.", "Two A."), BASE.replace("Two.", "Two B."))
-    assert both.touching == (("Two A.", "Two B."),)
-    assert split_passages(both.text)[2:6] == ["One.", "Two A.", "Two B.", "Three."]
+def test_conflicting_edits_keep_both_versions():
+    merged = merge_texts(BASE, BASE.replace("Two.", "Two A."), BASE.replace("Two.", "Two B."))
+    assert merged.touching == (("Two A.", "Two B."),)
+    assert split_passages(merged.text)[2:6] == ["One.", "Two A.", "Two B.", "Three."]
     gone = merge_texts(BASE, BASE.replace("Two.\n\n", ""), BASE.replace("Two.", "Two B."))
     assert gone.touching == (("", "Two B."),)
     assert "Two B." in gone.text
@@ -50,26 +55,26 @@ def text(words):
 
 
 def unnumbered(source):
-    return {one.lstrip("0123456789. ") for one in split_passages(source)}
+    return {passage.lstrip("0123456789. ") for passage in split_passages(source)}
 
 
 @given(WORDS, WORDS, WORDS)
-def test_nothing_that_either_wrote_is_lost(base, theirs, yours):
-    both = unnumbered(merge_texts(text(base), text(theirs), text(yours)).text)
+def test_merge_keeps_all_new_text_from_both_sides(base, theirs, yours):
+    merged = unnumbered(merge_texts(text(base), text(theirs), text(yours)).text)
     old = unnumbered(text(base))
-    assert both >= (unnumbered(text(theirs)) | unnumbered(text(yours))) - old
-    assert both <= unnumbered(text(theirs)) | unnumbered(text(yours))
+    assert merged >= (unnumbered(text(theirs)) | unnumbered(text(yours))) - old
+    assert merged <= unnumbered(text(theirs)) | unnumbered(text(yours))
 
 
 @given(WORDS, WORDS)
-def test_who_alone_changed_it_is_right(base, mine):
+def test_one_sided_or_identical_edit_merges_to_that_edit(base, mine):
     assert merge_texts(text(base), text(base), text(mine)).text == text(mine)
     assert merge_texts(text(base), text(mine), text(base)).text == text(mine)
     assert merge_texts(text(base), text(mine), text(mine)).text == text(mine)
 
 
-def test_what_the_other_changed_is_shown_passage_by_passage():
+def test_changed_passages_are_listed_with_old_and_new_text():
     lines = list_changed_passages(BASE, BASE.replace("Two.", "Two more.").replace("Three.\n\n", ""))
-    assert [(rebuild_old_text(one.pieces), rebuild_new_text(one.pieces)) for one in lines] == [
+    assert [(rebuild_old_text(line.pieces), rebuild_new_text(line.pieces)) for line in lines] == [
         ("Two. Three.", "Two more.")
     ]

@@ -17,7 +17,7 @@ TEXT = "Summary.\n\n## Facts\n\nOne.\n\n- Item\n\n### Detail\n\nTwo.\n\n## Law\n
         ("## 1. Facts\n\nOne.", "en", [], ["1.1"]),
     ],
 )
-def test_numbers(text, language, headings, paragraphs):
+def test_sections_and_paragraphs_are_numbered_in_style_of_language(text, language, headings, paragraphs):
     numbering = number_text(parse_source(f"# Subject\n\n{text}").sections, language)
     assert list(numbering.headings.values()) == headings
     assert list(numbering.paragraphs.values()) == paragraphs

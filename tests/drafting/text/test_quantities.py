@@ -1,4 +1,4 @@
-"""One figure, however a language writes it."""
+"""Extracting dates, citations, amounts and periods in a form that is comparable across languages."""
 
 from datetime import date
 
@@ -13,11 +13,11 @@ from portal.drafting.text.quantities import extract_quantities
 
 
 def keys(text, language):
-    return {one.key for one in extract_quantities(text, language)}
+    return {quantity.key for quantity in extract_quantities(text, language)}
 
 
 @pytest.mark.parametrize(
-    ("english", "japanese", "found"),
+    ("english", "japanese", "expected"),
     [
         ("on 18 December 2026", "2026年12月18日", {("date", "2026-12-18")}),
         ("by December 18, 2026,", "令和8年12月18日までに", {("date", "2026-12-18")}),
@@ -45,19 +45,19 @@ def keys(text, language):
         ("one of the Members", "一つの会員", set()),
     ],
 )  # fmt: skip
-def test_the_same_in_both_languages(english, japanese, found):
-    assert keys(english, "en") == found
-    assert keys(japanese, "ja") == found
+def test_english_and_japanese_quantities_normalize_to_same_key(english, japanese, expected):
+    assert keys(english, "en") == expected
+    assert keys(japanese, "ja") == expected
 
 
 @given(st.dates(date(1990, 1, 1), date(2060, 12, 31)))
-def test_every_date(day):
-    wanted = {("date", day.isoformat())}
-    assert keys(format_letter_date(day, "en"), "en") == wanted
-    assert keys(format_letter_date(day, "ja"), "ja") == keys(format_era_date(day), "ja") == wanted
+def test_any_formatted_date_is_extracted_in_both_languages(day):
+    expected = {("date", day.isoformat())}
+    assert keys(format_letter_date(day, "en"), "en") == expected
+    assert keys(format_letter_date(day, "ja"), "ja") == keys(format_era_date(day), "ja") == expected
 
 
 @pytest.mark.parametrize("clause", load_builtin_clauses(), ids=lambda clause: clause.id)
-def test_the_clauses_say_the_same_in_both_languages(clause):
+def test_builtin_clause_has_same_quantities_in_both_languages(clause):
     english, japanese = keys(clause.text["en"], "en"), keys(clause.text["ja"], "ja")
-    assert {one for one in english ^ japanese if one[0] != "article"} == set()
+    assert {key for key in english ^ japanese if key[0] != "article"} == set()

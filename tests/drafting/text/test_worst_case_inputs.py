@@ -1,4 +1,4 @@
-"""No text that somebody can send keeps the portal busy: 100,000 characters of the worst kind."""
+"""Parsers stay fast on 100,000 characters of worst-case input."""
 
 from random import Random
 from time import process_time
@@ -27,32 +27,32 @@ WORST = {
     "spaces": ("a", " "),
     "openings of an id": ("a", " {#"),
 }
-READ = {
-    "marks": parse_spans,
-    "marks that are none": check_marks,
-    "figures in English": lambda text: extract_quantities(text, "en"),
-    "figures in Japanese": lambda text: extract_quantities(text, "ja"),
+PARSERS = {
+    "markup": parse_spans,
+    "markup check": check_marks,
+    "quantities in English": lambda text: extract_quantities(text, "en"),
+    "quantities in Japanese": lambda text: extract_quantities(text, "ja"),
     "competition law": lambda text: screen_text(text, "en"),
     "editing text": lambda text: plain_text.parse_source(f"# a\n\n## b {{#c}}\n\n{text}.\n"),
 }
 
 
-@pytest.mark.parametrize("read", READ)
+@pytest.mark.parametrize("parser", PARSERS)
 @pytest.mark.parametrize("worst", WORST)
-def test_the_worst_text_is_read_in_a_moment(worst, read):
-    first, again = WORST[worst]
-    text = (first + again * LENGTH)[:LENGTH]
-    READ[read]("")  # what is compiled once is not the text's
-    began = process_time()
-    READ[read](text)
-    assert process_time() - began < 3  # one that tries everything takes minutes
+def test_worst_case_text_is_parsed_within_time_limit(worst, parser):
+    prefix, repeated = WORST[worst]
+    text = (prefix + repeated * LENGTH)[:LENGTH]
+    PARSERS[parser]("")  # Exclude one-time compilation from the timing.
+    started = process_time()
+    PARSERS[parser](text)
+    assert process_time() - started < 3  # Catastrophic backtracking takes minutes.
 
 
 @pytest.mark.parametrize("language", FEW_WORDS)
-def test_two_long_passages_of_few_words_are_compared_in_a_moment(language):
-    some = Random(1)
-    old, new = ("".join(some.choices(FEW_WORDS[language], k=1_600)) for _ in range(2))
-    began = process_time()
+def test_long_repetitive_passages_are_diffed_within_time_limit(language):
+    rng = Random(1)
+    old, new = ("".join(rng.choices(FEW_WORDS[language], k=1_600)) for _ in range(2))
+    started = process_time()
     pieces = diff_text(old, new)
-    assert process_time() - began < 3
+    assert process_time() - started < 3
     assert (rebuild_old_text(pieces), rebuild_new_text(pieces)) == (old, new)

@@ -1,4 +1,4 @@
-"""The pages of the clause library: found by filters, written by staff, released by counsel."""
+"""Clause library pages: filtering, editing by staff and release by counsel."""
 
 import pytest
 from flask import Flask
@@ -8,75 +8,85 @@ from portal.drafting.composition.clauses import ClauseStatus
 from portal.drafting.filters import STATE_LABELS, get_first_sentence
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
-from tests.drafting.composition.test_library import somebody
+from tests.drafting.composition.test_library import create_user
 
-WRITTEN = {
-    "id": "uk-voice", "purpose": "law", "jurisdiction": "uk", "tones": ["request", "notice"], "optional": "yes",
-    "text_en": "The Members generally\r\nhold this.", "text_ja": "会員は、原則として\r\nこのように考えております。",
-    "keep_en": "generally\r\n", "citation": "An Act, section 1", "source": "The Act", "order": "60",
+CLAUSE_FORM = {
+    "id": "uk-voice",
+    "purpose": "law",
+    "jurisdiction": "uk",
+    "tones": ["request", "notice"],
+    "optional": "yes",
+    "text_en": "The Members generally\r\nhold this.",
+    "text_ja": "会員は、原則として\r\nこのように考えております。",
+    "keep_en": "generally\r\n",
+    "citation": "An Act, section 1",
+    "source": "The Act",
+    "order": "60",
     "note": "Asked for by a member.",
-}  # fmt: skip
+}
 
 
 def rows(html: str) -> list[str]:
-    return [text_of(one) for one in page(html).iter("tr")][1:]
+    return [text_of(row) for row in page(html).iter("tr")][1:]
 
 
-def test_a_clause_is_written_released_changed_and_waits_again(app: Flask) -> None:
-    staff = client_with_new_seat(app, somebody(Role.case_manager, "Fumi Example"))
-    counsel = client_with_new_seat(app, somebody(Role.counsel, "Nori Example"))
-    answer = submit(staff, "/clauses/new", **WRITTEN)
-    assert answer.status_code == 303
-    answer = staff.get("/clauses/uk-voice")
-    assert "The Members generally hold this." in answer.text
-    assert "会員は、原則としてこのように考えております。" in answer.text
-    assert "Counsel must review this wording" in answer.text
-    assert "Mark as reviewed" not in answer.text
+def test_editing_released_clause_requires_new_review(app: Flask) -> None:
+    staff = client_with_new_seat(app, create_user(Role.case_manager, "Fumi Example"))
+    counsel = client_with_new_seat(app, create_user(Role.counsel, "Nori Example"))
+    response = submit(staff, "/clauses/new", **CLAUSE_FORM)
+    assert response.status_code == 303
+    response = staff.get("/clauses/uk-voice")
+    assert "The Members generally hold this." in response.text
+    assert "会員は、原則としてこのように考えております。" in response.text
+    assert "Counsel must review this wording" in response.text
+    assert "Mark as reviewed" not in response.text
 
-    shown = counsel.get("/clauses/uk-voice").text
-    (digest,) = (one.get("value") for one in page(shown).iter("input") if one.get("name") == "shown")
+    html = counsel.get("/clauses/uk-voice").text
+    (digest,) = (
+        element.get("value") for element in page(html).iter("input") if element.get("name") == "shown"
+    )
     decision = {"do": "release", "shown": digest, "reason": ""}
     decide = {"on": "/clauses/uk-voice"}
     assert submit(counsel, "/clauses/uk-voice/decision", **decide, **decision).status_code == 422
     decision["reason"] = "Read in the official text."
     assert submit(counsel, "/clauses/uk-voice/decision", **decide, **decision).status_code == 303
-    answer = counsel.get("/clauses/uk-voice")
-    assert "Nori Example" in answer.text
-    assert "Counsel must review this wording" not in answer.text
+    response = counsel.get("/clauses/uk-voice")
+    assert "Nori Example" in response.text
+    assert "Counsel must review this wording" not in response.text
 
-    changed = {name: value for name, value in WRITTEN.items() if name != "id"}
+    changed = {name: value for name, value in CLAUSE_FORM.items() if name != "id"}
     changed |= {"text_en": "The Members generally hold that.", "after": "1"}
     assert submit(staff, "/clauses/uk-voice/edit", **changed).status_code == 303
-    answer = staff.get("/clauses/uk-voice")
-    assert "Counsel must review this wording" in answer.text
-    marked = [text_of(one) for tag in ("del", "ins") for one in page(answer.text).iter(tag)]
+    response = staff.get("/clauses/uk-voice")
+    assert "Counsel must review this wording" in response.text
+    marked = [text_of(element) for tag in ("del", "ins") for element in page(response.text).iter(tag)]
     assert marked == ["this", "that"]
-    answer = submit(staff, "/clauses/uk-voice/edit", **changed)
-    assert answer.status_code == 409
-    assert "Another user" in answer.text
+    response = submit(staff, "/clauses/uk-voice/edit", **changed)
+    assert response.status_code == 409
+    assert "Another user" in response.text
 
 
-def test_the_library_is_found_by_law_purpose_state_and_words(app: Flask) -> None:
-    staff = client_with_new_seat(app, somebody(Role.auditor, "Fumi Example"))
+def test_clause_list_filters_by_jurisdiction_purpose_state_and_text(app: Flask) -> None:
+    staff = client_with_new_seat(app, create_user(Role.auditor, "Fumi Example"))
     index = staff.get("/clauses").text
     assert len(rows(index)) < 20
     assert "/clauses?purpose=law&amp;under=uk" in index
     everything = rows(staff.get("/clauses?sort=purpose").text)
     assert len(everything) > 50
     assert rows(staff.get("/clauses?state=unverified").text) == [
-        one for one in everything if "Needs legal review" in one
+        row for row in everything if "Needs legal review" in row
     ]
-    assert all("United Kingdom" in one for one in rows(staff.get("/clauses?under=uk&purpose=law").text))
+    assert all("United Kingdom" in row for row in rows(staff.get("/clauses?under=uk&purpose=law").text))
     assert len(rows(staff.get("/clauses?q=29A").text)) == 2
     assert "No clauses found." in staff.get("/clauses?q=nothingatall").text
 
 
-def test_a_clause_that_is_not_fit_keeps_what_was_typed(app: Flask) -> None:
-    staff = client_with_new_seat(app, somebody(Role.case_manager, "Fumi Example"))
-    answer = submit(staff, "/clauses/new", **WRITTEN | {"text_en": "The {members} generally."})
-    assert answer.status_code == 422
-    assert "{members}" in answer.text
-    assert "このように" in answer.text
+def test_invalid_clause_form_keeps_entered_values(app: Flask) -> None:
+    staff = client_with_new_seat(app, create_user(Role.case_manager, "Fumi Example"))
+    response = submit(staff, "/clauses/new", **CLAUSE_FORM | {"text_en": "The {members} generally."})
+    assert response.status_code == 422
+    assert "{members}" in response.text
+    assert "このように" in response.text
 
 
 @pytest.mark.parametrize(
@@ -89,34 +99,34 @@ def test_a_clause_that_is_not_fit_keeps_what_was_typed(app: Flask) -> None:
         ("Only one", "Only one"),
     ],
 )
-def test_a_clause_is_known_by_its_first_sentence(text: str, first: str) -> None:
+def test_first_sentence_of_clause_is_extracted_without_markup(text: str, first: str) -> None:
     assert get_first_sentence(text) == first
 
 
-def test_a_version_begins_from_the_newest(app: Flask) -> None:
-    staff = client_with_new_seat(app, somebody(Role.case_manager, "Fumi Example"))
+def test_clause_edit_form_is_prefilled_with_latest_version(app: Flask) -> None:
+    staff = client_with_new_seat(app, create_user(Role.case_manager, "Fumi Example"))
     root = page(staff.get("/clauses/uk-territory/edit").text)
-    texts = {one.get("name"): "".join(one.itertext()).strip() for one in root.iter("textarea")}
+    texts = {textarea.get("name"): "".join(textarea.itertext()).strip() for textarea in root.iter("textarea")}
     assert texts["text_en"].startswith("The 1988 Act applies")
     assert "reserve their position" in texts["keep_en"].splitlines()
     assert staff.get("/clauses/no-such").status_code == 404
 
 
-def test_only_counsels_review_is_shown_in_green(app: Flask) -> None:
-    counsel = client_with_new_seat(app, somebody(Role.counsel, "Nori Example"))
+def test_only_counsel_review_gives_clause_reviewed_status(app: Flask) -> None:
+    counsel = client_with_new_seat(app, create_user(Role.counsel, "Nori Example"))
     listed = counsel.get("/clauses?sort=purpose").text
     assert "drafted by AI and supplied without legal review" in listed
     assert not any("Reviewed by counsel" in row for row in rows(listed))
     assert [state for state, (_, tone) in STATE_LABELS.items() if tone == "good"] == [ClauseStatus.released]
 
-    shown = counsel.get("/clauses/us-output").text
-    assert "Drafted by AI. Citation checked by AI on 26 Dec 2026. Not reviewed by a lawyer." in shown
-    (digest,) = (field.get("value") for field in page(shown).iter("input") if field.get("name") == "shown")
+    html = counsel.get("/clauses/us-output").text
+    assert "Drafted by AI. Citation checked by AI on 26 Dec 2026. Not reviewed by a lawyer." in html
+    (digest,) = (field.get("value") for field in page(html).iter("input") if field.get("name") == "shown")
     assert "<em>Campbell v. Acuff-Rose Music, Inc.</em>" in counsel.get("/clauses/us-frame-fair-use").text
     fields = {"on": "/clauses/us-output", "shown": digest, "reason": "Read against Title 17."}
     submit(counsel, "/clauses/us-output/decision", do="release", **fields)
-    shown = counsel.get("/clauses/us-output").text
-    assert "Drafted by AI. Reviewed by the association’s counsel on" in shown
-    assert "Not reviewed by a lawyer" not in shown
+    html = counsel.get("/clauses/us-output").text
+    assert "Drafted by AI. Reviewed by the association’s counsel on" in html
+    assert "Not reviewed by a lawyer" not in html
     submit(counsel, "/clauses/us-output/decision", do="withdraw", **fields)
     assert "Not reviewed by a lawyer" in counsel.get("/clauses/us-output").text

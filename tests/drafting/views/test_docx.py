@@ -1,4 +1,4 @@
-"""From a revision to Word and back, through the pages."""
+"""Exporting a revision to Word and importing the edited file through the web pages."""
 
 import io
 import re
@@ -24,100 +24,103 @@ from tests.signoffs.stage import DUE, LATER, SignoffScenario, build_scenario
 
 
 @pytest.fixture
-def stage(app: Flask) -> SignoffScenario:
+def scenario(app: Flask) -> SignoffScenario:
     return build_scenario(2)
 
 
 @pytest.fixture
-def revision(stage):
-    return db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).latest
+def revision(scenario):
+    return db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).latest
 
 
-def edited(client, revision):
-    """The revision as its reader gets it, with two changes and a comment."""
-    answer = client.get(f"/revisions/{revision.id}.docx")
-    assert answer.status_code == 200
-    assert answer.headers["Content-Disposition"].startswith("attachment")
-    word = WordSimulator(answer.data)
+def download_and_edit(client, revision):
+    """Download the revision as a Word file, and make tracked changes and a comment in it."""
+    response = client.get(f"/revisions/{revision.id}.docx")
+    assert response.status_code == 200
+    assert response.headers["Content-Disposition"].startswith("attachment")
+    word = WordSimulator(response.data)
     word.replace("promptly", "within ten days")
-    word.replace("速やか", "10日以内に") if any("速やか" in one for one in word.texts()) else None
+    if any("速やか" in text for text in word.texts()):
+        word.replace("速やか", "10日以内に")
     word.remark("This letter concerns", "Is this so for every work?")
     return word
 
 
-def give(client, revision, data, name="Letter <b>.docx"):
+def upload(client, revision, data, name="Letter <b>.docx"):
     return submit(client, f"/revisions/{revision.id}/word", file=(io.BytesIO(data), name))
 
 
-def said(act, revision):
-    found = {"revision_id": revision.id}
-    return db.read(proposals.list_proposals, act, **found), db.read(comments.list_threads, act, **found)
+def list_contributions(act, revision):
+    arguments = {"revision_id": revision.id}
+    return db.read(proposals.list_proposals, act, **arguments), db.read(
+        comments.list_threads, act, **arguments
+    )
 
 
-def test_a_member_takes_a_revision_to_word_and_brings_its_wishes_back(app, stage, revision):
-    me, other = (stage.signatories[one] for one in stage.member_ids)
-    client = client_of(app, me)
-    answer = give(client, revision, edited(client, revision).save())
-    assert answer.status_code == 303
-    for _ in range(2):  # it survives that the page is loaded again
-        preview = client.get(answer.location)
-        told = text_of(page(preview.text))
-        assert "within ten days" in told
-        assert "Is this so for every work?" in told
-        assert said(me, revision) == ((), ())
-    (file,) = parse_qs(urlsplit(answer.location).query)["file"]
-    taken = {"file": file, "name": "Letter.docx", "audience": "staff", "take": ["change-0", "comment-0"]}
-    done = submit(client, f"/revisions/{revision.id}/word/take", on=answer.location, **taken, do="take")
-    assert done.status_code == 303
-    proposals, threads = said(me, revision)
-    assert [(one.change.text, one.source) for one in proposals] == [("within ten days", "Letter.docx")]
-    assert [one.comments[0].text for one in threads] == ["Is this so for every work?"]
-    assert said(other, revision) == ((), ()), "the participants are competitors"
-    assert "no longer available" in client.get(answer.location).text, "it is kept no longer than needed"
+def test_member_word_edits_become_private_proposals_and_comments(app, scenario, revision):
+    author, other = (scenario.signatories[item] for item in scenario.member_ids)
+    client = client_of(app, author)
+    response = upload(client, revision, download_and_edit(client, revision).save())
+    assert response.status_code == 303
+    for _ in range(2):  # The preview survives a reload.
+        preview = client.get(response.location)
+        preview_text = text_of(page(preview.text))
+        assert "within ten days" in preview_text
+        assert "Is this so for every work?" in preview_text
+        assert list_contributions(author, revision) == ((), ())
+    (file,) = parse_qs(urlsplit(response.location).query)["file"]
+    form = {"file": file, "name": "Letter.docx", "audience": "staff", "take": ["change-0", "comment-0"]}
+    confirmed = submit(client, f"/revisions/{revision.id}/word/take", on=response.location, **form, do="take")
+    assert confirmed.status_code == 303
+    proposals, threads = list_contributions(author, revision)
+    assert [(item.change.text, item.source) for item in proposals] == [("within ten days", "Letter.docx")]
+    assert [item.comments[0].text for item in threads] == ["Is this so for every work?"]
+    assert list_contributions(other, revision) == ((), ()), "the participants are competitors"
+    assert "no longer available" in client.get(response.location).text, "the upload must be deleted"
 
 
-def test_another_member_cannot_look_into_a_file(app, stage, revision):
-    me, other = (client_of(app, stage.signatories[one]) for one in stage.member_ids)
-    address = give(me, revision, edited(me, revision).save()).location
-    assert "within ten days" in me.get(address).text
-    assert "within ten days" not in other.get(address).text
+def test_uploaded_word_file_preview_is_hidden_from_other_members(app, scenario, revision):
+    uploader, other = (client_of(app, scenario.signatories[member_id]) for member_id in scenario.member_ids)
+    url = upload(uploader, revision, download_and_edit(uploader, revision).save()).location
+    assert "within ten days" in uploader.get(url).text
+    assert "within ten days" not in other.get(url).text
 
 
-def test_a_file_is_read_against_the_revision_it_was_written_from(app, stage, revision):
-    staff = client_of(app, stage.staff)
-    data = edited(staff, revision).save()
-    later = stage.publish("Deadline moved.", lambda code, text: text.replace(DUE, LATER))
-    answer = give(staff, later, data)
-    assert f"/revisions/{revision.id}/word" in answer.location
-    assert "within ten days" in staff.get(answer.location).text
+def test_word_file_is_compared_with_revision_it_was_exported_from(app, scenario, revision):
+    staff = client_of(app, scenario.staff)
+    data = download_and_edit(staff, revision).save()
+    later = scenario.publish("Deadline moved.", lambda code, text: text.replace(DUE, LATER))
+    response = upload(staff, later, data)
+    assert f"/revisions/{revision.id}/word" in response.location
+    assert "within ten days" in staff.get(response.location).text
 
 
-def test_a_file_that_cannot_be_read_is_refused_with_the_reason(app, stage, revision):
-    staff = client_of(app, stage.staff)
-    data = repack_docx(edited(staff, revision).save(), {"word/vbaProject.bin": b"x"})
-    answer = give(staff, revision, data)
-    assert answer.status_code == 422
-    assert "The file contains macros." in answer.text
-    assert give(staff, revision, b"").status_code == 422
+def test_unusable_word_upload_is_rejected_with_reason(app, scenario, revision):
+    staff = client_of(app, scenario.staff)
+    data = repack_docx(download_and_edit(staff, revision).save(), {"word/vbaProject.bin": b"x"})
+    response = upload(staff, revision, data)
+    assert response.status_code == 422
+    assert "The file contains macros." in response.text
+    assert upload(staff, revision, b"").status_code == 422
 
 
-def test_a_file_is_thrown_away(app, stage, revision):
-    staff = client_of(app, stage.staff)
-    address = give(staff, revision, edited(staff, revision).save()).location
-    (file,) = parse_qs(urlsplit(address).query)["file"]
+def test_discarded_word_upload_creates_nothing_and_is_deleted(app, scenario, revision):
+    staff = client_of(app, scenario.staff)
+    url = upload(staff, revision, download_and_edit(staff, revision).save()).location
+    (file,) = parse_qs(urlsplit(url).query)["file"]
     form = {"file": file, "name": "", "audience": "staff", "do": "discard", "take": ["change-0"]}
-    submit(staff, f"/revisions/{revision.id}/word/take", on=address, **form)
-    assert said(stage.staff, revision) == ((), ())
-    assert re.search("no longer available", staff.get(address).text)
+    submit(staff, f"/revisions/{revision.id}/word/take", on=url, **form)
+    assert list_contributions(scenario.staff, revision) == ((), ())
+    assert re.search("no longer available", staff.get(url).text)
 
 
-def test_a_file_that_nobody_confirms_is_removed_after_a_day(tmp_path):
-    waiting, at = WordUploadStore(FileStore(FolderBackend(tmp_path))), datetime.now(UTC)
-    digest = waiting.of(make_act(Role.manager, member_id="a" * 32, at=at)).put(b"a file")
-    assert not waiting.is_past(system_actor(at))
+def test_unconfirmed_word_upload_is_deleted_after_a_day(tmp_path):
+    uploads, at = WordUploadStore(FileStore(FolderBackend(tmp_path))), datetime.now(UTC)
+    digest = uploads.of(make_act(Role.manager, member_id="a" * 32, at=at)).put(b"a file")
+    assert not uploads.is_past(system_actor(at))
     later = system_actor(at + timedelta(hours=25))
-    assert waiting.is_past(later)
-    waiting.sweep(system_actor(at))
-    assert waiting.of(make_act(Role.manager, member_id="a" * 32, at=at)).sound(digest)
-    waiting.sweep(later)
-    assert not waiting.of(make_act(Role.manager, member_id="a" * 32, at=at)).sound(digest)
+    assert uploads.is_past(later)
+    uploads.sweep(system_actor(at))
+    assert uploads.of(make_act(Role.manager, member_id="a" * 32, at=at)).sound(digest)
+    uploads.sweep(later)
+    assert not uploads.of(make_act(Role.manager, member_id="a" * 32, at=at)).sound(digest)

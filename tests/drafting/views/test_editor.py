@@ -1,4 +1,4 @@
-"""The page on which the draft is written: kept by itself while somebody writes, shown before it is saved."""
+"""The draft editor: autosave, conflicts, merging and preview."""
 
 import re
 from dataclasses import replace
@@ -17,166 +17,177 @@ from tests.application.small_app import client_of, client_with_new_seat
 from tests.conftest import make_act
 from tests.signoffs.stage import SignoffScenario, build_scenario
 
-BY_ITSELF = {"HX-Request": "true"}
+AUTOSAVE_HEADERS = {"HX-Request": "true"}
 
 
 @pytest.fixture
-def stage(app: Flask) -> SignoffScenario:
+def scenario(app: Flask) -> SignoffScenario:
     return build_scenario(2)
 
 
-def fields(html: str) -> dict[str, str]:
-    """The form as the page shows it."""
+def get_form_fields(html: str) -> dict[str, str]:
+    """Return the page's hidden fields and text areas, by name."""
     root = page(html)
-    found = {
-        one.get("name"): one.get("value", "") for one in root.iter("input") if one.get("type") == "hidden"
+    values = {
+        element.get("name"): element.get("value", "")
+        for element in root.iter("input")
+        if element.get("type") == "hidden"
     }
-    found |= {one.get("name"): "".join(one.itertext()).removeprefix("\n") for one in root.iter("textarea")}
-    return {name: value for name, value in found.items() if name != "language"}
+    values |= {
+        element.get("name"): "".join(element.itertext()).removeprefix("\n")
+        for element in root.iter("textarea")
+    }
+    return {name: value for name, value in values.items() if name != "language"}
 
 
-def texts(stage: SignoffScenario) -> dict[str, str]:
-    copy = db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
-    return {code: one.text for code, one in copy.items()}
+def get_saved_texts(scenario: SignoffScenario) -> dict[str, str]:
+    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    return {code: draft.text for code, draft in copy.items()}
 
 
-def kept(html: str) -> str:
+def get_save_status(html: str) -> str:
     root = page(html)
-    return text_of(next(one for one in root.iter() if one.get("id") == "kept"))
+    return text_of(next(element for element in root.iter() if element.get("id") == "kept"))
 
 
-def test_what_is_written_is_kept_and_the_next_time_begins_from_there(
-    app: Flask, stage: SignoffScenario
+def test_autosave_stores_text_and_returns_version_for_next_save(
+    app: Flask, scenario: SignoffScenario
 ) -> None:
-    staff = client_of(app, stage.staff)
-    address = f"/drafts/{stage.letter_id}/edit"
-    form = fields(staff.get(address).text)
+    staff = client_of(app, scenario.staff)
+    url = f"/drafts/{scenario.letter_id}/edit"
+    form = get_form_fields(staff.get(url).text)
     for number in (1, 2):
         form["text_en"] += f"\n\nAdded {number}.\n"
-        answer = staff.post(address, data=form, headers=BY_ITSELF, follow_redirects=True)
-        assert answer.status_code == 200
-        assert kept(answer.text).startswith("Last saved:")
-        assert f"Added {number}." in texts(stage)["en"]
-        form |= {name: value for name, value in fields(answer.text).items() if name.startswith("version_")}
-    assert "Draft saved." not in staff.get(address).text, "nothing is announced that nobody asked for"
+        response = staff.post(url, data=form, headers=AUTOSAVE_HEADERS, follow_redirects=True)
+        assert response.status_code == 200
+        assert get_save_status(response.text).startswith("Last saved:")
+        assert f"Added {number}." in get_saved_texts(scenario)["en"]
+        form |= {
+            name: value
+            for name, value in get_form_fields(response.text).items()
+            if name.startswith("version_")
+        }
+    assert "Draft saved." not in staff.get(url).text, "autosave must not flash a message"
 
 
-def test_it_never_writes_over_somebody_else(app: Flask, stage: SignoffScenario) -> None:
-    staff = client_of(app, stage.staff)
-    address = f"/drafts/{stage.letter_id}/edit"
-    form = fields(staff.get(address).text)
+def test_conflicting_autosave_does_not_overwrite_other_edit(app: Flask, scenario: SignoffScenario) -> None:
+    staff = client_of(app, scenario.staff)
+    url = f"/drafts/{scenario.letter_id}/edit"
+    form = get_form_fields(staff.get(url).text)
     theirs = {**form, "text_en": form["text_en"] + "\n\nTheirs.\n"}
-    staff.post(address, data=theirs)
+    staff.post(url, data=theirs)
     mine = {**form, "text_en": form["text_en"] + "\n\nMine.\n"}
-    for _ in range(2):  # also not the second time, with what the page then holds
-        answer = staff.post(address, data=mine, headers=BY_ITSELF)
-        assert answer.status_code == 409
-        assert "Select “Save” to see both versions." in kept(answer.text)
-        mine |= {name: value for name, value in fields(answer.text).items() if name.startswith("version_")}
-    assert "Theirs." in texts(stage)["en"]
-    assert "Mine." not in texts(stage)["en"]
-    by_hand = staff.post(address, data=mine)
-    assert by_hand.status_code == 409
-    assert "Theirs." in by_hand.text
-    assert "Mine." in by_hand.text
+    for _ in range(2):  # Also when repeated with the returned versions.
+        response = staff.post(url, data=mine, headers=AUTOSAVE_HEADERS)
+        assert response.status_code == 409
+        assert "Select “Save” to see both versions." in get_save_status(response.text)
+        mine |= {
+            name: value
+            for name, value in get_form_fields(response.text).items()
+            if name.startswith("version_")
+        }
+    assert "Theirs." in get_saved_texts(scenario)["en"]
+    assert "Mine." not in get_saved_texts(scenario)["en"]
+    manual_save = staff.post(url, data=mine)
+    assert manual_save.status_code == 409
+    assert "Theirs." in manual_save.text
+    assert "Mine." in manual_save.text
 
 
-def merged_form(staff: ValidatingClient, address: str, mine: dict[str, str]) -> tuple[str, dict[str, str]]:
-    """What the page says, and the form, after both texts were put together."""
-    answer = staff.post(address, data={**mine, "merge": "yes"})
-    assert answer.status_code == 200
-    return text_of(page(answer.text)), fields(answer.text)
+def merged_form(staff: ValidatingClient, url: str, mine: dict[str, str]) -> tuple[str, dict[str, str]]:
+    """Request a merge, and return the resulting page's text and form."""
+    response = staff.post(url, data={**mine, "merge": "yes"})
+    assert response.status_code == 200
+    return text_of(page(response.text)), get_form_fields(response.text)
 
 
-def test_both_texts_are_put_together_and_saved_only_by_hand(app: Flask, stage: SignoffScenario) -> None:
-    staff = client_of(app, stage.staff)
-    address = f"/drafts/{stage.letter_id}/edit"
-    form = fields(staff.get(address).text)
-    staff.post(address, data={**form, "text_en": form["text_en"] + "\n\nTheirs.\n"})
+def test_merged_text_is_stored_only_on_explicit_save(app: Flask, scenario: SignoffScenario) -> None:
+    staff = client_of(app, scenario.staff)
+    url = f"/drafts/{scenario.letter_id}/edit"
+    form = get_form_fields(staff.get(url).text)
+    staff.post(url, data={**form, "text_en": form["text_en"] + "\n\nTheirs.\n"})
     mine = {**form, "text_en": form["text_en"].replace("# Request", "# Formal request", 1)}
-    refused = staff.post(address, data=mine)
-    assert "<ins>Theirs.</ins>" in refused.text, "what was changed there is shown first"
-    said, both = merged_form(staff, address, fields(refused.text))
-    assert "The changes have been merged. Check the text, then save it." in said
-    assert "Formal request" not in texts(stage)["en"]
-    assert staff.post(address, data=both).status_code == 303
-    assert "# Formal request" in texts(stage)["en"]
-    assert "Theirs." in texts(stage)["en"]
+    conflict = staff.post(url, data=mine)
+    assert "<ins>Theirs.</ins>" in conflict.text, "the other edit is shown before merging"
+    page_text, merged = merged_form(staff, url, get_form_fields(conflict.text))
+    assert "The changes have been merged. Check the text, then save it." in page_text
+    assert "Formal request" not in get_saved_texts(scenario)["en"]
+    assert staff.post(url, data=merged).status_code == 303
+    assert "# Formal request" in get_saved_texts(scenario)["en"]
+    assert "Theirs." in get_saved_texts(scenario)["en"]
 
 
-def test_where_both_changed_one_paragraph_both_versions_are_shown(app: Flask, stage: SignoffScenario) -> None:
-    staff = client_of(app, stage.staff)
-    address = f"/drafts/{stage.letter_id}/edit"
-    form = fields(staff.get(address).text)
-    staff.post(address, data={**form, "text_en": form["text_en"].replace("# Request", "# Demand", 1)})
+def test_merge_shows_both_versions_of_conflicting_paragraph(app: Flask, scenario: SignoffScenario) -> None:
+    staff = client_of(app, scenario.staff)
+    url = f"/drafts/{scenario.letter_id}/edit"
+    form = get_form_fields(staff.get(url).text)
+    staff.post(url, data={**form, "text_en": form["text_en"].replace("# Request", "# Demand", 1)})
     mine = {**form, "text_en": form["text_en"].replace("# Request", "# Notice", 1)}
-    said, both = merged_form(staff, address, mine)
-    assert "These paragraphs have conflicting edits (English)." in said
-    assert "# Demand" in both["text_en"]
-    assert "# Notice" in both["text_en"]
+    page_text, merged = merged_form(staff, url, mine)
+    assert "These paragraphs have conflicting edits (English)." in page_text
+    assert "# Demand" in merged["text_en"]
+    assert "# Notice" in merged["text_en"]
 
 
-def test_one_may_replace_the_other_text_and_only_the_one_that_was_shown(
-    app: Flask, stage: SignoffScenario
-) -> None:
-    staff = client_of(app, stage.staff)
-    address = f"/drafts/{stage.letter_id}/edit"
-    form = fields(staff.get(address).text)
-    staff.post(address, data={**form, "text_en": form["text_en"] + "\n\nTheirs.\n"})
+def test_replacing_other_edit_requires_its_current_version(app: Flask, scenario: SignoffScenario) -> None:
+    staff = client_of(app, scenario.staff)
+    url = f"/drafts/{scenario.letter_id}/edit"
+    form = get_form_fields(staff.get(url).text)
+    staff.post(url, data={**form, "text_en": form["text_en"] + "\n\nTheirs.\n"})
     mine = {**form, "text_en": form["text_en"] + "\n\nMine.\n"}
-    (shown,) = re.findall(r'name="replace" value="(en:\d+)"', staff.post(address, data=mine).text)
-    now = fields(staff.get(address).text)
-    staff.post(address, data={**now, "text_en": now["text_en"] + "\n\nTheirs again.\n"})
-    refused = staff.post(address, data={**mine, "replace": shown})
-    assert refused.status_code == 409
-    (shown,) = re.findall(r'name="replace" value="(en:\d+)"', refused.text)
-    assert staff.post(address, data={**mine, "replace": shown}).status_code == 303
-    assert "Mine." in texts(stage)["en"]
-    assert "Theirs" not in texts(stage)["en"]
+    (replace_value,) = re.findall(r'name="replace" value="(en:\d+)"', staff.post(url, data=mine).text)
+    current = get_form_fields(staff.get(url).text)
+    staff.post(url, data={**current, "text_en": current["text_en"] + "\n\nTheirs again.\n"})
+    conflict = staff.post(url, data={**mine, "replace": replace_value})
+    assert conflict.status_code == 409
+    (replace_value,) = re.findall(r'name="replace" value="(en:\d+)"', conflict.text)
+    assert staff.post(url, data={**mine, "replace": replace_value}).status_code == 303
+    assert "Mine." in get_saved_texts(scenario)["en"]
+    assert "Theirs" not in get_saved_texts(scenario)["en"]
 
 
-def test_the_language_that_another_edits_does_not_stand_in_the_way(
-    app: Flask, stage: SignoffScenario
+def test_concurrent_edits_to_different_languages_do_not_conflict(
+    app: Flask, scenario: SignoffScenario
 ) -> None:
-    staff = client_of(app, stage.staff)
-    address = f"/drafts/{stage.letter_id}/edit"
-    form = fields(staff.get(address).text)
-    staff.post(address, data={**form, "text_ja": form["text_ja"] + "\n\n追記。\n"})
-    assert staff.post(address, data={**form, "text_en": form["text_en"] + "\n\nMine.\n"}).status_code == 303
-    assert "Mine." in texts(stage)["en"]
-    assert "追記。" in texts(stage)["ja"]
+    staff = client_of(app, scenario.staff)
+    url = f"/drafts/{scenario.letter_id}/edit"
+    form = get_form_fields(staff.get(url).text)
+    staff.post(url, data={**form, "text_ja": form["text_ja"] + "\n\n追記。\n"})
+    assert staff.post(url, data={**form, "text_en": form["text_en"] + "\n\nMine.\n"}).status_code == 303
+    assert "Mine." in get_saved_texts(scenario)["en"]
+    assert "追記。" in get_saved_texts(scenario)["ja"]
 
 
-def test_what_is_saved_between_two_saves_by_itself_is_not_overwritten(
-    app: Flask, stage: SignoffScenario
-) -> None:
-    """The page goes on from what it saved itself, not from what is newest when it is told so."""
-    staff = client_of(app, stage.staff)
-    address = f"/drafts/{stage.letter_id}/edit"
-    form = fields(staff.get(address).text)
+def test_edit_made_between_two_autosaves_is_not_overwritten(app: Flask, scenario: SignoffScenario) -> None:
+    """The page must continue from the version that it saved, not from the newest one."""
+    staff = client_of(app, scenario.staff)
+    url = f"/drafts/{scenario.letter_id}/edit"
+    form = get_form_fields(staff.get(url).text)
     form["text_en"] += "\n\nMine.\n"
-    answer = staff.post(address, data=form, headers=BY_ITSELF)
-    assert answer.status_code == 200, "no second request, between which and the first somebody may save"
-    now = fields(staff.get(address).text)
-    staff.post(address, data={**now, "text_en": now["text_en"] + "\n\nTheirs.\n"})
-    form |= {name: value for name, value in fields(answer.text).items() if not name.startswith("text_")}
+    response = staff.post(url, data=form, headers=AUTOSAVE_HEADERS)
+    assert response.status_code == 200, "a redirect would let another save slip in between"
+    current = get_form_fields(staff.get(url).text)
+    staff.post(url, data={**current, "text_en": current["text_en"] + "\n\nTheirs.\n"})
+    form |= {
+        name: value for name, value in get_form_fields(response.text).items() if not name.startswith("text_")
+    }
     form["text_en"] += "\n\nMine again.\n"
-    assert staff.post(address, data=form, headers=BY_ITSELF).status_code == 409
-    assert "Theirs." in texts(stage)["en"]
+    assert staff.post(url, data=form, headers=AUTOSAVE_HEADERS).status_code == 409
+    assert "Theirs." in get_saved_texts(scenario)["en"]
 
 
-def test_two_editors_see_each_other(app: Flask, stage: SignoffScenario) -> None:
-    address = f"/drafts/{stage.letter_id}/edit"
-    one = client_of(app, stage.staff)
-    assert "also has this page open" not in one.get(address).text
-    colleague = a_colleague(app)
-    assert "also has this page open" in colleague.get(address).text
-    small = one.get(address, headers={"Rensho-Look": "live"}).text
-    assert "Kaede Colleague also has this page open" in small
-    assert "<textarea" not in small
+def test_editor_shows_who_else_has_the_page_open(app: Flask, scenario: SignoffScenario) -> None:
+    url = f"/drafts/{scenario.letter_id}/edit"
+    staff = client_of(app, scenario.staff)
+    assert "also has this page open" not in staff.get(url).text
+    colleague = create_colleague_client(app)
+    assert "also has this page open" in colleague.get(url).text
+    fragment = staff.get(url, headers={"Rensho-Look": "live"}).text
+    assert "Kaede Colleague also has this page open" in fragment
+    assert "<textarea" not in fragment
 
 
-def a_colleague(app: Flask) -> ValidatingClient:
+def create_colleague_client(app: Flask) -> ValidatingClient:
     act = system_actor(datetime.now(UTC))
     person = db.run(
         identity.create_person, act, email="kaede@fca.example", name="Kaede Colleague", language="en"
@@ -186,15 +197,15 @@ def a_colleague(app: Flask) -> ValidatingClient:
     )
 
 
-def test_how_it_will_look_is_shown_and_nothing_is_saved(app: Flask, stage: SignoffScenario) -> None:
-    staff = client_of(app, stage.staff)
-    address = f"/drafts/{stage.letter_id}/edit"
-    form = fields(staff.get(address).text)
+def test_preview_renders_text_without_saving(app: Flask, scenario: SignoffScenario) -> None:
+    staff = client_of(app, scenario.staff)
+    url = f"/drafts/{scenario.letter_id}/edit"
+    form = get_form_fields(staff.get(url).text)
     form["text_en"] += "\n\nA <b>last</b> sentence.\n"
-    before = texts(stage)
-    answer = staff.post(address, data={**form, "preview": "yes"})
-    assert answer.status_code == 200
-    assert re.search(r"<p>A &lt;b&gt;last&lt;/b&gt; sentence\.</p>", answer.text)
-    assert texts(stage) == before
-    broken = staff.post(address, data={**form, "text_en": "no subject", "preview": "yes"})
+    before = get_saved_texts(scenario)
+    response = staff.post(url, data={**form, "preview": "yes"})
+    assert response.status_code == 200
+    assert re.search(r"<p>A &lt;b&gt;last&lt;/b&gt; sentence\.</p>", response.text)
+    assert get_saved_texts(scenario) == before
+    broken = staff.post(url, data={**form, "text_en": "no subject", "preview": "yes"})
     assert "English, line 1: Start the first line with #" in text_of(page(broken.text))

@@ -18,176 +18,198 @@ from portal.drafting.visibility import Audience
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, submit
 from tests.drafting.letters import ENGLISH, GERMAN, export_to_word, import_document
-from tests.drafting.views.test_editor import fields
+from tests.drafting.views.test_editor import get_form_fields
 from tests.signoffs.stage import build_scenario
 
 
 @pytest.fixture
-def stage(app):
+def scenario(app):
     return build_scenario(2)
 
 
 @pytest.fixture
-def staff(app, stage):
-    return client_of(app, stage.staff)
+def staff(app, scenario):
+    return client_of(app, scenario.staff)
 
 
 @pytest.fixture
-def own(stage):
+def imported_revision(scenario):
     """Point the scenario at a published letter of the association's own."""
     imported = import_text(ENGLISH, markdown=True)
-    stage.letter_id = db.run(
-        create_imported_letter, stage.staff, campaign_id=stage.campaign_id, imported=imported
+    scenario.letter_id = db.run(
+        create_imported_letter, scenario.staff, campaign_id=scenario.campaign_id, imported=imported
     ).id
-    return stage.publish()
+    return scenario.publish()
 
 
-def start(staff, stage, **data):
-    answer = submit(staff, f"/campaigns/{stage.campaign_id}/letters/new", **data)
-    if answer.status_code == 303:
-        stage.letter_id = answer.location.split("/")[-2]
-    return answer
+def start(staff, scenario, **data):
+    response = submit(staff, f"/campaigns/{scenario.campaign_id}/letters/new", **data)
+    if response.status_code == 303:
+        scenario.letter_id = response.location.split("/")[-2]
+    return response
 
 
-def sources(stage):
-    copy = db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
+def sources(scenario):
+    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     return {code: text.text for code, text in copy.items()}
 
 
-def edit(staff, stage, **data):
-    path = f"/drafts/{stage.letter_id}/edit"
-    return staff.post(path, data={**fields(staff.get(path).text), **data})
+def edit(staff, scenario, **data):
+    path = f"/drafts/{scenario.letter_id}/edit"
+    return staff.post(path, data={**get_form_fields(staff.get(path).text), **data})
 
 
-def test_a_pasted_letter_opens_in_the_editor_with_its_notices(staff, stage):
-    html = staff.get(start(staff, stage, text=GERMAN).location).text
+def test_a_pasted_letter_opens_in_the_editor_with_its_notices(staff, scenario):
+    html = staff.get(start(staff, scenario, text=GERMAN).location).text
     assert "Musterweg 1" in text_of(page(html)).partition("Some content was changed or removed")[2]
-    assert list(sources(stage)) == ["de"]
+    assert list(sources(scenario)) == ["de"]
     assert "{#" not in html
-    stage.publish()
-    assert "Musterweg" not in staff.get(f"/drafts/{stage.letter_id}/edit").text
+    scenario.publish()
+    assert "Musterweg" not in staff.get(f"/drafts/{scenario.letter_id}/edit").text
 
 
-def test_a_file_and_a_copy_give_the_same_letter(staff, stage, own):
-    expected = sources(stage)
-    assert start(staff, stage, copy=own.letter_id).status_code == 303
-    assert (sources(stage), stage.letter_id != own.letter_id) == (expected, True)
-    assert start(staff, stage, file=(io.BytesIO(export_to_word(own.document)), "a.docx")).status_code == 303
-    assert sources(stage) == expected
+def test_word_import_and_copy_reproduce_the_letter(staff, scenario, imported_revision):
+    expected = sources(scenario)
+    assert start(staff, scenario, copy=imported_revision.letter_id).status_code == 303
+    assert (sources(scenario), scenario.letter_id != imported_revision.letter_id) == (expected, True)
+    assert (
+        start(
+            staff, scenario, file=(io.BytesIO(export_to_word(imported_revision.document)), "a.docx")
+        ).status_code
+        == 303
+    )
+    assert sources(scenario) == expected
 
 
 @pytest.mark.parametrize("data", [{}, {"text": "Mine.", "file": b"Theirs."}], ids=["neither", "both"])
-def test_exactly_one_source_is_needed(staff, stage, data):
+def test_new_letter_requires_exactly_one_of_text_and_file(staff, scenario, data):
     files = {"file": (io.BytesIO(data["file"]), "a.txt")} if data else {}
-    answer = start(staff, stage, **{**data, **files})
-    assert (answer.status_code, "Either paste your letter" in answer.text) == (422, True)
+    response = start(staff, scenario, **{**data, **files})
+    assert (response.status_code, "Either paste your letter" in response.text) == (422, True)
 
 
-def test_a_file_replaces_the_text_only_once_it_is_saved(staff, stage, own):
-    before = sources(stage)
-    damaged = edit(staff, stage, file=(io.BytesIO(b"PK\3\4"), "a.docx"), **{"import": "yes"})
+def test_imported_file_replaces_draft_only_when_saved(staff, scenario, imported_revision):
+    before = sources(scenario)
+    damaged = edit(staff, scenario, file=(io.BytesIO(b"PK\3\4"), "a.docx"), **{"import": "yes"})
     assert (damaged.status_code, "damaged" in damaged.text) == (422, True)
     data = export_to_word(import_document(ENGLISH.replace("January", "March")))
-    shown = edit(staff, stage, file=(io.BytesIO(data), "a.docx"), **{"import": "yes"})
-    assert sources(stage) == before
-    answer = staff.post(f"/drafts/{stage.letter_id}/edit", data={**fields(shown.text), "publish": "yes"})
-    assert "<ins>March</ins>" in staff.get(answer.location).text
+    preview = edit(staff, scenario, file=(io.BytesIO(data), "a.docx"), **{"import": "yes"})
+    assert sources(scenario) == before
+    response = staff.post(
+        f"/drafts/{scenario.letter_id}/edit", data={**get_form_fields(preview.text), "publish": "yes"}
+    )
+    assert "<ins>March</ins>" in staff.get(response.location).text
 
 
-def test_the_editor_keeps_hidden_section_ids_and_the_digest(staff, stage):
-    published = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).latest
-    document = source_to_json(sources(stage)["en"], EditorMode.letter)
-    edit(staff, stage, text_en_document=json.dumps(document))
+def test_the_editor_keeps_hidden_section_ids_and_the_digest(staff, scenario):
+    published = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).latest
+    document = source_to_json(sources(scenario)["en"], EditorMode.letter)
+    edit(staff, scenario, text_en_document=json.dumps(document))
     assert (
-        db.read(drafting.parse_working_copy, stage.staff, letter_id=stage.letter_id).digest
+        db.read(drafting.parse_working_copy, scenario.staff, letter_id=scenario.letter_id).digest
         == published.digest
     )
     heading = get_section_heading("standing", "en")
-    edit(staff, stage, text_en_document=json.dumps(document).replace(heading, "A new heading"))
-    assert "## A new heading {#standing}" in sources(stage)["en"]
+    edit(staff, scenario, text_en_document=json.dumps(document).replace(heading, "A new heading"))
+    assert "## A new heading {#standing}" in sources(scenario)["en"]
 
 
 @pytest.mark.parametrize("document", ["{", "[]", '{"content": [{"type": "list"}, 1]}', "[" * 5_000])
-def test_a_malformed_editor_document_changes_nothing(staff, stage, document):
-    before = sources(stage)
-    assert edit(staff, stage, text_en_document=document).status_code == 422
-    assert sources(stage) == before
+def test_a_malformed_editor_document_changes_nothing(staff, scenario, document):
+    before = sources(scenario)
+    assert edit(staff, scenario, text_en_document=document).status_code == 422
+    assert sources(scenario) == before
 
 
-def test_an_error_quotes_its_passage(staff, stage):
-    start(staff, stage, text="Re: Fees\n\nWe filmed this 𠀀 in May.")
+def test_editor_error_message_quotes_the_passage(staff, scenario):
+    start(staff, scenario, text="Re: Fees\n\nWe filmed this 𠀀 in May.")
     assert "“We filmed this 𠀀 in May.”: Replace the character" in text_of(
-        page(staff.get(f"/drafts/{stage.letter_id}/edit").text)
+        page(staff.get(f"/drafts/{scenario.letter_id}/edit").text)
     )
 
 
-def test_a_translation_need_not_match_and_can_be_removed(staff, stage, own):
-    edit(staff, stage, languages="yes", translation="ja")
-    assert sources(stage)["ja"] == sources(stage)["en"]
-    edit(staff, stage, text_ja="# 港湾使用料\n\n延期をお願いいたします。")
-    revision = stage.publish()
+def test_translation_can_differ_in_structure_and_be_removed(staff, scenario, imported_revision):
+    edit(staff, scenario, languages="yes", translation="ja")
+    assert sources(scenario)["ja"] == sources(scenario)["en"]
+    edit(staff, scenario, text_ja="# 港湾使用料\n\n延期をお願いいたします。")
+    revision = scenario.publish()
     ((section_id, block_id),) = [(s.id, b.id) for s in revision.document.sections["ja"] for b in s.blocks]
-    shown = text_of(page(staff.get(f"/revisions/{revision.id}/passages/{section_id}/{block_id}").text))
-    assert ("延期を" in shown, "Dear Commissioner" in shown) == (True, False)
+    page_text = text_of(page(staff.get(f"/revisions/{revision.id}/passages/{section_id}/{block_id}").text))
+    assert ("延期を" in page_text, "Dear Commissioner" in page_text) == (True, False)
     place = {"language": "ja", "place": (section_id, block_id), "audience": Audience.staff}
-    db.run(comments.add_comment, stage.staff, revision_id=revision.id, quote="", text="Good.", **place)
-    stale = fields(staff.get(f"/drafts/{stage.letter_id}/edit").text)
-    assert edit(staff, stage, languages="yes", language_ja="en").status_code == 422
-    edit(staff, stage, languages="yes", language_ja="", language_en="nl")
-    assert staff.post(f"/drafts/{stage.letter_id}/edit", data=stale).status_code == 409
-    latest = stage.publish()
+    db.run(comments.add_comment, scenario.staff, revision_id=revision.id, quote="", text="Good.", **place)
+    stale = get_form_fields(staff.get(f"/drafts/{scenario.letter_id}/edit").text)
+    assert edit(staff, scenario, languages="yes", language_ja="en").status_code == 422
+    edit(staff, scenario, languages="yes", language_ja="", language_en="nl")
+    assert staff.post(f"/drafts/{scenario.letter_id}/edit", data=stale).status_code == 409
+    latest = scenario.publish()
     assert (latest.document.languages, latest.document.prevails) == (("nl",), "nl")
     assert [
-        thread.place for thread in db.read(comments.list_threads, stage.staff, revision_id=latest.id)
+        thread.place for thread in db.read(comments.list_threads, scenario.staff, revision_id=latest.id)
     ] == [None]
 
 
-def propose(stage, revision, changes):
+def propose(scenario, revision, changes):
     return db.run(
-        proposals.create_proposals, stage.signatories[stage.member_ids[0]],
-        revision_id=revision.id, language="en", changes=changes, reason="", audience=Audience.staff,
-    )  # fmt: skip
+        proposals.create_proposals,
+        scenario.signatories[scenario.member_ids[0]],
+        revision_id=revision.id,
+        language="en",
+        changes=changes,
+        reason="",
+        audience=Audience.staff,
+    )
 
 
 @pytest.mark.parametrize("order", list(itertools.permutations(range(3))))
-def test_consecutive_insertions_keep_their_order(stage, own, order):
-    made = propose(
-        stage,
-        own,
+def test_consecutive_insertions_keep_their_order(scenario, imported_revision, order):
+    created = propose(
+        scenario,
+        imported_revision,
         [TextChange(ChangeKind.insert, ("text", "p2"), text=word) for word in ("FIRST", "SECOND", "THIRD")],
     )
     for number in order:
-        db.run(proposals.accept_proposal, stage.staff, proposal_id=made[number].id)
-    assert [block.text for block in stage.publish().document.sections["en"][0].blocks[2:]] == [
+        db.run(proposals.accept_proposal, scenario.staff, proposal_id=created[number].id)
+    assert [block.text for block in scenario.publish().document.sections["en"][0].blocks[2:]] == [
         "FIRST",
         "SECOND",
         "THIRD",
     ]
 
 
-def test_proposals_on_equal_cells_reach_their_own_cells(stage, own):
-    section = own.document.sections["en"][1]
+def test_proposals_on_equal_cells_reach_their_own_cells(scenario, imported_revision):
+    section = imported_revision.document.sections["en"][1]
     north, south = ((section.id, block.id) for block in section.blocks if block.text == "Yes")
-    made = propose(
-        stage,
-        own,
+    created = propose(
+        scenario,
+        imported_revision,
         [
             TextChange(ChangeKind.reword, north, 0, 3, "No"),
             TextChange(ChangeKind.reword, south, 3, 3, ", mostly"),
         ],
     )
-    for proposal in made:
-        db.run(proposals.accept_proposal, stage.staff, proposal_id=proposal.id)
-    assert "| North | No | 12% |\n| South | Yes, mostly | 30% |" in sources(stage)["en"]
+    for proposal in created:
+        db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+    assert "| North | No | 12% |\n| South | Yes, mostly | 30% |" in sources(scenario)["en"]
 
 
-def test_a_proposed_item_follows_the_sub_items(staff, stage, own):
-    section = own.document.sections["en"][1]
+def test_proposed_list_item_is_inserted_after_sub_items(staff, scenario, imported_revision):
+    section = imported_revision.document.sections["en"][1]
     item = next(block for block in section.blocks if block.text == "Exempt:")
-    path = f"/revisions/{own.id}/passages/{section.id}/{item.id}"
-    form = {**fields(staff.get(path).text), "en-kind": "insert", "en-text": "Wait.", "en-audience": "staff"}
+    path = f"/revisions/{imported_revision.id}/passages/{section.id}/{item.id}"
+    form = {
+        **get_form_fields(staff.get(path).text),
+        "en-kind": "insert",
+        "en-text": "Wait.",
+        "en-audience": "staff",
+    }
     assert staff.post(f"{path}/proposals/en", data=form).status_code == 303
-    (proposal,) = db.read(proposals.list_proposals, stage.staff, revision_id=own.id)
-    db.run(proposals.accept_proposal, stage.staff, proposal_id=proposal.id)
-    assert [b.number for b in stage.publish().document.iter_blocks("en") if b.style == "1."] == [1, 2, 3, 4]
-    assert sources(stage)["en"].index("fishing boats") < sources(stage)["en"].index("3. Wait.")
+    (proposal,) = db.read(proposals.list_proposals, scenario.staff, revision_id=imported_revision.id)
+    db.run(proposals.accept_proposal, scenario.staff, proposal_id=proposal.id)
+    assert [b.number for b in scenario.publish().document.iter_blocks("en") if b.style == "1."] == [
+        1,
+        2,
+        3,
+        4,
+    ]
+    assert sources(scenario)["en"].index("fishing boats") < sources(scenario)["en"].index("3. Wait.")

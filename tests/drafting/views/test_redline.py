@@ -1,4 +1,4 @@
-"""What changed between two revisions, as a member reads it: on the page, on paper, and since it signed."""
+"""The comparison of two revisions as a member sees it: as a page, as a PDF, and since signing."""
 
 import re
 
@@ -17,75 +17,79 @@ SINCE = "View changes since your company signed"
 
 
 @pytest.fixture
-def stage(app: Flask) -> SignoffScenario:
+def scenario(app: Flask) -> SignoffScenario:
     return build_scenario(2)
 
 
-def moved(code: str, text: str) -> str:
-    """The text with the first paragraph of the facts at the end of the law, and a later deadline."""
+def move_paragraph_and_deadline(code: str, text: str) -> str:
+    """Move the first paragraph of the facts to the end of the law section, and postpone the deadline."""
     parts = text.strip().split("\n\n")
     headings = [at for at, part in enumerate(parts) if part.startswith("## ")]
     parts.insert(headings[4] - 1, parts.pop(headings[1] + 1))
     return "\n\n".join(parts).replace(DUE, LATER)
 
 
-def revisions(stage: SignoffScenario) -> list[str]:
-    """Ids, the oldest first."""
-    view = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id)
-    return [one.id for one in reversed(view.revisions)]
+def list_revision_ids(scenario: SignoffScenario) -> list[str]:
+    """Return the revision ids, oldest first."""
+    view = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id)
+    return [revision.id for revision in reversed(view.revisions)]
 
 
-def test_what_moved_is_said_in_words_and_the_rest_is_folded(app: Flask, stage: SignoffScenario) -> None:
-    stage.publish("One paragraph stands elsewhere.", moved)
-    first, second = revisions(stage)
-    member = client_of(app, stage.signatories[stage.member_ids[0]])
-    short = member.get(f"/revisions/{second}/changes/{first}").text
-    words = text_of(page(short))
-    assert len(re.findall("Moved from “[^”]+”, paragraph 1\\.", words)) == 2, "once in each language"
-    assert len(re.findall("Moved to “[^”]+”, paragraph \\d\\.", words)) == 2
-    assert "unchanged paragraphs" in words
-    assert f"<del>{DUE}</del><ins>{LATER}</ins>" in short
-    whole = member.get(f"/revisions/{second}/changes/{first}?whole=yes").text
-    assert "unchanged paragraphs" not in whole
+def test_redline_page_labels_moves_and_collapses_unchanged_text(
+    app: Flask, scenario: SignoffScenario
+) -> None:
+    scenario.publish("One paragraph stands elsewhere.", move_paragraph_and_deadline)
+    first, second = list_revision_ids(scenario)
+    member = client_of(app, scenario.signatories[scenario.member_ids[0]])
+    collapsed = member.get(f"/revisions/{second}/changes/{first}").text
+    page_text = text_of(page(collapsed))
+    assert len(re.findall("Moved from “[^”]+”, paragraph 1\\.", page_text)) == 2, "once in each language"
+    assert len(re.findall("Moved to “[^”]+”, paragraph \\d\\.", page_text)) == 2
+    assert "unchanged paragraphs" in page_text
+    assert f"<del>{DUE}</del><ins>{LATER}</ins>" in collapsed
+    expanded = member.get(f"/revisions/{second}/changes/{first}?whole=yes").text
+    assert "unchanged paragraphs" not in expanded
 
 
-def test_a_company_that_signed_gets_what_changed_since_then_first(app: Flask, stage: SignoffScenario) -> None:
-    stage.submissions = {}
-    stage.open()
-    stage.sign(0)
-    db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Another text.")
-    stage.publish("Another deadline.", moved)
-    stage.publish("A word.", lambda _code, text: text.replace(LATER, LATER[:-2] + "28"))
-    first, _, third = revisions(stage)
-    address = f"/revisions/{third}/changes/{first}"
-    signed, other = (client_of(app, stage.signatories[one]) for one in stage.member_ids)
-    assert f'href="{address}">{SINCE}' in signed.get(f"/revisions/{third}").text
+def test_company_that_signed_is_linked_to_changes_since_signing(
+    app: Flask, scenario: SignoffScenario
+) -> None:
+    scenario.submissions = {}
+    scenario.open()
+    scenario.sign(0)
+    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Another text.")
+    scenario.publish("Another deadline.", move_paragraph_and_deadline)
+    scenario.publish("A word.", lambda _code, text: text.replace(LATER, LATER[:-2] + "28"))
+    first, _, third = list_revision_ids(scenario)
+    url = f"/revisions/{third}/changes/{first}"
+    signed, other = (client_of(app, scenario.signatories[member_id]) for member_id in scenario.member_ids)
+    assert f'href="{url}">{SINCE}' in signed.get(f"/revisions/{third}").text
     assert SINCE not in signed.get(f"/revisions/{first}").text
     assert SINCE not in other.get(f"/revisions/{third}").text
     assert (
-        f'href="{address}">Review changes since you signed'
-        in signed.get(f"/campaigns/{stage.campaign_id}/steps").text
+        f'href="{url}">Review changes since you signed'
+        in signed.get(f"/campaigns/{scenario.campaign_id}/steps").text
     )
-    stage.open()
-    assert f'href="{address}">View full comparison' in signed.get(f"/rounds/{stage.round.id}/sign").text
-    notes = text_of(page(signed.get(address).text))
+    scenario.open()
+    assert f'href="{url}">View full comparison' in signed.get(f"/rounds/{scenario.round.id}/sign").text
+    notes = text_of(page(signed.get(url).text))
     assert "Another deadline." in notes
     assert "A word." in notes
 
 
 @pytest.mark.integration
-def test_the_redline_on_paper(app: Flask, stage: SignoffScenario) -> None:
-    stage.publish("One paragraph stands elsewhere.", moved)
-    first, second = revisions(stage)
-    member = client_of(app, stage.signatories[stage.member_ids[0]])
-    answer = member.get(f"/revisions/{second}/changes/{first}.pdf")
-    assert answer.mimetype == "application/pdf"
-    assert "changes-1-2.pdf" in answer.headers["Content-Disposition"]
-    pages = extract_pdf_pages(answer.data)
+def test_redline_pdf_shows_changes_and_is_reproducible(app: Flask, scenario: SignoffScenario) -> None:
+    scenario.publish("One paragraph stands elsewhere.", move_paragraph_and_deadline)
+    first, second = list_revision_ids(scenario)
+    member = client_of(app, scenario.signatories[scenario.member_ids[0]])
+    response = member.get(f"/revisions/{second}/changes/{first}.pdf")
+    assert response.mimetype == "application/pdf"
+    assert "changes-1-2.pdf" in response.headers["Content-Disposition"]
+    pages = extract_pdf_pages(response.data)
     assert "Changes from revision 1 to 2" in pages[0]
     assert "One paragraph stands elsewhere." in pages[0]
     assert all(f"Page {number} of {len(pages)}" in text for number, text in enumerate(pages, 1))
-    whole = "".join(pages)
-    assert whole.count("Moved from “") == 2
-    assert DUE + LATER in re.sub(r"\s", "", whole)
-    assert member.get(f"/revisions/{second}/changes/{first}.pdf").data == answer.data
+    all_text = "".join(pages)
+    assert all_text.count("Moved from “") == 2
+    assert DUE + LATER in re.sub(r"\s", "", all_text)
+    assert member.get(f"/revisions/{second}/changes/{first}.pdf").data == response.data

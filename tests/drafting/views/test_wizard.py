@@ -1,4 +1,4 @@
-"""The guided brief in the browser: saved step by step, nothing lost, nothing overwritten, composed."""
+"""The brief wizard's pages: saving each step, detecting conflicts and composing the letter."""
 
 import io
 import re
@@ -28,57 +28,68 @@ from tests.signoffs.stage import AT, SignoffScenario, build_scenario
 
 
 @pytest.fixture
-def stage(app: Flask, tmp_path: Path) -> SignoffScenario:
-    made = build_scenario(2)
+def scenario(app: Flask, tmp_path: Path) -> SignoffScenario:
+    built = build_scenario(2)
     addressee = {
         "names": {"en": "Example Motion Labs, Inc."},
         "address": {"en": ["100 Invention Way", "Sample City"]},
     }
     db.run(
-        campaigns.update_campaign, made.staff, campaign_id=made.campaign_id, title={"en": "Fable Video 2"},
-        addressee=addressee, summary={}, order_rule="gojuon",
-    )  # fmt: skip
+        campaigns.update_campaign,
+        built.staff,
+        campaign_id=built.campaign_id,
+        title={"en": "Fable Video 2"},
+        addressee=addressee,
+        summary={},
+        order_rule="gojuon",
+    )
     for n in range(1, 5):
         db.run(
-            evidence.add_exhibit, made.staff, campaign_id=made.campaign_id, title={"en": f"Clip {n}"}, captured_at=AT,
-            data=b"clip %d" % n, file_name="clip.txt", files=FileStore(FolderBackend(tmp_path / "files")),
-        )  # fmt: skip
-    return made
+            evidence.add_exhibit,
+            built.staff,
+            campaign_id=built.campaign_id,
+            title={"en": f"Clip {n}"},
+            captured_at=AT,
+            data=b"clip %d" % n,
+            file_name="clip.txt",
+            files=FileStore(FolderBackend(tmp_path / "files")),
+        )
+    return built
 
 
-def address(stage: SignoffScenario, step: str = "") -> str:
-    return f"/campaigns/{stage.campaign_id}/brief" + (f"/{step}" if step else "")
+def wizard_url(scenario: SignoffScenario, step: str = "") -> str:
+    return f"/campaigns/{scenario.campaign_id}/brief" + (f"/{step}" if step else "")
 
 
 def fields(html: str) -> dict[str, list[str]]:
-    """The form of the page as a browser would send it, without its buttons."""
-    found: dict[str, list[str]] = {}
+    """Return the form's fields as a browser would submit them, without buttons."""
+    values: dict[str, list[str]] = {}
     for form in page(html).iter("form"):
-        names = {one.get("name") for one in form.iter()}
+        names = {element.get("name") for element in form.iter()}
         if form.get("method") != "post" or "version" not in names:
             continue
-        for one in form.iter():
-            name, kind = one.get("name") or "", one.get("type")
-            if one.tag not in {"input", "textarea", "select"}:
+        for element in form.iter():
+            name, kind = element.get("name") or "", element.get("type")
+            if element.tag not in {"input", "textarea", "select"}:
                 continue
-            if one.tag == "textarea":
-                found.setdefault(name, []).append(
-                    "".join(one.itertext()).removeprefix("\n").removeprefix("\r\n")
+            if element.tag == "textarea":
+                values.setdefault(name, []).append(
+                    "".join(element.itertext()).removeprefix("\n").removeprefix("\r\n")
                 )
-            elif one.tag == "select":
-                options = list(one.iter("option"))
-                chosen = [each for each in options if each.get("selected") is not None] or options[:1]
-                found.setdefault(name, []).extend(each.get("value") or "" for each in chosen)
-            elif kind not in {"checkbox", "radio"} or one.get("checked") is not None:
-                found.setdefault(name, []).append(one.get("value") or "")
-    return found
+            elif element.tag == "select":
+                options = list(element.iter("option"))
+                chosen = [option for option in options if option.get("selected") is not None] or options[:1]
+                values.setdefault(name, []).extend(option.get("value") or "" for option in chosen)
+            elif kind not in {"checkbox", "radio"} or element.get("checked") is not None:
+                values.setdefault(name, []).append(element.get("value") or "")
+    return values
 
 
-def send(client: FlaskClient, where: str, status: int = 303, **changes: object) -> str:
-    """Fill in the page that is at *where* and press a button."""
-    answer = client.post(where, data={**fields(client.get(where).text), **changes})
-    assert answer.status_code == status, text_of(page(answer.text))[:2000]
-    return answer.location or answer.text
+def submit_step(client: FlaskClient, url: str, status: int = 303, **changes: object) -> str:
+    """Submit the form at *url* with *changes*, and return the redirect target or the page."""
+    response = client.post(url, data={**fields(client.get(url).text), **changes})
+    assert response.status_code == status, text_of(page(response.text))[:2000]
+    return response.location or response.text
 
 
 def errors(html: str) -> dict[str, str]:
@@ -86,205 +97,235 @@ def errors(html: str) -> dict[str, str]:
     return dict(re.findall(r'id="([\w-]+)-error">([^<]*)', html))
 
 
-def parts(stage: SignoffScenario) -> wizard.WizardState:
-    return db.read(wizard.get_wizard_state, stage.staff, campaign_id=stage.campaign_id)
+def get_state(scenario: SignoffScenario) -> wizard.WizardState:
+    return db.read(wizard.get_wizard_state, scenario.staff, campaign_id=scenario.campaign_id)
 
 
-def test_a_brief_is_answered_page_by_page_and_makes_a_letter(app: Flask, stage: SignoffScenario) -> None:
-    staff = client_of(app, stage.staff)
-    first = staff.get(address(stage) + "?start=yes").location
+def test_completing_every_wizard_step_creates_letter(app: Flask, scenario: SignoffScenario) -> None:
+    staff = client_of(app, scenario.staff)
+    first = staff.get(wizard_url(scenario) + "?start=yes").location
     assert "step 1 of 8" in staff.get(first).text
-    onwards = send(staff, send(staff, first, publication="letter"), add="coalition.flagships")
-    assert onwards.endswith("/coalition")
-    onwards = send(
-        staff, address(stage, "coalition"),
+    next_url = submit_step(staff, submit_step(staff, first, publication="letter"), add="coalition.flagships")
+    assert next_url.endswith("/coalition")
+    next_url = submit_step(
+        staff,
+        wizard_url(scenario, "coalition"),
         **{"coalition-flagships-1-member": "株式会社第0社", "coalition-flagships-1-works": "海\n山"},
-    )  # fmt: skip
-    assert onwards.endswith("/addressee")
-    onwards = send(staff, onwards, **{"delivery-en": "By courier", "delivery-ja": "国際宅配便により送付"})
-    onwards = send(
-        staff, onwards,
+    )
+    assert next_url.endswith("/addressee")
+    next_url = submit_step(
+        staff, next_url, **{"delivery-en": "By courier", "delivery-ja": "国際宅配便により送付"}
+    )
+    next_url = submit_step(
+        staff,
+        next_url,
         **{
-            "product-names-en": "Fable", "product-names-ja": "Fable", "product-kind-en": "a service",
-            "product-kind-ja": "サービス", "product-launched": "2026-09-30", "product-version": "2.0",
+            "product-names-en": "Fable",
+            "product-names-ja": "Fable",
+            "product-kind-en": "a service",
+            "product-kind-ja": "サービス",
+            "product-launched": "2026-09-30",
+            "product-version": "2.0",
         },
-    )  # fmt: skip
-    assert onwards.endswith("/facts")
-    onwards = send(
-        staff, onwards,
-        **{"facts-1-text-en": "It did it.", "facts-1-text-ja": "行われました。", "facts-1-exhibits": ["1", "3"]},
-    )  # fmt: skip
-    onwards = send(staff, onwards, jurisdictions="eu", others=["jp"], frames=["opt-out"])
-    onwards = send(staff, onwards, **{"demands-3-deadline": "2027-01-15"})
-    assert onwards == address(stage, "look")
-    assert staff.get(address(stage) + "?start=yes").status_code == 200
-    assert parts(stage).lacks == {}
-    look = staff.get(address(stage, "look")).text
-    assert "Directive (EU) 2019/790" in look
-    assert "Exhibits 1 and 3" in look
-    assert "publish this letter without naming" in look
-    edit = staff.post(address(stage, "look"), data=fields(look)).location
-    letter = db.read(drafting.get_letter, stage.staff, letter_id=edit.split("/")[-2])
+    )
+    assert next_url.endswith("/facts")
+    next_url = submit_step(
+        staff,
+        next_url,
+        **{
+            "facts-1-text-en": "It did it.",
+            "facts-1-text-ja": "行われました。",
+            "facts-1-exhibits": ["1", "3"],
+        },
+    )
+    next_url = submit_step(staff, next_url, jurisdictions="eu", others=["jp"], frames=["opt-out"])
+    next_url = submit_step(staff, next_url, **{"demands-3-deadline": "2027-01-15"})
+    assert next_url == wizard_url(scenario, "look")
+    assert staff.get(wizard_url(scenario) + "?start=yes").status_code == 200
+    assert get_state(scenario).lacks == {}
+    preview = staff.get(wizard_url(scenario, "look")).text
+    assert "Directive (EU) 2019/790" in preview
+    assert "Exhibits 1 and 3" in preview
+    assert "publish this letter without naming" in preview
+    edit = staff.post(wizard_url(scenario, "look"), data=fields(preview)).location
+    letter = db.read(drafting.get_letter, scenario.staff, letter_id=edit.split("/")[-2])
     assert letter.brief["jurisdictions"] == ["eu", "jp"]
     assert letter.brief["coalition"] == {
-        "categories": False, "flagships": [{"member": "株式会社第0社", "works": ["海", "山"]}]
-    }  # fmt: skip
+        "categories": False,
+        "flagships": [{"member": "株式会社第0社", "works": ["海", "山"]}],
+    }
     assert letter.origins["law/p1"].startswith("eu-")
     assert letter.origins["law-jp/p1"] == "jp-reproduction"
     assert letter.origins["facts/p2"] == ""
-    assert parts(stage).parts == {}, "the next letter begins with empty pages"
+    assert get_state(scenario).parts == {}, "the wizard is reset for the next letter"
 
 
-def test_a_page_is_kept_though_it_is_incomplete_and_the_list_says_what_lacks(
-    app: Flask, stage: SignoffScenario
+def test_incomplete_step_is_saved_and_overview_lists_missing_answers(
+    app: Flask, scenario: SignoffScenario
 ) -> None:
-    staff = client_of(app, stage.staff)
-    assert send(staff, address(stage, "product"), list="yes", **{"product-names-en": "Fable"}).endswith(
-        "/brief"
+    staff = client_of(app, scenario.staff)
+    assert submit_step(
+        staff, wizard_url(scenario, "product"), list="yes", **{"product-names-en": "Fable"}
+    ).endswith("/brief")
+    html = text_of(page(staff.get(wizard_url(scenario)).text))
+    assert "Check these answers: Product name (Japanese), Product description (English)" in html
+    assert "Fable" in staff.get(wizard_url(scenario, "product")).text
+
+
+def test_invalid_answer_is_saved_and_error_is_shown_at_its_field(
+    app: Flask, scenario: SignoffScenario
+) -> None:
+    staff = client_of(app, scenario.staff)
+    html = submit_step(
+        staff, wizard_url(scenario, "product"), 422, **{"product-names-en": "F\u202eable", "product-url": "x"}
     )
-    shown = text_of(page(staff.get(address(stage)).text))
-    assert "Check these answers: Product name (Japanese), Product description (English)" in shown
-    assert "Fable" in staff.get(address(stage, "product")).text
+    assert re.search(r'id="product-names-en-error">[^<]*invisible', html)
+    assert get_state(scenario).saved[WizardStep.product].answers["product"]["url"] == "x"
 
 
-def test_a_bad_entry_has_its_sentence_at_its_field_and_stays(app: Flask, stage: SignoffScenario) -> None:
-    staff = client_of(app, stage.staff)
-    shown = send(
-        staff, address(stage, "product"), 422, **{"product-names-en": "F\u202eable", "product-url": "x"}
-    )
-    assert re.search(r'id="product-names-en-error">[^<]*invisible', shown)
-    assert parts(stage).saved[WizardStep.product].answers["product"]["url"] == "x"
+def test_stale_step_save_is_rejected_and_shows_both_answers(app: Flask, scenario: SignoffScenario) -> None:
+    staff = client_of(app, scenario.staff)
+    form = fields(staff.get(wizard_url(scenario, "facts")).text)
+    staff.post(wizard_url(scenario, "facts"), data={**form, "facts-1-text-en": "Theirs."})
+    response = staff.post(wizard_url(scenario, "facts"), data={**form, "facts-1-text-en": "Mine."})
+    assert response.status_code == 409
+    assert "Theirs." in response.text
+    assert "Mine." in fields(response.text)["facts-1-text-en"]
+    assert get_state(scenario).saved[WizardStep.facts].answers["facts"][0]["text"]["en"] == "Theirs."
+    staff.post(wizard_url(scenario, "facts"), data=fields(response.text))
+    assert get_state(scenario).saved[WizardStep.facts].answers["facts"][0]["text"]["en"] == "Mine."
+    other = fields(staff.get(wizard_url(scenario, "law")).text)
+    assert (
+        staff.post(wizard_url(scenario, "law"), data={**other, "jurisdictions": "jp"}).status_code == 303
+    ), "each step has its own version"
 
 
-def test_a_stale_save_is_refused_and_shows_both(app: Flask, stage: SignoffScenario) -> None:
-    staff = client_of(app, stage.staff)
-    form = fields(staff.get(address(stage, "facts")).text)
-    staff.post(address(stage, "facts"), data={**form, "facts-1-text-en": "Theirs."})
-    answer = staff.post(address(stage, "facts"), data={**form, "facts-1-text-en": "Mine."})
-    assert answer.status_code == 409
-    assert "Theirs." in answer.text
-    assert "Mine." in fields(answer.text)["facts-1-text-en"]
-    assert parts(stage).saved[WizardStep.facts].answers["facts"][0]["text"]["en"] == "Theirs."
-    staff.post(address(stage, "facts"), data=fields(answer.text))
-    assert parts(stage).saved[WizardStep.facts].answers["facts"][0]["text"]["en"] == "Mine."
-    other = fields(staff.get(address(stage, "law")).text)
-    assert staff.post(address(stage, "law"), data={**other, "jurisdictions": "jp"}).status_code == 303, (
-        "another page is another save"
-    )
-
-
-def test_entries_are_added_moved_and_taken_out_without_script(app: Flask, stage: SignoffScenario) -> None:
-    staff = client_of(app, stage.staff)
-    where = address(stage, "demands")
-    send(staff, where, add="demands")
-    send(staff, where, **{"demands-4-clause": "remove-outputs", "up": "demands[4]"})
-    send(staff, where, remove="demands[1]")
-    kept = parts(stage).saved[WizardStep.demands].answers["demands"]
-    assert [one["clause"] for one in kept] == ["filter-outputs", "remove-outputs", "written-confirmation"]
-    send(staff, where, 303, remove="demands[99]", add="")
-    send(staff, where, 303, add="x[9999999]")
-    assert len(parts(stage).saved[WizardStep.demands].answers["demands"]) == 3
+def test_list_entries_are_added_moved_and_removed_without_javascript(
+    app: Flask, scenario: SignoffScenario
+) -> None:
+    staff = client_of(app, scenario.staff)
+    url = wizard_url(scenario, "demands")
+    submit_step(staff, url, add="demands")
+    submit_step(staff, url, **{"demands-4-clause": "remove-outputs", "up": "demands[4]"})
+    submit_step(staff, url, remove="demands[1]")
+    demands = get_state(scenario).saved[WizardStep.demands].answers["demands"]
+    assert [demand["clause"] for demand in demands] == [
+        "filter-outputs",
+        "remove-outputs",
+        "written-confirmation",
+    ]
+    submit_step(staff, url, 303, remove="demands[99]", add="")
+    submit_step(staff, url, 303, add="x[9999999]")
+    assert len(get_state(scenario).saved[WizardStep.demands].answers["demands"]) == 3
 
 
 @pytest.mark.parametrize("source", ["jp", "eu", "uk", "us", "letter"])
-def test_it_begins_from_an_example_or_an_earlier_letter(
-    app: Flask, stage: SignoffScenario, source: str
+def test_wizard_can_start_from_example_or_earlier_letter(
+    app: Flask, scenario: SignoffScenario, source: str
 ) -> None:
-    staff = client_of(app, stage.staff)
-    begun = fields(staff.get(address(stage)).text)
-    sent = {**begun, "source": stage.letter_id if source == "letter" else source}
-    assert staff.post(address(stage, "begin"), data=sent).status_code == 303
-    assert parts(stage).lacks == {}
-    assert "The legal position" in staff.get(address(stage, "look")).text
-    assert brief_from_toml(staff.get(address(stage, "file")).data).demands
+    staff = client_of(app, scenario.staff)
+    start_form = fields(staff.get(wizard_url(scenario)).text)
+    sent = {**start_form, "source": scenario.letter_id if source == "letter" else source}
+    assert staff.post(wizard_url(scenario, "begin"), data=sent).status_code == 303
+    assert get_state(scenario).lacks == {}
+    assert "The legal position" in staff.get(wizard_url(scenario, "look")).text
+    assert brief_from_toml(staff.get(wizard_url(scenario, "file")).data).demands
     from_another_tab = {**sent, "form_id": "0" * 32}
-    assert staff.post(address(stage, "begin"), data=from_another_tab).status_code == 409, (
-        "the pages are others by now"
+    assert staff.post(wizard_url(scenario, "begin"), data=from_another_tab).status_code == 409, (
+        "the answers have changed since"
     )
 
 
-def test_an_argument_that_no_longer_fits_the_law_is_named_and_can_be_taken_out(
-    app: Flask, stage: SignoffScenario
+def test_rebuttal_invalid_for_new_jurisdiction_is_reported_and_removable(
+    app: Flask, scenario: SignoffScenario
 ) -> None:
-    staff = client_of(app, stage.staff)
-    begun = fields(staff.get(address(stage)).text)
-    staff.post(address(stage, "begin"), data={**begun, "source": "us"})
-    shown = send(staff, address(stage, "law"), 422, jurisdictions="jp")
-    assert "No clause rebuts the argument “Training is fair use”" in errors(shown)["frames"]
-    look = staff.get(address(stage, "look")).text
-    assert f'href="{address(stage, "law")}?lacks=yes"' in look
-    shown = staff.get(address(stage, "law")).text
-    assert "Training is fair use (United States)" in shown
-    assert send(staff, address(stage, "law") + "?lacks=yes", frames=["opt-out"]) == address(stage, "look")
-    assert "Article 30-4" in staff.get(address(stage, "look")).text
+    staff = client_of(app, scenario.staff)
+    start_form = fields(staff.get(wizard_url(scenario)).text)
+    staff.post(wizard_url(scenario, "begin"), data={**start_form, "source": "us"})
+    html = submit_step(staff, wizard_url(scenario, "law"), 422, jurisdictions="jp")
+    assert "No clause rebuts the argument “Training is fair use”" in errors(html)["frames"]
+    preview = staff.get(wizard_url(scenario, "look")).text
+    assert f'href="{wizard_url(scenario, "law")}?lacks=yes"' in preview
+    html = staff.get(wizard_url(scenario, "law")).text
+    assert "Training is fair use (United States)" in html
+    assert submit_step(staff, wizard_url(scenario, "law") + "?lacks=yes", frames=["opt-out"]) == wizard_url(
+        scenario, "look"
+    )
+    assert "Article 30-4" in staff.get(wizard_url(scenario, "look")).text
 
 
-def test_continuing_saves_the_page_and_shows_its_errors(app: Flask, stage: SignoffScenario) -> None:
-    staff = client_of(app, stage.staff)
-    assert list(errors(send(staff, address(stage, "tone"), 422, languages=[]))) == ["languages"]
-    send(staff, address(stage, "tone"), languages=["ja"], prevails="en")
-    product = address(stage, "product")
-    shown = send(staff, product, 422, **{"product-names-ja": "寓話"})
-    assert errors(shown) == {
+def test_continuing_saves_the_page_and_shows_its_errors(app: Flask, scenario: SignoffScenario) -> None:
+    staff = client_of(app, scenario.staff)
+    assert list(errors(submit_step(staff, wizard_url(scenario, "tone"), 422, languages=[]))) == ["languages"]
+    submit_step(staff, wizard_url(scenario, "tone"), languages=["ja"], prevails="en")
+    product = wizard_url(scenario, "product")
+    html = submit_step(staff, product, 422, **{"product-names-ja": "寓話"})
+    assert errors(html) == {
         "product-kind-ja": "Enter a short description of the product.",
         "product-launched": "Enter the product’s release date.",
     }
-    assert "product-names-en" not in shown
-    assert "URL (optional)" in shown
-    assert "Release date (optional)" not in shown
+    assert "product-names-en" not in html
+    assert "URL (optional)" in html
+    assert "Release date (optional)" not in html
     form = fields(staff.get(product).text)
     assert form["product-names-ja"] == ["寓話"]
     assert staff.post(product, data=form, headers={"HX-Request": "true"}).location == product
-    assert send(staff, product, refresh="yes") == product
-    assert send(staff, address(stage, "addressee")) == product, "the defaults are enough"
-    assert errors(send(staff, address(stage, "law"), 422)) == {"jurisdictions": "Select an option."}
-    assert send(staff, address(stage, "demands")) == address(stage, "coalition"), "the first unfinished step"
+    assert submit_step(staff, product, refresh="yes") == product
+    assert submit_step(staff, wizard_url(scenario, "addressee")) == product, "the defaults are enough"
+    assert errors(submit_step(staff, wizard_url(scenario, "law"), 422)) == {
+        "jurisdictions": "Select an option."
+    }
+    assert submit_step(staff, wizard_url(scenario, "demands")) == wizard_url(scenario, "coalition"), (
+        "the first unfinished step"
+    )
 
 
-def test_an_invalid_step_prevents_creating_the_letter(app: Flask, stage: SignoffScenario) -> None:
-    staff = client_of(app, stage.staff)
-    staff.post(address(stage, "begin"), data={**fields(staff.get(address(stage)).text), "source": "jp"})
-    send(staff, address(stage, "tone"), languages=[], list="yes")
-    form = {**fields(staff.get(address(stage)).text), "version": parts(stage).version}
-    response = staff.post(address(stage, "look"), data=form)
+def test_an_invalid_step_prevents_creating_the_letter(app: Flask, scenario: SignoffScenario) -> None:
+    staff = client_of(app, scenario.staff)
+    staff.post(
+        wizard_url(scenario, "begin"), data={**fields(staff.get(wizard_url(scenario)).text), "source": "jp"}
+    )
+    submit_step(staff, wizard_url(scenario, "tone"), languages=[], list="yes")
+    form = {**fields(staff.get(wizard_url(scenario)).text), "version": get_state(scenario).version}
+    response = staff.post(wizard_url(scenario, "look"), data=form)
     assert response.status_code == 422
     assert "Check these answers: Letter languages" in response.text
 
 
 def test_missing_exhibit_files_are_reported_in_the_editor(app: Flask) -> None:
-    stage = build_scenario(1)
-    staff = client_of(app, stage.staff)
+    scenario = build_scenario(1)
+    staff = client_of(app, scenario.staff)
     fifth = (
         '[[exhibits]]\nnumber = 5\ntitle = { en = "Clip", ja = "動画" }\ncaptured_at = 2026-10-01T03:04:05Z'
     )
     brief = f"{examples.load_example_brief('brief.toml', AT.date())}\n{fifth}".encode()
-    form = {**fields(staff.get(address(stage)).text), "file": (io.BytesIO(brief), "brief.toml")}
-    editor = staff.post(f"/campaigns/{stage.campaign_id}/letters/new", data=form).location
+    form = {**fields(staff.get(wizard_url(scenario)).text), "file": (io.BytesIO(brief), "brief.toml")}
+    editor = staff.post(f"/campaigns/{scenario.campaign_id}/letters/new", data=form).location
     assert editor.endswith("/edit")
     assert '">Upload exhibit files</a>' in staff.get(editor).text
 
 
-def test_letters_not_made_from_the_template_are_skipped(app: Flask) -> None:
-    stage = build_scenario(1)
+def test_letter_without_template_brief_cannot_start_wizard(app: Flask) -> None:
+    scenario = build_scenario(1)
     db.run(
         lambda session, _act: setattr(
-            session.get(Letter, stage.letter_id), "brief", {"title": {"en": "Tariffs"}}
+            session.get(Letter, scenario.letter_id), "brief", {"title": {"en": "Tariffs"}}
         ),
-        stage.staff,
+        scenario.staff,
     )
-    staff = client_of(app, stage.staff)
-    overview = staff.get(address(stage)).text
-    assert f'<option value="{stage.letter_id}"' not in overview
-    form = {**fields(overview), "source": stage.letter_id}
-    assert staff.post(address(stage, "begin"), data=form).status_code == 404
-    assert db.read(list_missing_exhibits, stage.staff, stage.campaign_id) == ()
+    staff = client_of(app, scenario.staff)
+    overview = staff.get(wizard_url(scenario)).text
+    assert f'<option value="{scenario.letter_id}"' not in overview
+    form = {**fields(overview), "source": scenario.letter_id}
+    assert staff.post(wizard_url(scenario, "begin"), data=form).status_code == 404
+    assert db.read(list_missing_exhibits, scenario.staff, scenario.campaign_id) == ()
 
 
-def test_members_and_strangers_see_none_of_it(app: Flask, stage: SignoffScenario) -> None:
-    member: Actor = stage.signatories[stage.member_ids[0]]
+def test_wizard_rejects_members_and_unknown_steps_or_campaigns(app: Flask, scenario: SignoffScenario) -> None:
+    member: Actor = scenario.signatories[scenario.member_ids[0]]
     assert member.roles == {Role.signatory}
     client = client_of(app, member)
-    assert client.get(address(stage)).status_code == 403
-    staff = client_of(app, stage.staff)
-    assert staff.get(address(stage, "nothing")).status_code == 404
+    assert client.get(wizard_url(scenario)).status_code == 403
+    staff = client_of(app, scenario.staff)
+    assert staff.get(wizard_url(scenario, "nothing")).status_code == 404
     assert staff.get(f"/campaigns/{'0' * 32}/brief/law").status_code == 404

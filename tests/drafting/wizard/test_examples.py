@@ -1,4 +1,4 @@
-"""The examples that ship are due in time on any day, and are the files themselves as long as those are."""
+"""The example briefs have usable deadlines on any date, and are otherwise unchanged."""
 
 import tomllib
 from datetime import date, timedelta
@@ -12,28 +12,30 @@ from portal.drafting.wizard import examples
 from portal.drafting.wizard.steps import EXAMPLE_BRIEFS
 
 
-def due(text):
-    return [one["deadline"] for one in tomllib.loads(text)["demands"] if "deadline" in one]
+def list_deadlines(text):
+    return [demand["deadline"] for demand in tomllib.loads(text)["demands"] if "deadline" in demand]
 
 
 @pytest.mark.parametrize("name", EXAMPLE_BRIEFS.values())
 @given(on=st.dates(date(2026, 11, 1), date(2040, 1, 1)))
-def test_demands_are_due_on_working_days_well_after_the_beginning(name, on):
+def test_example_deadlines_are_working_days_after_minimum_lead_time(name, on):
     text = examples.load_example_brief(name, on)
     country = detect_country(tomllib.loads(text)["addressee"].get("address", {}))
-    before = due((examples.FOLDER / name).read_text("utf-8"))
-    days = due(text)
+    before = list_deadlines((examples.FOLDER / name).read_text("utf-8"))
+    days = list_deadlines(text)
     assert len(days) == len(before) > 0
     assert min(days) >= on + examples.MIN_LEAD_TIME
     assert all(is_working_day(day, country) for day in days)
-    assert min(days) < max(on + examples.MIN_LEAD_TIME, min(before)) + timedelta(weeks=2), "and not for ever"
+    assert min(days) < max(on + examples.MIN_LEAD_TIME, min(before)) + timedelta(weeks=2), (
+        "deadline too far away"
+    )
 
 
 @pytest.mark.parametrize("name", EXAMPLE_BRIEFS.values())
-def test_nothing_else_moves(name):
+def test_loading_example_later_changes_only_deadlines(name):
     file = (examples.FOLDER / name).read_text("utf-8")
     assert examples.load_example_brief(name, date(2026, 10, 15)) == file
     late = examples.load_example_brief(name, date(2031, 3, 3))
-    changed = [now for old, now in zip(file.splitlines(), late.splitlines(), strict=True) if old != now]
+    changed = [new for old, new in zip(file.splitlines(), late.splitlines(), strict=True) if old != new]
     assert changed
     assert all(line.startswith("deadline = 2031-") for line in changed)

@@ -21,7 +21,7 @@ from portal.drafting.wizard.validation import validate_steps
 TODAY = date(2026, 12, 1)
 CLAUSES = load_builtin_clauses()
 EXAMPLE = brief_from_toml(load_example_brief("brief.toml", TODAY).encode())
-KNOWN = WizardContext(
+CONTEXT = WizardContext(
     {"en": "Fable"}, {"names": {"en": "Labs"}}, tuple(EXAMPLE.as_json()["exhibits"]), (), CLAUSES
 )
 AGENT = {"names": {"en": "Agent", "ja": "Agent"}, "address": {"en": ["1 Street"]}}
@@ -30,16 +30,18 @@ Parts = dict[WizardStep, dict[str, Any]]
 
 @pytest.fixture
 def parts() -> Parts:
-    return split_brief(EXAMPLE.as_json(), KNOWN)
+    return split_brief(EXAMPLE.as_json(), CONTEXT)
 
 
-def list_errors(parts: Parts, known: WizardContext = KNOWN, clauses: Sequence[Clause] = CLAUSES) -> list[str]:
+def list_errors(
+    parts: Parts, context: WizardContext = CONTEXT, clauses: Sequence[Clause] = CLAUSES
+) -> list[str]:
     """Return ``step location: message`` for each error that the saved steps show."""
     return [
         f"{step} {getattr(error.where, 'msgid', error.where)}: {error.sentence.render('en')}"
-        for step, problems in validate_steps(parts, known, clauses, on=TODAY).items()
+        for step, problems in validate_steps(parts, context, clauses, on=TODAY).items()
         if step in parts
-        for error in explain_errors(build_questions(step, parts[step], known, ("en", "ja"), "en"), problems)
+        for error in explain_errors(build_questions(step, parts[step], context, ("en", "ja"), "en"), problems)
     ]
 
 
@@ -63,7 +65,9 @@ def list_errors(parts: Parts, known: WizardContext = KNOWN, clauses: Sequence[Cl
     ],
     ids=lambda value: str(value)[:20],
 )  # fmt: skip
-def test_an_error_is_shown_on_its_step(parts: Parts, step: str, path: str, value: Any, expected: str) -> None:
+def test_wizard_error_is_shown_on_its_own_step(
+    parts: Parts, step: str, path: str, value: Any, expected: str
+) -> None:
     part = parts[WizardStep(step)]
     set_at_path(part, path, value)
     for answers in (parts, {WizardStep(step): part}):  # Whether or not the other steps are answered.
@@ -87,37 +91,39 @@ def test_conflicting_demands_are_reported(parts: Parts) -> None:
         (ClausePurpose.belief, "facts facts[1].basis"),
     ],
 )
-def test_a_gap_in_the_library_is_reported(parts: Parts, purpose: ClausePurpose, expected: str) -> None:
+def test_missing_library_clause_is_reported_on_its_step(
+    parts: Parts, purpose: ClausePurpose, expected: str
+) -> None:
     parts[WizardStep.facts] = {"facts": [{"text": {"en": "It did.", "ja": "した。"}, "basis": "belief"}]}
     (error,) = list_errors(parts, clauses=[clause for clause in CLAUSES if clause.purpose is not purpose])
     assert error.startswith(expected)
 
 
-def test_errors_without_a_question_are_located(parts: Parts) -> None:
+def test_errors_in_campaign_data_are_reported_on_related_step(parts: Parts) -> None:
     answers = {step: parts[step] for step in (WizardStep.addressee, WizardStep.facts)}
-    shown = list_errors(answers, replace(KNOWN, title={"en": "x" * 201}, exhibits=()))
-    assert shown[0].startswith("addressee Campaign title: ")
-    assert shown[1].startswith("facts facts[1].basis: Add or select an exhibit")
+    errors = list_errors(answers, replace(CONTEXT, title={"en": "x" * 201}, exhibits=()))
+    assert errors[0].startswith("addressee Campaign title: ")
+    assert errors[1].startswith("facts facts[1].basis: Add or select an exhibit")
 
 
 def test_the_postal_address_is_optional_but_must_be_well_formed(parts: Parts) -> None:
     assert list_errors(parts) == []
-    value = assemble_brief(parts, KNOWN)
+    value = assemble_brief(parts, CONTEXT)
     value["addressee"]["address"] = "1 Street"
     with pytest.raises(ValidationError):
         brief_from_json(value)
 
 
-def test_an_address_in_another_language_is_used(parts: Parts) -> None:
+def test_postal_address_falls_back_to_another_language(parts: Parts) -> None:
     parts[WizardStep.tone]["languages"] = ["ja"]
-    known = replace(KNOWN, addressee={**KNOWN.addressee, "address": {"en": ["1 Street"]}})
-    assert assemble_brief(parts, known)["addressee"]["address"] == {"ja": ["1 Street"]}
+    context = replace(CONTEXT, addressee={**CONTEXT.addressee, "address": {"en": ["1 Street"]}})
+    assert assemble_brief(parts, context)["addressee"]["address"] == {"ja": ["1 Street"]}
 
 
 def test_a_step_saved_by_version_0_1_without_languages_means_all_languages(parts: Parts) -> None:
     del parts[WizardStep.tone]["languages"]
     assert list_errors(parts) == []
-    (group,) = build_questions(WizardStep.tone, parts[WizardStep.tone], KNOWN, ("en", "ja"), "en")
+    (group,) = build_questions(WizardStep.tone, parts[WizardStep.tone], CONTEXT, ("en", "ja"), "en")
     assert group.questions[0].value == ["en", "ja"]
 
 
