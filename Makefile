@@ -84,11 +84,13 @@ rehearse: install ## rehearse a campaign from files: MEMBERS=… WORKS=… OUT=�
 	@$(RENSHO) rehearse "$(MEMBERS)" "$(WORKS)" "$(OUT)" $(ARGS)
 
 .PHONY: check
-check: $(VENV)/.dev $(CATALOGUES) ## lint, types, import contracts, templates and translations
+check: $(VENV)/.dev $(CATALOGUES) ## lint, types, import contracts, secrets, templates and translations
 	@$(BIN)/ruff check . && $(BIN)/ruff format --check .
 	@$(BIN)/mypy
 	@$(BIN)/lint-imports --no-cache
 	@$(BIN)/djlint templates --lint --quiet
+	@$(BIN)/python -m tools.source_lint
+	@$(BIN)/python -m tools.untranslated
 	@$(BIN)/python -m tools.translations
 
 .PHONY: format

@@ -14,7 +14,7 @@ import re
 import sys
 import textwrap
 import tomllib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
@@ -53,38 +53,38 @@ class Statements:
 
 def load_statements(path: Path = STATEMENTS) -> Statements:
     """Load the statements. Raises `ValueError` for a contradiction or a broken link."""
-    read = tomllib.loads(path.read_text(encoding="utf-8"))
-    chapters = {key: str(chapter["name"]) for key, chapter in read["chapter"].items()}
+    data = tomllib.loads(path.read_text(encoding="utf-8"))
+    chapters = {key: str(chapter["name"]) for key, chapter in data["chapter"].items()}
     numbers = tuple(
-        number for chapter in read["chapter"].values() for number in chapter["requirements"].split()
+        number for chapter in data["chapter"].values() for number in chapter["requirements"].split()
     )
     loaded = Statements(
-        chapters, numbers, read["documented"], read["not_applicable"], read["untested"], read.get("also", {})
+        chapters, numbers, data["documented"], data["not_applicable"], data["untested"], data.get("also", {})
     )
-    given = [*loaded.documented, *loaded.not_applicable, *loaded.untested]
-    wrong = [
-        f"{requirement} is said twice"
-        for requirement in {requirement for requirement in given if given.count(requirement) > 1}
+    listed = [*loaded.documented, *loaded.not_applicable, *loaded.untested]
+    problems = [
+        f"{requirement} is listed twice"
+        for requirement in {requirement for requirement in listed if listed.count(requirement) > 1}
     ]
-    wrong += [
-        f"{requirement} is no requirement of levels 1 and 2"
-        for requirement in given
+    problems += [
+        f"{requirement} is not a requirement of level 1 or 2"
+        for requirement in listed
         if requirement not in numbers
     ]
-    wrong += [
-        f"{requirement}: there is no {place}"
-        for requirement, place in loaded.documented.items()
-        if not exists(place)
+    problems += [
+        f"{requirement}: broken link {link}"
+        for requirement, link in loaded.documented.items()
+        if not exists(link)
     ]
-    if wrong:
-        raise ValueError("; ".join(sorted(wrong)))
+    if problems:
+        raise ValueError("; ".join(sorted(problems)))
     return loaded
 
 
 @cache
-def exists(place: str) -> bool:
-    """Return True if a link such as ``docs/verifying.md#some-heading`` points to an existing file and heading."""
-    name, _, heading = place.partition("#")
+def exists(link: str) -> bool:
+    """Return True if a link such as ``docs/verifying.md#heading`` names an existing file and heading."""
+    name, _, heading = link.partition("#")
     path = ROOT / name
     return path.is_file() and (not heading or heading in _headings(path.read_text(encoding="utf-8")))
 
@@ -132,7 +132,8 @@ def _numbers(node: ast.AST) -> Iterator[str]:
 
 def read_failed_tests(junit: Path) -> set[tuple[str, str]]:
     """Return ``(path, name)`` of each test that failed in a run, or whose cases were all skipped."""
-    passed, bad = set(), set()
+    passed: set[tuple[str, str]] = set()
+    bad: set[tuple[str, str]] = set()
     for case in ET.parse(junit).getroot().iter("testcase"):
         path = case.get("classname", "").replace(".", "/") + ".py"
         key = (path, case.get("name", "").partition("[")[0])
@@ -148,9 +149,9 @@ def read_failed_tests(junit: Path) -> set[tuple[str, str]]:
 
 
 def evaluate_requirements(
-    said: Statements,
+    statements: Statements,
     tests: Iterable[tuple[str, str, str]],
-    bad: set[tuple[str, str]] = frozenset(),  # type: ignore[assignment]
+    bad: Container[tuple[str, str]] = (),
 ) -> list[RequirementStatus]:
     """Return the status of every requirement, in the order of the standard."""
     passed: dict[str, list[str]] = {}
@@ -159,20 +160,20 @@ def evaluate_requirements(
         into = broken if (path, name) in bad else passed
         into.setdefault(number, []).append(f"{path}::{name}" if name else path)
     statuses = []
-    for number in said.numbers:
+    for number in statements.numbers:
         if number in broken:
             statuses.append(
                 RequirementStatus(number, "untested", tuple(f"failed: {test}" for test in broken[number]))
             )
         elif number in passed:
             statuses.append(RequirementStatus(number, "pass", tuple(dict.fromkeys(passed[number]))))
-        elif number in said.documented:
-            statuses.append(RequirementStatus(number, "documented", (said.documented[number],)))
-        elif number in said.not_applicable:
-            statuses.append(RequirementStatus(number, "not applicable", (said.not_applicable[number],)))
+        elif number in statements.documented:
+            statuses.append(RequirementStatus(number, "documented", (statements.documented[number],)))
+        elif number in statements.not_applicable:
+            statuses.append(RequirementStatus(number, "not applicable", (statements.not_applicable[number],)))
         else:
             statuses.append(
-                RequirementStatus(number, "untested", tuple(filter(None, [said.untested.get(number)])))
+                RequirementStatus(number, "untested", tuple(filter(None, [statements.untested.get(number)])))
             )
     return statuses
 
@@ -186,47 +187,51 @@ def read_requirement_texts(path: Path) -> Mapping[str, str]:
         }
 
 
-def list_mandatory_untested(found: Iterable[RequirementStatus]) -> list[str]:
+def list_mandatory_untested(statuses: Iterable[RequirementStatus]) -> list[str]:
     """Return the untested requirements of the chapters that must be fully covered."""
     return [
-        item.number for item in found if item.status == "untested" and item.number.startswith(MUST_BE_TESTED)
+        item.number
+        for item in statuses
+        if item.status == "untested" and item.number.startswith(MUST_BE_TESTED)
     ]
 
 
-def report(said: Statements, found: list[RequirementStatus], known: Mapping[str, str]) -> Iterator[str]:
+def report(
+    statements: Statements, statuses: list[RequirementStatus], texts: Mapping[str, str]
+) -> Iterator[str]:
     """Yield the lines of the report."""
-    for chapter, name in said.chapters.items():
+    for chapter, name in statements.chapters.items():
         yield f"\nV{chapter} {name}\n"
-        for item in (item for item in found if item.number.split(".")[0] == chapter):
+        for item in (item for item in statuses if item.number.split(".")[0] == chapter):
             yield f"  {item.number:8} {item.status}"
-            if item.number in known:
+            if item.number in texts:
                 yield textwrap.fill(
-                    known[item.number], 108, initial_indent=" " * 11, subsequent_indent=" " * 11
+                    texts[item.number], 108, initial_indent=" " * 11, subsequent_indent=" " * 11
                 )
             yield from (textwrap.indent(textwrap.fill(why, 95), " " * 13) for why in item.why)
     yield f"\n{'chapter':48}{'':4}" + "".join(f"{status:>16}" for status in ORDER)
-    for chapter, name in said.chapters.items():
-        of = [item.status for item in found if item.number.split(".")[0] == chapter]
-        yield f"V{chapter:3}{name:48}" + "".join(f"{of.count(status):16}" for status in ORDER)
-    every = [item.status for item in found]
-    yield f"{'all ' + str(len(found)):52}" + "".join(f"{every.count(status):16}" for status in ORDER)
+    for chapter, name in statements.chapters.items():
+        in_chapter = [item.status for item in statuses if item.number.split(".")[0] == chapter]
+        yield f"V{chapter:3}{name:48}" + "".join(f"{in_chapter.count(status):16}" for status in ORDER)
+    every = [item.status for item in statuses]
+    yield f"{'all ' + str(len(statuses)):52}" + "".join(f"{every.count(status):16}" for status in ORDER)
 
 
 def main(arguments: list[str]) -> int:
     """Print the report. Return 1 if a mandatory requirement is untested."""
     loaded = load_statements()
     path = Path(arguments[0]) if arguments and arguments[0] else None
-    known = read_requirement_texts(path) if path is not None and path.is_file() else {}
+    texts = read_requirement_texts(path) if path is not None and path.is_file() else {}
     junit = Path(arguments[1]) if len(arguments) > 1 else None
     statuses = evaluate_requirements(
         loaded, find_marked_tests(), read_failed_tests(junit) if junit else set()
     )
-    print("\n".join(report(loaded, statuses, known)))
-    if not known:
-        print("\nThe texts of the requirements are not here; ASVS=… names a copy of the standard.")
-    if lacking := list_mandatory_untested(statuses):
-        print(f"\nUntested, and must not be: {' '.join(lacking)}")
-    return int(bool(lacking))
+    print("\n".join(report(loaded, statuses, texts)))
+    if not texts:
+        print("\nTo print the requirements' texts, set ASVS to a copy of the standard.")
+    if missing := list_mandatory_untested(statuses):
+        print(f"\nMandatory requirements without a test: {' '.join(missing)}")
+    return int(bool(missing))
 
 
 if __name__ == "__main__":

@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 from PIL import Image
 
+from portal.config import ROOT
 from portal.core.i18n.messages import msg
 from tests.journeys.people import Person
-from tests.support.servers import ROOT
 
 FOLDER = ROOT / "docs" / "pictures"
 DESKTOP = (1280, 860)
@@ -47,24 +47,24 @@ def reduce_palette(image: Image.Image, number: int) -> Image.Image:
     Colours are chosen greedily by the total error they remove, so a small amber mark comes before the many
     greys of anti-aliased text.
     """
-    plain = image.convert("RGBA")
-    count, colours = zip(*plain.getcolors(plain.width * plain.height), strict=True)
-    error, place = [float("inf")] * len(colours), [0] * len(colours)
+    rgba = image.convert("RGBA")
+    count, colours = zip(*rgba.getcolors(rgba.width * rgba.height) or (), strict=True)
+    error, nearest = [float("inf")] * len(colours), [0] * len(colours)
     palette: list[tuple[int, ...]] = []
     while len(palette) < number and any(error):
         worst = max(range(len(colours)), key=lambda index: error[index] * count[index])
         red, green, blue, _ = colours[worst]
         for index, (r, g, b, _) in enumerate(colours):
-            far = (r - red) ** 2 + (g - green) ** 2 + (b - blue) ** 2
-            if far < error[index]:
-                error[index], place[index] = far, len(palette)
+            distance = (r - red) ** 2 + (g - green) ** 2 + (b - blue) ** 2
+            if distance < error[index]:
+                error[index], nearest[index] = distance, len(palette)
         palette.append((red, green, blue))
-    of = {
-        int.from_bytes(colour, sys.byteorder): place[index]
+    index_of = {
+        int.from_bytes(colour, sys.byteorder): nearest[index]
         for index, colour in enumerate(map(bytes, colours))
     }
-    pixels = memoryview(plain.tobytes()).cast("I")
-    small = Image.frombytes("P", plain.size, bytes(map(of.__getitem__, pixels)))
+    pixels = memoryview(rgba.tobytes()).cast("I")
+    small = Image.frombytes("P", rgba.size, bytes(map(index_of.__getitem__, pixels)))
     small.putpalette([part for colour in palette for part in colour])
     return small
 

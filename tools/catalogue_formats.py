@@ -2,7 +2,7 @@
 
     python -m tools.catalogue_formats ../shared/data/catalogue
 
-A character that an encoding cannot represent is replaced with 〓, in the reference too, so no row is left out.
+A character that an encoding cannot represent becomes 〓, in the reference too, so no row is left out.
 """
 
 import argparse

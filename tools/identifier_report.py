@@ -87,33 +87,33 @@ def is_rejected(kind: IdentifierFormat, number: str) -> bool:
 
 def generate_valid_numbers(kind: IdentifierFormat, how_many: int) -> list[str]:
     """Generate valid numbers deterministically, finding each check character by trial."""
-    chance = random.Random(kind.name)
-    return [_valid(kind, chance) for _ in range(how_many)]
+    generator = random.Random(kind.name)
+    return [_valid(kind, generator) for _ in range(how_many)]
 
 
-def _valid(kind: IdentifierFormat, chance: random.Random) -> str:
+def _valid(kind: IdentifierFormat, generator: random.Random) -> str:
     number = kind.begin
-    for place in kind.form[len(number) :]:
-        if place == "?":
+    for position in kind.form[len(number) :]:
+        if position == "?":
             number += next(char for char in kind.checks if not is_rejected(kind, number + char))
         else:
-            number += chance.choice(kind.alphabet)
+            number += generator.choice(kind.alphabet)
     return number
 
 
 def generate_substitutions(kind: IdentifierFormat, number: str) -> Iterator[str]:
     """Yield every variant of *number* with one wrong character."""
-    for place, right in enumerate(number):
-        for wrong in kind.checks if kind.form[place] == "?" else kind.alphabet:
+    for position, right in enumerate(number):
+        for wrong in kind.checks if kind.form[position] == "?" else kind.alphabet:
             if wrong != right:
-                yield number[:place] + wrong + number[place + 1 :]
+                yield number[:position] + wrong + number[position + 1 :]
 
 
 def generate_transpositions(number: str) -> Iterator[str]:
     """Yield every variant of *number* with two different adjacent characters swapped."""
-    for place, (left, right) in enumerate(pairwise(number)):
+    for position, (left, right) in enumerate(pairwise(number)):
         if left != right:
-            yield number[:place] + right + left + number[place + 2 :]
+            yield number[:position] + right + left + number[position + 2 :]
 
 
 def measure(kind: IdentifierFormat, how_many: int = NUMBERS) -> DetectionResult:
@@ -130,15 +130,16 @@ def measure(kind: IdentifierFormat, how_many: int = NUMBERS) -> DetectionResult:
     return result
 
 
-def table(found: Iterable[DetectionResult]) -> list[str]:
+def table(results: Iterable[DetectionResult]) -> list[str]:
     """Return the lines of the table in docs/reference/identifiers.md."""
     return [
         "| Identifier | Substitutions | Caught | Rate | Transpositions | Caught | Rate |",
         "|---|--:|--:|--:|--:|--:|--:|",
         *(
-            f"| {result.name} | {result.changes.tried:,} | {result.changes.caught:,} | {result.changes.share} "
-            f"| {result.swaps.tried:,} | {result.swaps.caught:,} | {result.swaps.share} |"
-            for result in found
+            f"| {result.name} | {result.changes.tried:,} | {result.changes.caught:,} "
+            f"| {result.changes.share} | {result.swaps.tried:,} | {result.swaps.caught:,} "
+            f"| {result.swaps.share} |"
+            for result in results
         ),
     ]
 

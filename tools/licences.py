@@ -39,18 +39,23 @@ def list_pinned_packages() -> list[str]:
     return re.findall(r"^([A-Za-z0-9_.-]+)==", (ROOT / "requirements.txt").read_text("utf-8"), re.MULTILINE)
 
 
-def licence_of(about: PackageMetadata) -> str | None:
+def _get_field(package: PackageMetadata, name: str) -> str:
+    return str(package.get_all(name, [""])[0])
+
+
+def licence_of(package: PackageMetadata) -> str | None:
     """Return a package's SPDX expression, or None if it is missing or not recognised."""
-    if expression := about.get("License-Expression") or OVERRIDES.get(about["Name"]):
+    if expression := _get_field(package, "License-Expression") or OVERRIDES.get(package["Name"]):
         return expression
-    kinds = [
+    classifiers = [
         name.rpartition(" :: ")[2]
-        for name in about.get_all("Classifier", [])
+        for name in package.get_all("Classifier", [])
         if name.startswith("License ::")
     ]
-    given = kinds or [about.get("License") or ""]
-    identifiers = [LEGACY_NAMES.get(name) for name in given]
-    return " AND ".join(sorted(set(identifiers))) if None not in identifiers else None
+    names = classifiers or [_get_field(package, "License")]
+    if any(name not in LEGACY_NAMES for name in names):
+        return None
+    return " AND ".join(sorted({LEGACY_NAMES[name] for name in names}))
 
 
 def is_accepted(expression: str | None) -> bool:

@@ -38,9 +38,9 @@ class MainPage:
     visitor: str
 
 
-def main_pages(one: Site) -> list[MainPage]:
+def main_pages(portal: Site) -> list[MainPage]:
     """Return the ten most used pages of the demo during its vote."""
-    with sa.create_engine(f"sqlite:///{one.folder / 'rensho.db'}").connect() as connection:
+    with sa.create_engine(f"sqlite:///{portal.folder / 'rensho.db'}").connect() as connection:
         campaign = connection.scalar(sa.text("SELECT id FROM campaign"))
         round_ = connection.scalar(sa.text("SELECT id FROM round"))
     return ten_pages(campaign, round_)
@@ -62,16 +62,16 @@ def ten_pages(campaign: str, round_: str) -> list[MainPage]:
     ]
 
 
-def run(one: Site, pages: Sequence[MainPage], attempts: int) -> Iterator[Mapping[str, Any]]:
+def run(portal: Site, pages: Sequence[MainPage], attempts: int) -> Iterator[Mapping[str, Any]]:
     """Run Lighthouse and yield a result per page and attempt. Raises `RuntimeError` if it fails."""
-    request = {
+    request: dict[str, Any] = {
         "chrome": chromium(),
         "attempts": attempts,
         "pages": [
             {
                 "name": page.name,
-                "url": one.url + page.path,
-                "cookie": _cookie(one, one.visitors[page.visitor]),
+                "url": portal.url + page.path,
+                "cookie": _cookie(portal, portal.visitors[page.visitor]),
             }
             for page in pages
         ],
@@ -88,21 +88,21 @@ def run(one: Site, pages: Sequence[MainPage], attempts: int) -> Iterator[Mapping
             result = json.loads(line)
             # A redirect to sign-in would score well.
             if result["at"] not in {page["url"] for page in request["pages"]}:
-                raise RuntimeError(f"{result['name']} led to {result['at']}")
+                raise RuntimeError(f"{result['name']} redirected to {result['at']}")
             yield result
         if process.wait() != 0:
-            raise RuntimeError(f"Lighthouse did not work: {process.stderr.read()}")
+            raise RuntimeError(f"Lighthouse failed: {process.stderr.read()}")
 
 
-def _cookie(one: Site, visitor: Visitor) -> str:
-    return f"rensho={one.cookie(visitor, 'en')}" if visitor.person_id else ""
+def _cookie(portal: Site, visitor: Visitor) -> str:
+    return f"rensho={portal.cookie(visitor, 'en')}" if visitor.person_id else ""
 
 
 def audit_with_retries(
-    one: Site, pages: Sequence[MainPage], performance: int = MIN_SCORE
+    portal: Site, pages: Sequence[MainPage], performance: int = MIN_SCORE
 ) -> list[Mapping[str, Any]]:
     """Audit each page once, and retry those below the threshold up to `MAX_ATTEMPTS` times in total."""
-    results = list(run(one, pages, 1))
+    results = list(run(portal, pages, 1))
     for _ in range(MAX_ATTEMPTS - 1):
         weak = [
             page
@@ -111,7 +111,7 @@ def audit_with_retries(
         ]
         if not weak:
             break
-        results += run(one, weak, 1)
+        results += run(portal, weak, 1)
     return results
 
 
@@ -151,20 +151,22 @@ def main() -> int:
         site("in the vote", Path(folder)) as portal,
     ):
         print(
-            f"{'page':18} {'try':>3} {'performance':>12} {'accessibility':>14} {'practices':>10}   FCP   LCP  TBT   CLS"
+            f"{'page':18} {'try':>3} {'performance':>12} {'accessibility':>14} {'practices':>10}"
+            "   FCP   LCP  TBT   CLS"
         )
         for result in run(portal, main_pages(portal), ATTEMPTS):
             results.append(result)
             scores, times = result["scores"], result["times"]
             print(
-                f"{result['name']:18} {result['attempt']:3} {scores['performance']:12} {scores['accessibility']:14}"
-                f" {scores['best-practices']:10} {times['fcp']:5} {times['lcp']:5} {times['tbt']:4} {times['cls']:5.3f}"
+                f"{result['name']:18} {result['attempt']:3} {scores['performance']:12}"
+                f" {scores['accessibility']:14} {scores['best-practices']:10}"
+                f" {times['fcp']:5} {times['lcp']:5} {times['tbt']:4} {times['cls']:5.3f}"
                 f" {result['error']}",
                 flush=True,
             )
-    lacking = list_low_scores(results)
-    print("\n".join(lacking) if lacking else f"Each page has at least {MIN_SCORE} in each of the three.")
-    return 1 if lacking else 0
+    low_scores = list_low_scores(results)
+    print("\n".join(low_scores) if low_scores else f"Every score is at least {MIN_SCORE}.")
+    return 1 if low_scores else 0
 
 
 if __name__ == "__main__":

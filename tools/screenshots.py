@@ -10,10 +10,11 @@ from pathlib import Path
 
 from playwright.sync_api import Browser
 
+from portal.config import ROOT
 from portal.rehearsal import demo, scenario
 from portal.rehearsal.inputs import EXAMPLE
 from tests.journeys.people import Person, open_user_browser
-from tests.support.servers import ROOT, RunningPortal, launch_browser, running_portal
+from tests.support.servers import RunningPortal, launch_browser, running_portal
 from tools.camera import (
     FOLDER,
     LOCALIZED_FORMS_FLAG,
@@ -113,12 +114,12 @@ def capture_issue(staff: Person, officer: Person, folder: Path) -> Path:
     staff.waits_for("Schedule of works (CSV)")
     capture_both_languages(staff, "letter-issued")
     staff.clicks("Publish letter")
-    return staff.downloads("Letter (PDF", "Recipient edition", folder)
+    return Path(staff.downloads("Letter (PDF", "Recipient edition", folder))
 
 
 def capture_first_page(letter: Path, language: str) -> None:
     """Render the first page of a letter."""
-    command = ["pdftoppm", "-r", "96", "-l", "1", "-png", "-singlefile", letter]
+    command = ["pdftoppm", "-r", "96", "-l", "1", "-png", "-singlefile", str(letter)]
     image = subprocess.run(command, capture_output=True, check=True).stdout
     save_screenshot(f"letter-first-page.{language}", image, colours=32)
 

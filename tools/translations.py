@@ -33,7 +33,7 @@ def extract_messages(root: Path = ROOT) -> Catalog:
     """Extract all messages and their locations from the source. Slow and cached: do not modify the result."""
     mapping = root / "portal" / "translations" / "babel.cfg"
     with mapping.open(encoding="utf-8") as file:
-        methods, options = parse_mapping_cfg(file)
+        methods, options = parse_mapping_cfg(file)  # type: ignore[no-untyped-call]
     extracted = Catalog()
     for folder in ("portal", "templates"):
         prefixed = [
@@ -58,26 +58,26 @@ def is_translated(message: Message | None) -> bool:
     return message is not None and bool(_forms(message)) and not message.fuzzy
 
 
-def find_catalogue_problems(wanted: Catalog, translated: Catalog, *, whole: bool = True) -> list[str]:
-    """Return one line per problem in *translated*. Missing translations count only if *whole* is true."""
-    wrong = []
+def find_catalogue_problems(wanted: Catalog, translated: Catalog, *, complete: bool = True) -> list[str]:
+    """Return one line per problem in *translated*. Missing translations count only if *complete* is true."""
+    problems = []
     for message in wanted:
         if not message.id:
             continue
         key = _key(message)
         entry = translated.get(key, message.context)
-        if not is_translated(entry):
-            if whole:
-                wrong.append(f"{_format_location(message)}: not translated: {key}")
+        if entry is None or not is_translated(entry):
+            if complete:
+                problems.append(f"{_format_location(message)}: not translated: {key}")
         elif any(not form.strip() for form in _forms(entry)):
-            wrong.append(f"{_format_location(message)}: translated by nothing: {key}")
+            problems.append(f"{_format_location(message)}: blank translation: {key}")
         elif isinstance(message.id, tuple) and len(_forms(entry)) != translated.num_plurals:
-            wrong.append(
+            problems.append(
                 f"{_format_location(message)}: {translated.num_plurals} plural forms are needed: {key}"
             )
         elif bad := [form for form in _forms(entry) if not _placeholders_match(message, form)]:
-            wrong.append(f"{_format_location(message)}: other places than in the text: {key} → {bad[0]}")
-    return wrong
+            problems.append(f"{_format_location(message)}: placeholders differ: {key} → {bad[0]}")
+    return problems
 
 
 def _forms(message: Message) -> list[str]:
@@ -90,7 +90,7 @@ def _forms(message: Message) -> list[str]:
 
 def _placeholders_match(message: Message, form: str) -> bool:
     """Return True if a translation has the same placeholders as one of the message's forms."""
-    ids = message.id if isinstance(message.id, tuple) else (message.id,)
+    ids = (message.id,) if isinstance(message.id, str) else message.id
     wanted = [set(_PLACEHOLDERS.findall(text)) for text in ids]
     given = set(_PLACEHOLDERS.findall(form))
     if len(ids) == 1 and "python-format" not in message.flags and not wanted[0]:
@@ -158,13 +158,11 @@ def main(arguments: list[str], folder: Path = FOLDER) -> int:
         path = catalogue(language, folder)
         data = path.read_bytes()
         translated = read_po(io.BytesIO(data), locale=language)
-        wrong = find_catalogue_problems(wanted, translated, whole=is_declared_complete(data))
-        for line in wrong:
+        problems = find_catalogue_problems(wanted, translated, complete=is_declared_complete(data))
+        for line in problems:
             print(line)
-        if wrong:
-            print(
-                f"{language}: {len(wrong)} of {len(wanted)} texts need a translation ({path}; make strings)"
-            )
+        if problems:
+            print(f"{language}: {len(problems)} of {len(wanted)} messages to fix ({path}; make strings)")
             status = 1
         elif not is_declared_complete(data):
             count = sum(
@@ -179,7 +177,7 @@ def main(arguments: list[str], folder: Path = FOLDER) -> int:
 
 
 def _key(message: Message) -> str:
-    return message.id[0] if isinstance(message.id, tuple) else message.id
+    return message.id if isinstance(message.id, str) else message.id[0]
 
 
 if __name__ == "__main__":

@@ -6,22 +6,27 @@ Run ``python -m tools.world_map FOLDER OUT`` on the unpacked package. The output
 import json
 import math
 import sys
+from collections.abc import Iterable, Iterator
 from pathlib import Path
+from typing import Any
 
 from babel.core import get_global
 
+Point = tuple[float, float]
+Json = dict[str, Any]
+
 WIDTH = 1280
 CENTRAL_MERIDIAN = 11.6
-"""The central meridian: the map is cut at 168.4° W, between Alaska and the islands, where there is no land."""
+"""The map is cut at 168.4° W, between Alaska and the islands, where there is no land."""
 TOLERANCE = 2.0
 MIN_ISLAND_AREA = 14.0
 """Area of the smallest island that is drawn, in square units; a country's largest part always is."""
-DOTTED = 60.0
+MAX_DOT_AREA = 60.0
 """Territories smaller than this get a dot as well."""
 NOT_DRAWN = {"AQ"}
 
 
-def project(longitude, latitude):
+def project(longitude: float, latitude: float) -> Point:
     """Apply the Equal Earth projection (Šavrič, Patterson and Jenny 2018), unscaled, with y downwards."""
     a1, a2, a3, a4 = 1.340264, -0.081106, 0.000893, 0.003796
     east = math.radians((longitude - CENTRAL_MERIDIAN + 180) % 360 - 180)
@@ -36,12 +41,12 @@ TOP = -project(0, 83.7)[1] * SCALE
 HEIGHT = round(TOP + project(0, -56.5)[1] * SCALE)
 
 
-def to_map_point(longitude, latitude):
+def to_map_point(longitude: float, latitude: float) -> Point:
     x, y = project(longitude, latitude)
     return x * SCALE + WIDTH / 2, y * SCALE + TOP
 
 
-def arcs_of(topology):
+def arcs_of(topology: Json) -> Iterator[list[Point]]:
     (scale_x, scale_y), (move_x, move_y) = topology["transform"]["scale"], topology["transform"]["translate"]
     for arc in topology["arcs"]:
         x = y = 0
@@ -52,7 +57,7 @@ def arcs_of(topology):
         yield points
 
 
-def simplify_arc(points, tolerance):
+def simplify_arc(points: list[Point], tolerance: float) -> list[Point]:
     """Simplify an arc with Douglas-Peucker. A closed arc is first split at its farthest point."""
     if len(points) < 3:
         return points
@@ -60,25 +65,25 @@ def simplify_arc(points, tolerance):
         far = max(range(len(points)), key=lambda n: math.dist(points[0], points[n]))
         return simplify_arc(points[: far + 1], tolerance)[:-1] + simplify_arc(points[far:], tolerance)
     first, last = points[0], points[-1]
-    long = math.dist(first, last) or 1e-9
+    length = math.dist(first, last) or 1e-9
 
-    def off(point):
+    def distance_to_chord(point: Point) -> float:
         return (
             abs((last[0] - first[0]) * (first[1] - point[1]) - (first[0] - point[0]) * (last[1] - first[1]))
-            / long
+            / length
         )
 
-    at = max(range(1, len(points) - 1), key=lambda n: off(points[n]))
-    if off(points[at]) <= tolerance:
+    at = max(range(1, len(points) - 1), key=lambda n: distance_to_chord(points[n]))
+    if distance_to_chord(points[at]) <= tolerance:
         return [first, last]
     return simplify_arc(points[: at + 1], tolerance)[:-1] + simplify_arc(points[at:], tolerance)
 
 
-def area(ring):
+def area(ring: list[Point]) -> float:
     return abs(sum(a[0] * b[1] - b[0] * a[1] for a, b in zip(ring, ring[1:] + ring[:1], strict=True))) / 2
 
 
-def find_centroid(ring):
+def find_centroid(ring: list[Point]) -> Point:
     """Return the centroid of a ring."""
     twice = x = y = 0.0
     for a, b in zip(ring, ring[1:] + ring[:1], strict=True):
@@ -89,19 +94,19 @@ def find_centroid(ring):
     return x / 3 / twice, y / 3 / twice
 
 
-def rings_of(geometry, arcs):
+def rings_of(geometry: Json, arcs: list[list[Point]]) -> Iterator[list[Point]]:
     """Yield the rings of a geometry. The first of each polygon is its outer ring."""
     polygons = {"Polygon": [geometry["arcs"]], "MultiPolygon": geometry["arcs"]}[geometry["type"]]
     for polygon in polygons:
         for indices in polygon:
-            ring = []
+            ring: list[Point] = []
             for index in indices:
                 arc = arcs[index] if index >= 0 else arcs[~index][::-1]
                 ring += arc[1:] if ring else arc
             yield ring[:-1] if ring[0] == ring[-1] else ring
 
 
-def build_path_data(rings, *, keep_largest):
+def build_path_data(rings: Iterable[list[Point]], *, keep_largest: bool) -> str:
     """Return compact SVG path data in relative integer coordinates."""
     rings = sorted(rings, key=area, reverse=True)
     kept = [
@@ -110,15 +115,15 @@ def build_path_data(rings, *, keep_largest):
     data = ""
     x = y = 0
     for ring in kept:
-        points = []
+        points: list[tuple[int, int]] = []
         for point in ring:
-            whole = (round(point[0]), round(point[1]))
-            if not points or points[-1] != whole:
-                points.append(whole)
+            rounded = (round(point[0]), round(point[1]))
+            if not points or points[-1] != rounded:
+                points.append(rounded)
         if len(points) < 3:
             continue
         steps = []
-        for _n, (next_x, next_y) in enumerate(points):
+        for next_x, next_y in points:
             step = f"{next_x - x} {next_y - y}".replace(" -", "-")
             steps.append(step)
             x, y = next_x, next_y
@@ -129,7 +134,7 @@ def build_path_data(rings, *, keep_largest):
     return data
 
 
-def codes_of(topology):
+def codes_of(topology: Json) -> Iterator[tuple[str, Json]]:
     numeric = {key: value[0] for key, value in get_global("territory_aliases").items() if key.isdigit()}
     for geometry in topology["objects"]["countries"]["geometries"]:
         code = numeric.get(str(geometry.get("id", "")).zfill(3), "")
@@ -137,37 +142,41 @@ def codes_of(topology):
             yield code, geometry
 
 
-def main(folder, out):
+def main(folder: str, out: str) -> None:
     coarse = json.loads((Path(folder) / "countries-110m.json").read_text())
     fine = json.loads((Path(folder) / "countries-50m.json").read_text())
-    whole = list(arcs_of(coarse))
-    arcs = [simplify_arc(arc, TOLERANCE) for arc in whole]
+    coarse_arcs = list(arcs_of(coarse))
+    arcs = [simplify_arc(arc, TOLERANCE) for arc in coarse_arcs]
     countries, points = {}, {}
     for code, geometry in codes_of(coarse):
         data = build_path_data(rings_of(geometry, arcs), keep_largest=True)
         if data:
             countries[code] = data
     fine_arcs = list(arcs_of(fine))
-    largest_of = {}
+    largest_of: dict[str, list[Point]] = {}
     for code, geometry in codes_of(fine):  # A territory may share its country's code.
         candidate = max(rings_of(geometry, fine_arcs), key=area)
         largest_of[code] = max(largest_of.get(code, candidate), candidate, key=area)
     for code, largest in largest_of.items():
         x, y = find_centroid(largest)
-        small = code not in countries or area(largest) < DOTTED
+        small = code not in countries or area(largest) < MAX_DOT_AREA
         points[code] = [round(x), round(y), int(small)]
     (land,) = coarse["objects"]["land"]["geometries"]
     south = to_map_point(0, -60)[1]
     rings = [ring for ring in rings_of(land, arcs) if min(y for _, y in ring) < south]
-    result = {
-        "width": WIDTH, "height": HEIGHT, "land": build_path_data(rings, keep_largest=False),
-        "countries": dict(sorted(countries.items())), "points": dict(sorted(points.items())),
-    }  # fmt: skip
+    result: Json = {
+        "width": WIDTH,
+        "height": HEIGHT,
+        "land": build_path_data(rings, keep_largest=False),
+        "countries": dict(sorted(countries.items())),
+        "points": dict(sorted(points.items())),
+    }
     text = json.dumps(result, separators=(",", ":"))
     Path(out).write_text(text + "\n")
-    every = sum(map(len, countries.values()))
+    country_bytes = sum(map(len, countries.values()))
     print(
-        f"{len(text)} bytes, land {len(result['land'])}, {len(countries)} countries {every}, {len(points)} points"
+        f"{len(text)} bytes, land {len(result['land'])}, "
+        f"{len(countries)} countries {country_bytes}, {len(points)} points"
     )
 
 

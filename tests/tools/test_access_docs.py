@@ -9,17 +9,17 @@ from tools.access_docs import PAGE, WHY_PUBLIC, render_access_page, routes
 
 
 @pytest.mark.asvs("8.1.1", "8.1.2")
-def test_the_page_is_of_today(app: Flask) -> None:
+def test_permissions_reference_matches_current_routes(app: Flask) -> None:
     assert render_access_page(app) == PAGE.read_text(encoding="utf-8"), "run: make access"
 
 
-def test_every_public_route_says_why(app: Flask) -> None:
-    public = {one.endpoint for one in routes(app) if one.access == "public"}
+def test_every_public_route_has_a_documented_reason(app: Flask) -> None:
+    public = {route.endpoint for route in routes(app) if route.access == "public"}
     assert public == set(WHY_PUBLIC)
 
 
-def test_every_permission_is_on_the_page(app: Flask) -> None:
+def test_permissions_reference_lists_every_permission_that_a_route_uses(app: Flask) -> None:
     text = PAGE.read_text(encoding="utf-8")
-    used = {one.access for one in routes(app)} - {"public"}
+    used = {route.access for route in routes(app)} - {"public"}
     assert set(PERMISSION_LABELS) == set(POLICY)
-    assert [one for one in used if f"`{one}`" not in text] == []
+    assert [permission for permission in used if f"`{permission}`" not in text] == []

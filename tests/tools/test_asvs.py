@@ -1,4 +1,4 @@
-"""What is said of OWASP ASVS 5.0: complete, once, and of places that are there."""
+"""The ASVS 5.0 report: each requirement is listed once, links exist, and only passing tests count."""
 
 from pathlib import Path
 
@@ -13,52 +13,50 @@ JUNIT = """<testsuites><testsuite>
 <testcase classname="tests.a" name="test_four"><skipped/></testcase></testsuite></testsuites>"""
 
 
-def test_every_requirement_stands_once() -> None:
-    said = (
-        asvs.load_statements()
-    )  # raises where something is said twice, of no requirement, or names no place
-    assert len(said.numbers) == len(set(said.numbers)) == asvs.REQUIREMENT_COUNT
+def test_every_asvs_requirement_is_listed_once() -> None:
+    statements = asvs.load_statements()  # Raises for a duplicate, an unknown requirement or a broken link.
+    assert len(statements.numbers) == len(set(statements.numbers)) == asvs.REQUIREMENT_COUNT
 
 
 @pytest.mark.shared
-def test_the_numbers_are_those_of_the_standard() -> None:
-    known = asvs.read_requirement_texts(SHARED_DATA / "asvs" / "asvs-5.0.0-en.csv")
-    assert list(known) == list(asvs.load_statements().numbers)
+def test_asvs_requirement_numbers_match_the_standard() -> None:
+    texts = asvs.read_requirement_texts(SHARED_DATA / "asvs" / "asvs-5.0.0-en.csv")
+    assert list(texts) == list(asvs.load_statements().numbers)
 
 
-def test_a_reason_is_given_for_what_is_not_applicable_or_untested() -> None:
-    said = asvs.load_statements()
-    for reasons in (said.not_applicable, said.untested):
-        assert [number for number, why in reasons.items() if len(why) < 15] == []
+def test_inapplicable_and_untested_asvs_requirements_have_a_reason() -> None:
+    statements = asvs.load_statements()
+    for reasons in (statements.not_applicable, statements.untested):
+        assert [number for number, reason in reasons.items() if len(reason) < 15] == []
 
 
-def test_markers_are_found_where_tests_have_them(tmp_path: Path) -> None:
+def test_asvs_markers_are_collected_from_functions_and_modules(tmp_path: Path) -> None:
     (tmp_path / "test_x.py").write_text(
         "import pytest\npytestmark = pytest.mark.asvs('1.1.1')\n"
         "@pytest.mark.asvs('6.2.1', 'V6.2.2')\n@pytest.mark.slow\ndef test_a(): pass\n",
         "utf-8",
     )
-    found = {(number, name) for number, _path, name in asvs.find_marked_tests(tmp_path)}
-    assert found == {("1.1.1", ""), ("6.2.1", "test_a"), ("6.2.2", "test_a")}
+    markers = {(number, name) for number, _path, name in asvs.find_marked_tests(tmp_path)}
+    assert markers == {("1.1.1", ""), ("6.2.1", "test_a"), ("6.2.2", "test_a")}
 
 
-def test_a_test_counts_only_if_it_passed(tmp_path: Path) -> None:
+def test_asvs_report_counts_only_tests_that_passed(tmp_path: Path) -> None:
     (tmp_path / "junit.xml").write_text(JUNIT, "utf-8")
-    bad = asvs.read_failed_tests(tmp_path / "junit.xml")
-    assert bad == {("tests/a.py", "test_two"), ("tests/a.py", "test_four")}
-    said = asvs.Statements(
+    failed = asvs.read_failed_tests(tmp_path / "junit.xml")
+    assert failed == {("tests/a.py", "test_two"), ("tests/a.py", "test_four")}
+    statements = asvs.Statements(
         {"6": "x"}, ("6.1.1", "6.1.2", "6.1.3", "6.1.4"), {"6.1.2": "README.md"}, {"6.1.3": "why"}, {}
     )
     tests = [("6.1.1", "tests/a.py", "test_one"), ("6.1.2", "tests/a.py", "test_two")]
-    found = asvs.evaluate_requirements(said, tests, bad)
-    assert [one.status for one in found] == ["pass", "untested", "not applicable", "untested"]
-    assert asvs.list_mandatory_untested(found) == ["6.1.2", "6.1.4"]
-    printed = "\n".join(asvs.report(said, found, {}))
+    statuses = asvs.evaluate_requirements(statements, tests, failed)
+    assert [item.status for item in statuses] == ["pass", "untested", "not applicable", "untested"]
+    assert asvs.list_mandatory_untested(statuses) == ["6.1.2", "6.1.4"]
+    printed = "\n".join(asvs.report(statements, statuses, {}))
     assert "tests/a.py::test_one" in printed
     assert "failed: tests/a.py::test_two" in printed
 
 
-def test_a_place_that_is_not_there_is_told(tmp_path: Path) -> None:
+def test_asvs_statement_with_broken_documentation_link_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / "asvs.toml"
     path.write_text(
         '[chapter.6]\nname = "x"\nrequirements = "6.1.1"\n[documented]\n"6.1.1" = "docs/verifying.md#no-such-heading"\n'

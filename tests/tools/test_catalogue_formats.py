@@ -7,6 +7,6 @@ from tools.catalogue_formats import check_format
 
 @pytest.mark.shared
 @pytest.mark.parametrize("encoding", ["cp932", "euc_jp"])
-def test_the_catalogue_gives_the_same_works(shared_data, encoding):
+def test_real_works_lists_import_identically_from_japanese_encodings(shared_data, encoding):
     result = check_format(shared_data / "catalogue", encoding)
     assert (result.lists, result.rows, len(result.works), result.failures) == (36, 2070, 2030, [])

@@ -1,4 +1,4 @@
-"""No package comes in under a licence that nobody has looked at."""
+"""Every runtime dependency has a licence that has been reviewed and accepted."""
 
 from email.message import Message
 from importlib.metadata import metadata
@@ -8,18 +8,18 @@ import pytest
 from tools import licences
 
 
-def test_every_package_that_runs_has_an_accepted_licence():
-    found = {name: licences.licence_of(metadata(name)) for name in licences.list_pinned_packages()}
-    assert len(found) > 50
-    assert {name: one for name, one in found.items() if not licences.is_accepted(one)} == {}
+def test_every_runtime_dependency_has_an_accepted_licence():
+    by_package = {name: licences.licence_of(metadata(name)) for name in licences.list_pinned_packages()}
+    assert len(by_package) > 50
+    assert {name: licence for name, licence in by_package.items() if not licences.is_accepted(licence)} == {}
 
 
-def test_the_page_is_that_of_the_pinned_packages():
+def test_licences_page_matches_pinned_packages():
     assert licences.TABLE.read_text("utf-8") == licences.render_licences_page(), "run: make licences"
 
 
 @pytest.mark.parametrize(
-    ("said", "accepted"),
+    ("fields", "accepted"),
     [
         ({"License-Expression": "MIT AND Apache-2.0"}, True),
         ({"License-Expression": "MIT AND GPL-3.0-only"}, False),
@@ -30,9 +30,9 @@ def test_the_page_is_that_of_the_pinned_packages():
         ({}, False),
     ],
 )
-def test_what_is_unknown_or_not_accepted_is_noticed(said, accepted):
-    about = Message()
-    about["Name"] = "some-package"
-    for name, value in said.items():
-        about[name] = value
-    assert licences.is_accepted(licences.licence_of(about)) is accepted
+def test_package_licence_is_accepted_only_if_known_and_allowed(fields, accepted):
+    package = Message()
+    package["Name"] = "some-package"
+    for name, value in fields.items():
+        package[name] = value
+    assert licences.is_accepted(licences.licence_of(package)) is accepted
