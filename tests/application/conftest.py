@@ -30,7 +30,7 @@ class Installation:
     app: Flask
     database: db.Database
     mailer: mailer.Mailer
-    readings: dict[str, CrawlResult] = field(default_factory=dict)
+    crawls: dict[str, CrawlResult] = field(default_factory=dict)
     """Cached crawl results, by persona name."""
 
 
@@ -110,26 +110,26 @@ def personas(app: Flask, installation: Installation) -> Mapping[str, Persona]:
             by_name[name] = Persona(name, person_id, seat_id)
         elif member_id not in {persona.member_id for persona in members}:
             members.append(Persona("member", person_id, seat_id, member_id))
-    assert len(by_name) > 1, "the demonstration has nobody of the association"
-    assert len(members) > 1, "the demonstration has fewer than two members with people"
+    assert len(by_name) > 1, "the demo has no staff"
+    assert len(members) > 1, "the demo has fewer than two members with users"
     by_name["member"] = members[0]
     by_name["other"] = Persona("other", members[1].person_id, members[1].seat_id, members[1].member_id)
     return by_name
 
 
 @pytest.fixture
-def reading(installation: Installation, personas: Mapping[str, Persona]) -> Callable[[str], CrawlResult]:
+def crawl_as(installation: Installation, personas: Mapping[str, Persona]) -> Callable[[str], CrawlResult]:
     """Return a function that crawls all pages a persona can reach, linked or not. Results are cached."""
 
     def read(name: str) -> CrawlResult:
-        if name not in installation.readings:
+        if name not in installation.crawls:
             client = sign_in(installation.app, personas[name])
             before = digests(installation)
-            result = installation.readings[name] = crawl(
+            result = installation.crawls[name] = crawl(
                 client, ["/", *list_parameterless_urls(installation.app)]
             )
             result.changed = [table for table, now in digests(installation).items() if now != before[table]]
-        return installation.readings[name]
+        return installation.crawls[name]
 
     return read
 
@@ -138,9 +138,9 @@ def sign_in(app: Flask, persona: Persona) -> ValidatingClient:
     """Return a test client signed in as *persona*."""
     client: ValidatingClient = app.test_client()
     if persona.person_id is not None:
-        entered = start_test_session(persona.person_id, persona.seat_id)
+        session = start_test_session(persona.person_id, persona.seat_id)
         with client.session_transaction() as cookie:
-            cookie["_user_id"] = entered.token
+            cookie["_user_id"] = session.token
             cookie["_fresh"] = True
     return client
 

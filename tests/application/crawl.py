@@ -61,44 +61,44 @@ class CrawlResult:
 def crawl(
     client: ValidatingClient,
     starts: list[str],
-    look: Callable[[str, TestResponse], object] | None = None,
+    on_response: Callable[[str, TestResponse], object] | None = None,
     *,
     alike_pages: int = 2,
 ) -> CrawlResult:
-    """Fetch *starts* and the pages they link to. *look* gets each response while its parse is cached.
+    """Fetch *starts* and the pages they link to. *on_response* runs while the page's parse is cached.
 
     Of similar pages, *alike_pages* are fetched (`MAX_SIMILAR_PAGES` in the soak). Raises `InvalidPage` at the
     end, listing the problems of all pages.
     """
-    improper: list[str] = []
-    reading, alike, waiting = (
+    problems: list[str] = []
+    result, url_filter, queue = (
         CrawlResult(),
         SimilarUrlFilter(MAX_SIMILAR_PAGES if SOAK else alike_pages),
         deque(starts),
     )
-    while waiting and len(reading.answers) < MAX_PAGES:
-        address = waiting.popleft()
-        if not alike.takes(address):
+    while queue and len(result.answers) < MAX_PAGES:
+        url = queue.popleft()
+        if not url_filter.takes(url):
             continue
         try:
-            response = client.get(address)
+            response = client.get(url)
         except InvalidPage as error:
-            improper.append(str(error))
+            problems.append(str(error))
             continue
-        reading.answers[address] = response
-        if look is not None:
-            look(address, response)
-        leads: list[str] = []
+        result.answers[url] = response
+        if on_response is not None:
+            on_response(url, response)
+        hrefs: list[str] = []
         if response.mimetype == "text/html" and response.status_code == 200:
-            leads = links(page(response.text, address))
+            hrefs = links(page(response.text, url))
         elif response.status_code in {302, 303}:
-            leads = [response.headers["Location"]]
-        for target in filter(None, (resolve_local_url(address, href) for href in leads)):
-            reading.led_to.setdefault(target, address)
-            waiting.append(target)
-    if improper:
-        raise InvalidPage("\n".join(improper))
-    return reading
+            hrefs = [response.headers["Location"]]
+        for target in filter(None, (resolve_local_url(url, href) for href in hrefs)):
+            result.led_to.setdefault(target, url)
+            queue.append(target)
+    if problems:
+        raise InvalidPage("\n".join(problems))
+    return result
 
 
 def resolve_local_url(base: str, href: str) -> str:

@@ -22,9 +22,9 @@ from portal.signoffs import service as signoffs
 
 def finish_demo_campaign(app: Flask) -> None:
     """Approve, countersign, issue and publish the demo's letter, and add its correspondence."""
-    house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
+    installation, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     letter_id, voters = approve_and_countersign()
-    issue = scenario.issue_letter(_staff(Role.case_manager), letter_id, house, worker)
+    issue = scenario.issue_letter(_staff(Role.case_manager), letter_id, installation, worker)
     db.run(letters.publish_issue, _staff(Role.case_manager), issue_id=issue.id)
     _correspond(app, issue.id, voters[0])
     worker.drain(datetime.now(UTC))
@@ -42,8 +42,8 @@ def approve_and_countersign() -> tuple[str, list[Actor]]:
             _approve(act, round_id)
     staff, officer = _staff(Role.case_manager), _staff(Role.officer)
     round_ = db.run(signoffs.close_round, staff, round_id=round_id)
-    shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
-    db.run(signoffs.countersign_letter, officer, round_id=round_id, **shown)
+    digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
+    db.run(signoffs.countersign_letter, officer, round_id=round_id, **digests)
     return letter_id, voters
 
 
@@ -53,7 +53,7 @@ def _signatories() -> Iterator[Actor]:
         ids = connection.scalars(sa.text("SELECT id FROM member ORDER BY id")).all()
     for member_id in ids:
         seats = db.read(
-            lambda session, _a, one=member_id: members.list_active_seats(session, one, Role.signatory),
+            lambda session, _a, member=member_id: members.list_active_seats(session, member, Role.signatory),
             _system(),
         )
         yield from (scenario.actor_for_seat(seat, datetime.now(UTC)) for seat in seats[:1])
@@ -117,9 +117,15 @@ def _correspond(app: Flask, issue_id: str, member: Actor) -> None:
         )
     )
     db.run(
-        correspondence.record_response, staff, issue_id=issue_id, received_at=staff.at, from_text="The addressee",
-        summary="In part.", assessed=assessed, file=Attachment("answer.pdf", files.put(b"answer")),
-    )  # fmt: skip
+        correspondence.record_response,
+        staff,
+        issue_id=issue_id,
+        received_at=staff.at,
+        from_text="The addressee",
+        summary="In part.",
+        assessed=assessed,
+        file=Attachment("answer.pdf", files.put(b"answer")),
+    )
     campaign_id = db.read(letters.get_issue, staff, issue_id).campaign_id
     raised = db.run(
         correspondence.raise_inquiry,

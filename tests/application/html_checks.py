@@ -25,9 +25,9 @@ class InvalidPage(AssertionError):
 
 def page(html: str, where: str = "") -> Element:
     """Validate a page and return it parsed, without namespaces. Raises `InvalidPage`."""
-    root, wrong = _parse_and_validate(html)
-    if wrong:
-        raise InvalidPage(f"{where or 'page'}:\n  " + "\n  ".join(wrong))
+    root, problems = _parse_and_validate(html)
+    if problems:
+        raise InvalidPage(f"{where or 'page'}:\n  " + "\n  ".join(problems))
     return root
 
 
@@ -36,7 +36,7 @@ def _parse_and_validate(html: str) -> tuple[Element, tuple[str, ...]]:
     """Parse and validate a page. Cached, because the client, the crawler and the test each need it."""
     parser = html5lib.HTMLParser(namespaceHTMLElements=False)
     root: Element = parser.parse(html)
-    wrong = [_parse_error(html, error) for error in parser.errors]
+    problems = [_parse_error(html, error) for error in parser.errors]
     for check in (
         _check_document,
         _check_ids,
@@ -46,8 +46,8 @@ def _parse_and_validate(html: str) -> tuple[Element, tuple[str, ...]]:
         _check_references,
         _check_images,
     ):
-        wrong.extend(check(root))
-    return root, tuple(wrong)
+        problems.extend(check(root))
+    return root, tuple(problems)
 
 
 def _parse_error(html: str, error: tuple[Any, ...]) -> str:
@@ -72,14 +72,14 @@ def _check_document(root: Element) -> Iterator[str]:
         yield f"h1: {headings}"
     title = root.find("head/title")
     if title is not None and text_of(title).startswith("–"):
-        yield f"the title says nothing of the page: {text_of(title)!r}"
+        yield f"the title does not name the page: {text_of(title)!r}"
     if len(list(root.iter("main"))) != 1:
         yield "there is not exactly one main"
 
 
 def _check_ids(root: Element) -> Iterator[str]:
     count = Counter(element.get("id") for element in root.iter() if element.get("id") is not None)
-    yield from (f"id {key!r} stands {n} times" for key, n in count.items() if n > 1 or not key)
+    yield from (f"id {key!r} occurs {n} times" for key, n in count.items() if n > 1 or not key)
 
 
 def _check_inline_code(root: Element) -> Iterator[str]:
@@ -139,16 +139,16 @@ def _check_labels(root: Element) -> Iterator[str]:
             yield f"{element.tag} {element.get('name')!r} has no label"
     for element in root.iter("button"):
         if not text_of(element) and not element.get("aria-label"):
-            yield "a button says nothing"
+            yield "a button has no text"
     for element in root.iter("a"):
-        pictured = any(image.get("alt") for image in element.iter("img"))
+        has_alt_text = any(image.get("alt") for image in element.iter("img"))
         if (
             element.get("href") is not None
             and not text_of(element)
             and not element.get("aria-label")
-            and not pictured
+            and not has_alt_text
         ):
-            yield f"a link says nothing: {element.get('href')!r}"
+            yield f"a link has no text: {element.get('href')!r}"
 
 
 def _check_references(root: Element) -> Iterator[str]:
@@ -199,7 +199,7 @@ class ValidatingClient(FlaskClient):
     def open(self, *args: Any, **kw: Any) -> TestResponse:
         response = super().open(*args, **kw)
         if unsendable := [f"{name}: {value}" for name, value in response.headers if not value.isascii()]:
-            raise InvalidPage(f"{response.request.path}: no server sends {unsendable}")
+            raise InvalidPage(f"{response.request.path}: non-ASCII headers {unsendable}")
         if (
             response.mimetype == "text/html"
             and not response.is_streamed

@@ -40,7 +40,7 @@ SAME_EVERYWHERE = (
     *LANGUAGE_NAMES.values(),
 )
 _WORD = re.compile(r"[^\W\d_]{2,}")
-_MACHINE = re.compile(
+_MACHINE_TEXT = re.compile(
     r"(?<=.) (?:御中|様)(?!\w)|"  # Honorifics in a Japanese letter, whatever the page's language.
     r"https?://\S+|[\w.+-]+@[\w.-]+|(?:sha256:)?[0-9a-f]{8,64}…?|[A-Z]{2,6}-(?:R-)?\d{4}-\d{4}"
     r"|[\w.-]+:\d+/[\w/]*|[A-Za-z0-9+/]{40,}=*"  # A log origin, a key.
@@ -74,8 +74,8 @@ def mark_translations() -> Iterator[None]:
         yield
 
 
-def _between_marks(say: Callable[..., list[str]]) -> Callable[..., list[str]]:
-    return lambda *given: [f"{OPEN}{text}{CLOSE}" for text in say(*given)]
+def _between_marks(describe: Callable[..., list[str]]) -> Callable[..., list[str]]:
+    return lambda *args: [f"{OPEN}{text}{CLOSE}" for text in describe(*args)]
 
 
 class Corpus:
@@ -107,30 +107,30 @@ class Corpus:
         values.update(dates.list_time_zones())
         self._known = frozenset(values)
         self._words = sorted((text for text in values if len(text) > 1), key=len, reverse=True)
-        self._whole = "\n".join(self._words)
+        self._joined = "\n".join(self._words)
 
-        self._told: dict[str, str] = {}
+        self._cache: dict[str, str] = {}
 
     def rest(self, text: str) -> str:
         """Return *text* without known data, or an empty string if no word is left. Results are cached."""
-        text = _flat(text)
+        text = _normalize(text)
         if not _WORD.search(text):
             return ""
-        if text not in self._told:
-            self._told[text] = self._without_data(text)
-        return self._told[text]
+        if text not in self._cache:
+            self._cache[text] = self._without_data(text)
+        return self._cache[text]
 
     def _without_data(self, text: str) -> str:
-        if text in self._known or (len(text) > (20 if text.isascii() else 9) and text in self._whole):
+        if text in self._known or (len(text) > (20 if text.isascii() else 9) and text in self._joined):
             return ""
-        if text.endswith("…") and f"\n{text[:-1].rstrip()}" in self._whole:  # Data truncated in a chart.
+        if text.endswith("…") and f"\n{text[:-1].rstrip()}" in self._joined:  # Data truncated in a chart.
             return ""
         for words in self._words:  # Long strings first: they may contain a reference or URL.
             if len(words) < 12:
                 break
             if words in text:
                 text = text.replace(words, " ")
-        text = _MACHINE.sub(" ", text)
+        text = _MACHINE_TEXT.sub(" ", text)
         for words in (*SAME_EVERYWHERE, *self._words):
             if not _WORD.search(text):
                 return ""
@@ -139,7 +139,7 @@ class Corpus:
         return text if _WORD.search(text) else ""
 
 
-def _flat(text: str) -> str:
+def _normalize(text: str) -> str:
     return " ".join(unicodedata.normalize("NFC", text).split())
 
 
@@ -154,49 +154,49 @@ def _leaves(value: Any) -> Iterator[str]:
         for item in value:
             yield from _leaves(item)
     elif isinstance(value, str) and not _CODE.fullmatch(value):
-        yield from (_flat(part) for part in (value, *value.splitlines()) if part.strip())
+        yield from (_normalize(part) for part in (value, *value.splitlines()) if part.strip())
 
 
 def outside_marks(text: str, depth: int = 0) -> tuple[str, int]:
     """Return the text outside marks, and the number of marks still open at its end."""
-    kept = []
+    outside_text = []
     for char in text:
         if char == OPEN:
             depth += 1
-            kept.append(" ")
+            outside_text.append(" ")
         elif char == CLOSE:
             depth = max(depth - 1, 0)
         elif depth == 0:
-            kept.append(char)
-    return "".join(kept), depth
+            outside_text.append(char)
+    return "".join(outside_text), depth
 
 
 def find_untranslated(root: Element, corpus: Corpus) -> list[str]:
     """Return a page's visible or accessible texts that are neither translated nor data."""
     untranslated, depth, own = [], 0, root.get("lang", "")
 
-    def walk(element: Element, silent: bool) -> Iterator[str]:
+    def walk(element: Element, is_exempt: bool) -> Iterator[str]:
         nonlocal depth
         if not isinstance(element.tag, str):
             return
-        silent = silent or element.tag in UNTRANSLATED_TAGS or element.get("lang", own) != own
-        silent = (
-            silent or element.get("class") == "word"
+        is_exempt = is_exempt or element.tag in UNTRANSLATED_TAGS or element.get("lang", own) != own
+        is_exempt = (
+            is_exempt or element.get("class") == "word"
         )  # Glossary terms, which are written in each language.
-        spoken = [element.get(name, "") for name in TEXT_ATTRIBUTES]
+        attributes = [element.get(name, "") for name in TEXT_ATTRIBUTES]
         if element.tag == "input" and element.get("type") in {"submit", "button", "reset"}:
-            spoken.append(element.get("value", ""))
-        yield from (outside_marks(text)[0] for text in spoken if not silent)
+            attributes.append(element.get("value", ""))
+        yield from (outside_marks(text)[0] for text in attributes if not is_exempt)
         outside, depth = outside_marks(element.text or "", depth)
-        if not silent:
+        if not is_exempt:
             yield outside
         for child in element:
-            yield from walk(child, silent)
+            yield from walk(child, is_exempt)
             outside, depth = outside_marks(child.tail or "", depth)
-            if not silent:
+            if not is_exempt:
                 yield outside
 
-    for text in walk(root, silent=False):
+    for text in walk(root, is_exempt=False):
         rest = corpus.rest(text)
         if rest:
             untranslated.append(rest.strip())
@@ -205,5 +205,5 @@ def find_untranslated(root: Element, corpus: Corpus) -> list[str]:
 
 def find_untranslated_text(text: str, corpus: Corpus) -> list[str]:
     """Return the parts of a plain text that are neither translated nor data, line by line."""
-    kept, _ = outside_marks(text)
-    return [rest.strip() for line in kept.splitlines() if (rest := corpus.rest(line))]
+    outside_text, _ = outside_marks(text)
+    return [rest.strip() for line in outside_text.splitlines() if (rest := corpus.rest(line))]

@@ -45,7 +45,7 @@ def client_with_new_seat(app: Flask, act: Actor) -> ValidatingClient:
     now = datetime.now(UTC)
     name = sa.text("SELECT name FROM person WHERE id = :id")
 
-    def sit(session, _act):
+    def insert_seat(session, _act):
         insert(
             session,
             "seat",
@@ -56,11 +56,18 @@ def client_with_new_seat(app: Flask, act: Actor) -> ValidatingClient:
             title={},
         )
         insert(
-            session, "authority", seat_id=seat_id, kind=AuthorityKind.stated, state=AuthorityState.verified, vouched=True,
-            basis="Director", verified_at=now, verified_name=session.scalar(name, {"id": act.person_id}),
-        )  # fmt: skip
+            session,
+            "authority",
+            seat_id=seat_id,
+            kind=AuthorityKind.stated,
+            state=AuthorityState.verified,
+            vouched=True,
+            basis="Director",
+            verified_at=now,
+            verified_name=session.scalar(name, {"id": act.person_id}),
+        )
 
-    db.run(sit, act)
+    db.run(insert_seat, act)
     client: ValidatingClient = client_for(app, act.person_id, seat_id)
     return client
 

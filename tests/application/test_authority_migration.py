@@ -1,40 +1,44 @@
-"""What seats said of authority becomes claims, and becomes what seats say again on the way down."""
+"""Upgrading converts the authority stored on seats to claims, and downgrading converts it back."""
 
 import sqlalchemy as sa
 from alembic.script import ScriptDirectory
 
 from portal import db
-from tests.application.test_migrations import empty, postgres_cluster
+from tests.application.test_migrations import empty_database, postgres_cluster
 
-__all__ = ["empty", "postgres_cluster"]
+__all__ = ["empty_database", "postgres_cluster"]
 
 AT = "2026-11-20T09:00:00.000000Z"
-BEFORE = """
+INSERT_OLD_SEAT = """
 INSERT INTO seat (id, person_id, member_id, roles, title, authority, verified_by, verified_at, verified_name, created_at)
 VALUES (:id, :person, :member, :roles, '{}', :authority, :by, :at, :name, :created)
 """
 
 
-def rows(database, query):
+def fetch_rows(database, query):
     with database.read.connect() as connection:
         return [tuple(row) for row in connection.execute(sa.text(query))]
 
 
-def fill(database):
-    """Seats as they were: verified, waiting, without a role that binds, verified before names were kept."""
+def insert_old_seats(database):
+    """Insert seats in the old schema: verified, pending, without a signing role, and verified without a name."""
     with database.write.begin() as connection:
-        connection.execute(sa.text(
-            "INSERT INTO member (id, kind, names, reading, category, country, weight, contact_email, search_key, created_at)"
-            " VALUES ('m', 'company', '{}', '', 'music', 'JP', 1, '', '', :at)"), {"at": AT})  # fmt: skip
-        for who in "abcde":
+        connection.execute(
+            sa.text(
+                "INSERT INTO member (id, kind, names, reading, category, country, weight, contact_email, search_key, created_at)"
+                " VALUES ('m', 'company', '{}', '', 'music', 'JP', 1, '', '', :at)"
+            ),
+            {"at": AT},
+        )
+        for person_id in "abcde":
             connection.execute(
                 sa.text(
                     "INSERT INTO person (id, email, email_key, name, language, search_key, created_at)"
                     " VALUES (:id, :id, :id, :id, 'en', '', :at)"
                 ),
-                {"id": who, "at": AT},
+                {"id": person_id, "at": AT},
             )
-        for who, member, roles, authority, verified, name in (
+        for person_id, member, roles, authority, verified, name in (
             ("a", "m", '["signatory"]', "Director", True, "a"),
             ("b", "m", '["signatory","viewer"]', "Emperor", False, None),
             ("c", "m", '["viewer"]', "once Director", True, "c"),
@@ -48,10 +52,10 @@ def fill(database):
                 "created": AT,
             }
             connection.execute(
-                sa.text(BEFORE),
+                sa.text(INSERT_OLD_SEAT),
                 {
-                    "id": who,
-                    "person": who,
+                    "id": person_id,
+                    "person": person_id,
                     "member": member,
                     "roles": roles,
                     "authority": authority,
@@ -60,27 +64,33 @@ def fill(database):
             )
 
 
-def test_seats_become_claims_and_back(empty):
+def test_migration_converts_seat_authority_to_claims_and_back(empty_database):
     config = db.migrations._build_alembic_config()
     before = ScriptDirectory.from_config(config).get_revision("0013").down_revision
-    db.run_migrations(empty, before)
-    fill(empty)
-    old = "SELECT id, authority, verified_by, verified_name FROM seat ORDER BY id"
-    said = rows(empty, old)
-    db.run_migrations(empty, "0013")
+    db.run_migrations(empty_database, before)
+    insert_old_seats(empty_database)
+    seats = "SELECT id, authority, verified_by, verified_name FROM seat ORDER BY id"
+    original = fetch_rows(empty_database, seats)
+    db.run_migrations(empty_database, "0013")
     claims = "SELECT seat_id, kind, basis, state, verified_by, verified_name FROM authority ORDER BY seat_id"
-    assert rows(empty, claims) == [
+    assert fetch_rows(empty_database, claims) == [
         ("a", "stated", "Director", "verified", "d", "a"),
         ("b", "stated", "Emperor", "claimed", None, None),
         ("c", "stated", "once Director", "withdrawn", "d", "c"),
         ("d", "office", "", "verified", "d", "d"),
-        ("e", "stated", "Director", "claimed", None, None),  # under no name nothing bound, and nothing does
+        ("e", "stated", "Director", "claimed", None, None),  # Verified without a name, so it was never valid.
     ]
-    assert "authority" not in {one["name"] for one in sa.inspect(empty.write).get_columns("seat")}
-    db.run_migrations(empty, before, down=True)
-    # what had no effect is not given one on the way back
-    assert [row for row in rows(empty, old) if row[0] in "abd"] == [row for row in said if row[0] in "abd"]
-    assert rows(empty, "SELECT id, verified_name FROM seat WHERE id IN ('c', 'e') ORDER BY id") == [
+    assert "authority" not in {
+        column["name"] for column in sa.inspect(empty_database.write).get_columns("seat")
+    }
+    db.run_migrations(empty_database, before, down=True)
+    # A verification that had no effect must not gain one in the downgrade.
+    assert [row for row in fetch_rows(empty_database, seats) if row[0] in "abd"] == [
+        row for row in original if row[0] in "abd"
+    ]
+    assert fetch_rows(
+        empty_database, "SELECT id, verified_name FROM seat WHERE id IN ('c', 'e') ORDER BY id"
+    ) == [
         ("c", None),
         ("e", None),
     ]

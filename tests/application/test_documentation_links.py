@@ -29,7 +29,7 @@ def target_exists(page: Path, link: str) -> bool:
     return target.exists() and (not anchor or anchor in list_anchors(target))
 
 
-def test_relative_links_resolve() -> None:
+def test_relative_links_in_markdown_files_resolve() -> None:
     pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("tests/*/README.md")]
     links = [
         (page, markdown or html)
@@ -41,7 +41,7 @@ def test_relative_links_resolve() -> None:
     assert [f"{page.name}: {link}" for page, link in links if not target_exists(page, link)] == []
 
 
-def test_cited_pages_exist() -> None:
+def test_documentation_pages_cited_in_source_exist() -> None:
     sources = [path for path in ROOT.glob("portal/**/*") if path.suffix in SOURCE_SUFFIXES]
     sources += [path for path in ROOT.glob("deploy/**/*") if path.is_file()]
     citations = [

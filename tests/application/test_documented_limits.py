@@ -1,4 +1,4 @@
-"""The limits that the documentation states are those of the code."""
+"""The limits in the documentation match the constants in the code."""
 
 import re
 
@@ -44,11 +44,11 @@ def read_limits(page, row, column):
         ),
     ],
 )
-def test_file_limits(row, expected):
+def test_documented_upload_limits_match_code(row, expected):
     assert read_limits(FILES, row, 3) == expected
 
 
-def test_other_files_are_limited_by_the_request_size(app):
+def test_documented_delivery_proof_limit_matches_maximum_request_size(app):
     assert read_limits(FILES, "Proof of delivery, response", 3) == [app.config["MAX_CONTENT_LENGTH"]]
 
 
@@ -61,11 +61,11 @@ def test_other_files_are_limited_by_the_request_size(app):
         ("Subject or heading", [document.MAX_LINE]),
     ],
 )
-def test_letter_limits(row, expected):
+def test_documented_letter_size_limits_match_code(row, expected):
     assert read_limits(WRITING, row, 2) == expected
 
 
-def test_verification_limits():
+def test_documented_verification_cpu_and_memory_limits_match_code():
     page = " ".join((ROOT / "docs/verifying.md").read_text(encoding="utf-8").split())
     assert f"{limits.VERIFY_CPU_SECONDS} seconds of CPU time and {limits.VERIFY_MEGABYTES} MiB" in page
     assert f"allows {verification.UNREGISTERED_CPU_SECONDS} seconds of CPU time" in page

@@ -1,4 +1,4 @@
-"""Every file that anything in the database tells of is known to be needed, by how its column is marked."""
+"""File clean-up and integrity checks. Every column that refers to a stored file must be marked as such."""
 
 import re
 from datetime import UTC, datetime, timedelta
@@ -14,53 +14,55 @@ from portal.ops.backup.file_refs import list_referenced_digests, list_required_d
 AT = datetime.now(UTC)
 
 
-def _told() -> set[str]:
-    """All digests in all columns of all tables."""
-    found: set[str] = set()
+def _find_digests_in_database() -> set[str]:
+    """Return every digest in any column of any table."""
+    digests: set[str] = set()
     with db.get_database().read.connect() as connection:
         for table in db.Base.metadata.tables:
             for row in connection.exec_driver_sql(f'SELECT * FROM "{table}"'):
-                found.update(re.findall(r"sha256:[0-9a-f]{64}", " ".join(str(one) for one in row)))
-    return found
+                digests.update(re.findall(r"sha256:[0-9a-f]{64}", " ".join(str(value) for value in row)))
+    return digests
 
 
 @pytest.mark.parametrize("which", ["files", "passing"])
-def test_no_file_that_a_row_tells_of_would_be_swept_away(app, which):
-    house = app.extensions["rensho-house"]
+def test_every_stored_file_named_in_database_is_protected_from_cleanup(app, which):
+    installation = app.extensions["rensho-house"]
     store, where = (
-        (house.files, db.PERMANENT_FILES) if which == "files" else (house.passing, db.TEMPORARY_FILES)
+        (installation.files, db.PERMANENT_FILES)
+        if which == "files"
+        else (installation.passing, db.TEMPORARY_FILES)
     )
-    there = {"sha256:" + one.name.replace("/", "") for one in store.place.names()}
+    stored = {"sha256:" + file.name.replace("/", "") for file in store.place.names()}
     needed = db.read(list_referenced_digests, system_actor(AT), where=where)
-    assert there & _told() <= needed
-    assert which == "passing" or there & needed  # the exhibits' files, at least
+    assert stored & _find_digests_in_database() <= needed
+    assert which == "passing" or stored & needed  # The demo has at least the exhibits' files.
 
 
-def test_the_worker_sweeps_what_no_row_names(app):
-    house = app.extensions["rensho-house"]
-    orphan = house.files.put(b"of an act that was refused at the last moment")
+def test_file_cleanup_deletes_orphans_and_keeps_referenced_files(app):
+    installation = app.extensions["rensho-house"]
+    orphan = installation.files.put(b"left by a request that was rejected")
     before = db.read(lambda session, _act: list_required_digests(session), system_actor(AT))
-    # Nothing else that is due by then: others look at the same installation.
-    (sweep,) = [one for one in app.extensions["rensho-worker"]()._schedule if one.kind == "files.sweep"]
+    # Run only this job, because other tests share the installation.
+    (sweep,) = [job for job in app.extensions["rensho-worker"]()._schedule if job.kind == "files.sweep"]
     sweep.handler(system_actor(AT + timedelta(days=3)), {})
-    there = {one.name for one in house.files.place.names()}
-    assert f"{orphan[7:9]}/{orphan[9:]}" not in there
-    assert {f"{one[7:9]}/{one[9:]}" for one in before} <= there
+    stored = {file.name for file in installation.files.place.names()}
+    assert f"{orphan[7:9]}/{orphan[9:]}" not in stored
+    assert {f"{digest[7:9]}/{digest[9:]}" for digest in before} <= stored
 
 
-def test_the_doctor_names_a_file_that_is_damaged(app):
-    house = app.extensions["rensho-house"]
-    look = system_actor(AT)
-    needed = db.read(lambda session, _act: list_required_digests(session), look)
-    (fine,) = verify_stored_files(needed, house.files)
-    assert fine[0]
-    assert isinstance(house.files.place, FolderBackend)
+def test_stored_file_check_reports_digest_of_corrupted_file(app):
+    installation = app.extensions["rensho-house"]
+    actor = system_actor(AT)
+    needed = db.read(lambda session, _act: list_required_digests(session), actor)
+    (intact,) = verify_stored_files(needed, installation.files)
+    assert intact[0]
+    assert isinstance(installation.files.place, FolderBackend)
     digest = min(needed)
-    path = house.files.place.path / digest[7:9] / digest[9:]
+    path = installation.files.place.path / digest[7:9] / digest[9:]
     data = path.read_bytes()
     try:
         path.write_bytes(b"x" + data[1:])
-        (finding,) = verify_stored_files(needed, house.files)
+        (finding,) = verify_stored_files(needed, installation.files)
     finally:
         path.write_bytes(data)
     assert not finding[0]
@@ -68,15 +70,15 @@ def test_the_doctor_names_a_file_that_is_damaged(app):
     assert "damaged" in str(finding[1])
 
 
-def test_the_doctor_reads_files_outside_of_any_transaction(app, monkeypatch):
-    """They may take hours, and PostgreSQL ends a transaction that asks nothing for a minute."""
-    get, open_ones = FileStore.get, []
+def test_doctor_command_reads_stored_files_outside_a_transaction(app, monkeypatch):
+    """Reading may take hours, and PostgreSQL ends a transaction that is idle for a minute."""
+    get, open_connections = FileStore.get, []
 
-    def watched(store, digest):
-        open_ones.append(db.get_database().read.pool.checkedout())
+    def recording_get(store, digest):
+        open_connections.append(db.get_database().read.pool.checkedout())
         return get(store, digest)
 
-    monkeypatch.setattr(FileStore, "get", watched)
-    said = app.test_cli_runner().invoke(args=["portal", "doctor"]).output
-    assert "All stored files are present" in said
-    assert set(open_ones) == {0}
+    monkeypatch.setattr(FileStore, "get", recording_get)
+    output = app.test_cli_runner().invoke(args=["portal", "doctor"]).output
+    assert "All stored files are present" in output
+    assert set(open_connections) == {0}

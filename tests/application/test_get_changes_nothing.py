@@ -1,4 +1,4 @@
-"""A GET changes nothing but last-seen, of a session and of a page, and throttle counters (invariant 9)."""
+"""A GET changes only the last-seen times of sessions and pages, and throttle counters (invariant 9)."""
 
 import pytest
 from flask import Flask
@@ -7,11 +7,13 @@ from tests.application.conftest import Installation, digests, sign_in
 
 
 @pytest.mark.parametrize("name", ["anonymous", "staff 1", "member"])
-def test_reading_everything(reading, name: str) -> None:
-    assert reading(name).changed == []
+def test_get_requests_to_all_pages_leave_database_unchanged(crawl_as, name: str) -> None:
+    assert crawl_as(name).changed == []
 
 
-def test_the_digest_notices_a_change(app: Flask, installation: Installation, personas) -> None:
+def test_table_digests_detect_the_writes_of_a_sign_in(
+    app: Flask, installation: Installation, personas
+) -> None:
     before = digests(installation)
     sign_in(app, personas["member"])
     after = digests(installation)

@@ -1,10 +1,10 @@
-"""The proof-reader itself: it passes a good page and says what is wrong with a bad one."""
+"""The HTML validator accepts a valid page and reports each kind of defect."""
 
 import pytest
 
 from tests.application.html_checks import InvalidPage, page
 
-GOOD = (
+VALID_PAGE = (
     '<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Members – Rensho</title></head><body><main id="content">'
     '<h1>Members</h1><form method="post" action="/x"><input type="hidden" name="csrf_token" value="t">'
     '<label for="a">Name</label><input id="a" name="a" aria-describedby="h"><p id="h">Hint</p><button>Save</button></form>'
@@ -12,12 +12,12 @@ GOOD = (
 )
 
 
-def test_a_good_page() -> None:
-    assert page(GOOD).find("body/main/h1") is not None
+def test_html_validator_accepts_valid_page() -> None:
+    assert page(VALID_PAGE).find("body/main/h1") is not None
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "said"),
+    ("old", "new", "message"),
     [
         (' lang="en"', "", "no lang"),
         ("Members – Rensho", "", "title is empty"),
@@ -25,7 +25,7 @@ def test_a_good_page() -> None:
         ("<h1>Members</h1>", "", "h1"),
         ("<h1>Members</h1>", "<h1>Members</h1><h1>More</h1>", "h1"),
         ("<h1>Members</h1>", "<h1></h1>", "h1"),
-        ('id="h"', 'id="a"', "stands 2 times"),
+        ('id="h"', 'id="a"', "occurs 2 times"),
         ("<h1>", '<h1 style="color:red">', "attribute style"),
         ("<h1>", '<h1 onclick="x()">', "attribute onclick"),
         ("<h1>", "<script>x()</script><h1>", "inline script"),
@@ -36,8 +36,8 @@ def test_a_good_page() -> None:
         ('<label for="a">Name</label>', "", "no label"),
         ('for="a"', 'for="b"', "no label"),
         ('aria-describedby="h"', 'aria-describedby="i"', "points to no"),
-        ("<button>Save</button>", "<button></button>", "button says nothing"),
-        (">Up<", "><", "link says nothing"),
+        ("<button>Save</button>", "<button></button>", "button has no text"),
+        (">Up<", "><", "link has no text"),
         ('href="#content"', 'href="#other"', "leads to no"),
         (' alt=""', "", "no alt"),
         ("<p ", "<p><div><p ", "line 1"),
@@ -46,7 +46,7 @@ def test_a_good_page() -> None:
         ('<input id="a"', '<input type="file" id="a"', "multipart"),
     ],
 )
-def test_a_bad_page(old: str, new: str, said: str) -> None:
-    assert old in GOOD
-    with pytest.raises(InvalidPage, match=said):
-        page(GOOD.replace(old, new, 1))
+def test_html_validator_reports_each_kind_of_defect(old: str, new: str, message: str) -> None:
+    assert old in VALID_PAGE
+    with pytest.raises(InvalidPage, match=message):
+        page(VALID_PAGE.replace(old, new, 1))

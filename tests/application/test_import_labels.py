@@ -50,7 +50,7 @@ def match_heading(schema, heading):
     ],
     ids=["type", "listing", "holder role", "right", "title type", "member role"],
 )
-def test_value_labels_are_accepted(labels, parse, language):
+def test_importers_accept_the_value_labels_shown_on_pages(labels, parse, language):
     assert [parse(label.render(language)) for label in labels.values()] == list(labels)
 
 
@@ -60,7 +60,7 @@ def test_value_labels_are_accepted(labels, parse, language):
     [WORKS_SCHEMA, MEMBERS_SCHEMA, INVITATIONS_SCHEMA, SIGNERS_SCHEMA],
     ids=["works", "members", "invitations", "signers"],
 )
-def test_column_labels_are_accepted(schema, language):
+def test_importers_accept_the_column_labels_shown_on_pages(schema, language):
     expected = {field.label.render(language): field.key for field in schema.fields}
     assert len(expected) == len(schema.fields)
     assert {label: match_heading(schema, label) for label in expected} == expected
@@ -83,10 +83,10 @@ def test_column_labels_are_accepted(schema, language):
         (cell_parsers.parse_holder_role, ["Agent of the owner"], "agent"),
     ],
 )
-def test_released_value_labels_are_accepted(parse, labels, expected):
+def test_importers_accept_value_labels_of_earlier_releases(parse, labels, expected):
     assert {parse(label) for label in labels} == {expected}
 
 
-def test_template_headings_are_accepted():
+def test_works_importer_accepts_the_headings_of_its_template():
     expected = {heading: field for field, headings in COLUMN_HEADERS.items() for heading in headings}
     assert {heading: match_heading(WORKS_SCHEMA, heading) for heading in expected} == expected

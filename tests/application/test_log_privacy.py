@@ -1,7 +1,7 @@
-"""The public log tells a stranger nothing of what members do among themselves (invariant 6).
+"""The public log reveals nothing about members' activity to anonymous users (invariant 6).
 
-Everything the log serves to anyone is read, and everything that must not be in it is looked for:
-members, people, works, tallies, and digests that anybody who guesses the words could compute.
+The tests fetch everything that the log serves publicly and search it for members, users, works and tallies,
+and for digests that anyone could compute by guessing those values.
 """
 
 import json
@@ -23,7 +23,7 @@ from tests.application.conftest import Installation, Persona, sign_in
 from tests.application.rows import insert
 from tests.application.small_app import small_app
 
-_SECRET = (
+_CONFIDENTIAL_QUERIES = (
     "SELECT id FROM member",
     "SELECT id FROM person",
     "SELECT id FROM signoff",
@@ -39,20 +39,20 @@ _SECRET = (
 _NAMES = "SELECT names FROM member"
 
 
-def secrets_of(database: db.Database) -> set[str]:
-    """What must be nowhere: identifiers, names, titles."""
-    found: set[str] = set()
+def load_confidential_values(database: db.Database) -> set[str]:
+    """Return the IDs, names and titles that must not appear in the public log."""
+    values: set[str] = set()
     with database.read.connect() as connection:
-        for query in _SECRET:
-            found.update(connection.scalars(sa.text(query)))
+        for query in _CONFIDENTIAL_QUERIES:
+            values.update(connection.scalars(sa.text(query)))
         for names in connection.scalars(sa.text(_NAMES)):
-            found.update(json.loads(names).values())
-    # Two characters are in every page by chance.
-    return {one for one in found if one and len(one) > 3}
+            values.update(json.loads(names).values())
+    # Very short values occur in any page by chance.
+    return {value for value in values if value and len(value) > 3}
 
 
-def digests_of(words: set[str]) -> set[str]:
-    """The words' digests as anybody would compute them who guesses a word."""
+def guess_digests(words: set[str]) -> set[str]:
+    """Return the digests that anyone could compute after guessing one of *words*."""
     return {
         sha256(data).hexdigest()
         for word in words
@@ -60,9 +60,11 @@ def digests_of(words: set[str]) -> set[str]:
     }
 
 
-def leaks(data: str, words: set[str]) -> set[str]:
-    """Those of the words, and of their digests, that are in *data*."""
-    return {one for one in words | digests_of(words) if one in data or json.dumps(one)[1:-1] in data}
+def find_leaks(data: str, words: set[str]) -> set[str]:
+    """Return the *words*, and the digests of them, that occur in *data*."""
+    return {
+        value for value in words | guess_digests(words) if value in data or json.dumps(value)[1:-1] in data
+    }
 
 
 def log_size(database: db.Database) -> int:
@@ -76,34 +78,34 @@ def signed_size(database: db.Database) -> int:
 
 
 def served(app: Flask, database: db.Database) -> Iterator[tuple[str, bytes]]:
-    """Everything the log gives to a stranger: address and answer."""
+    """Yield the URL and body of everything that the log serves to anonymous users."""
     client, size, signed = app.test_client(), log_size(database), signed_size(database)
-    addresses = ["/log/checkpoint", "/log/vkey", "/api/v1/log/checkpoint"]
-    addresses += [f"/log?before={before}" for before in range(size, 0, -50)]
-    addresses += [f"/log/entry/{position}" for position in range(size)]
-    addresses += [f"/log/proof/{position}" for position in range(signed)]
+    urls = ["/log/checkpoint", "/log/vkey", "/api/v1/log/checkpoint"]
+    urls += [f"/log?before={before}" for before in range(size, 0, -50)]
+    urls += [f"/log/entry/{position}" for position in range(size)]
+    urls += [f"/log/proof/{position}" for position in range(signed)]
     for kind in ("entries", "0"):
-        addresses += [f"/log/tile/{kind}/{number:03}" for number in range(signed // 256)]
+        urls += [f"/log/tile/{kind}/{number:03}" for number in range(signed // 256)]
         if signed % 256:
-            addresses.append(f"/log/tile/{kind}/{signed // 256:03}.p/{signed % 256}")
-    for address in addresses:
-        answer = client.get(address)
-        assert answer.status_code == 200, address
-        yield address, answer.data
-        if address.startswith("/log/proof/"):
-            extra = TlogProof.parse(answer.text).extra
+            urls.append(f"/log/tile/{kind}/{signed // 256:03}.p/{signed % 256}")
+    for url in urls:
+        response = client.get(url)
+        assert response.status_code == 200, url
+        yield url, response.data
+        if url.startswith("/log/proof/"):
+            extra = TlogProof.parse(response.text).extra
             assert extra is not None
-            yield address + " (extra)", extra
+            yield url + " (extra)", extra
 
 
 @pytest.fixture
 def app(app: Flask) -> Flask:
-    """The application, its log signed up to now, so that proofs and tiles are served too."""
+    """Return the application with a current checkpoint, so that proofs and tiles are served too."""
     db.run(log.sign_checkpoint, system_actor(datetime.now(UTC)), key=app.extensions["rensho-log-key"])
     return app
 
 
-def contents(database: db.Database) -> Sequence[tuple[int, str]]:
+def load_entry_contents(database: db.Database) -> Sequence[tuple[int, str]]:
     with database.read.connect() as connection:
         rows = connection.execute(
             sa.text("SELECT position, content FROM log_entry WHERE content IS NOT NULL ORDER BY position")
@@ -112,86 +114,86 @@ def contents(database: db.Database) -> Sequence[tuple[int, str]]:
 
 
 @pytest.mark.asvs("14.2.4", "16.2.5")
-def test_nothing_of_any_member_person_or_work(app: Flask, installation: Installation) -> None:
-    words = secrets_of(installation.database)
+def test_public_log_reveals_no_member_user_or_work_data(app: Flask, installation: Installation) -> None:
+    words = load_confidential_values(installation.database)
     assert len(words) > 50
-    found = {
-        address: leaks(data.decode("utf-8", "ignore"), words)
-        for address, data in served(app, installation.database)
+    leaks = {
+        url: find_leaks(data.decode("utf-8", "ignore"), words)
+        for url, data in served(app, installation.database)
     }
-    assert len(found) > 100
-    assert {address: leaked for address, leaked in found.items() if leaked} == {}
+    assert len(leaks) > 100
+    assert {url: leaked for url, leaked in leaks.items() if leaked} == {}
 
 
-def test_entries_are_commitments_but_for_letters_that_went_out(
+def test_confidential_log_entries_are_served_as_equal_length_commitments(
     app: Flask, installation: Installation
 ) -> None:
-    """No tally, no count, no kind: an entry has a time and a hash, all of one length."""
+    """Except for issued letters, an entry has only a time and a hash: no tally, count or kind."""
     lengths = set()
-    for address, data in served(app, installation.database):
-        if not address.startswith("/log/entry/"):
+    for url, data in served(app, installation.database):
+        if not url.startswith("/log/entry/"):
             continue
-        told = json.loads(data)
-        if told.get("kind") in commitment.PUBLIC_KINDS:
+        entry = json.loads(data)
+        if entry.get("kind") in commitment.PUBLIC_KINDS:
             continue
-        assert set(told) == {"v", "at", "content"}, address
-        assert told["content"].startswith("sha256:")
+        assert set(entry) == {"v", "at", "content"}, url
+        assert entry["content"].startswith("sha256:")
         lengths.add(len(data))
     assert len(lengths) == 1
 
 
-def test_no_entry_is_the_unsalted_digest_of_what_it_is_about(installation: Installation) -> None:
-    """Whoever guesses an entry's whole content still cannot see whether the guess is right."""
+def test_no_log_entry_contains_unsalted_digest_of_its_content(installation: Installation) -> None:
+    """Someone who guesses an entry's entire content cannot confirm the guess."""
     with installation.database.read.connect() as connection:
-        rows = connection.execute(sa.text("SELECT entry, content FROM log_entry WHERE content IS NOT NULL"))
+        rows = connection.execute(
+            sa.text("SELECT entry, content FROM log_entry WHERE content IS NOT NULL")
+        ).all()
+        assert rows
         for entry, content in rows:
             guess = canonical_json(json.loads(content))
             assert sha256(guess).hexdigest() not in bytes(entry).decode()
 
 
-def test_what_is_kept_back_would_be_found(installation: Installation) -> None:
-    """The search can fail: in what the entries commit to, there are members and works to be found."""
-    words = secrets_of(installation.database)
-    kept = contents(installation.database)
-    assert (
-        sum(bool(leaks(content, words)) for _, content in kept) > len(kept) / 3
-    )  # half of them or so; how many sign-ins are among them depends on what ran before
-    assert any("tally" in content or "works" in content for _, content in kept)
+def test_leak_search_finds_member_data_in_confidential_log_content(installation: Installation) -> None:
+    words = load_confidential_values(installation.database)
+    entries = load_entry_contents(installation.database)
+    # About half contain such data. The number of sign-in entries depends on which tests ran earlier.
+    assert sum(bool(find_leaks(content, words)) for _, content in entries) > len(entries) / 3
+    assert any("tally" in content or "works" in content for _, content in entries)
 
 
-def test_without_the_commitment_the_search_finds_it(
+def test_leak_search_finds_member_name_only_when_log_entry_is_public(
     monkeypatch: pytest.MonkeyPatch, tmp_path, sqlite_template
 ) -> None:
-    """With every kind written openly, a stranger reads who was invited: the search says so."""
 
     def use_case(session, act):
         member = insert(session, "member", names={"en": "Takahashi Eizo Inc."})
         log.append(session, act, "members:invitation:sent", member["id"], {"names": "Takahashi Eizo Inc."})
 
-    for written_openly in (False, True):
-        if written_openly:
+    for is_public in (False, True):
+        if is_public:
             monkeypatch.setattr(commitment, "is_public_kind", lambda _kind: True)
-        folder = tmp_path / str(written_openly)
+        folder = tmp_path / str(is_public)
         folder.mkdir()
         with small_app(folder, sqlite_template) as app:
             act = system_actor(datetime.now(UTC))
             db.run(use_case, act)
             db.run(log.sign_checkpoint, act, key=app.extensions["rensho-log-key"])
-            words = secrets_of(db.get_database())
-            found = {
-                address
-                for address, data in served(app, db.get_database())
-                if leaks(data.decode("utf-8", "ignore"), words)
+            words = load_confidential_values(db.get_database())
+            leaks = {
+                url
+                for url, data in served(app, db.get_database())
+                if find_leaks(data.decode("utf-8", "ignore"), words)
             }
-        addresses = {"/log?before=1", "/log/entry/0", "/log/proof/0 (extra)", "/log/tile/entries/000.p/1"}
-        assert found == (addresses if written_openly else set())
+        urls = {"/log?before=1", "/log/entry/0", "/log/proof/0 (extra)", "/log/tile/entries/000.p/1"}
+        assert leaks == (urls if is_public else set())
 
 
-# --- for staff ------------------------------------------------------------------------------------
+# --- Staff access ---
 
 
-def test_staff_read_what_every_entry_says(app: Flask, personas) -> None:
-    staff = next(one for name, one in personas.items() if name.startswith("staff"))
+def test_only_staff_can_read_content_of_confidential_log_entries(app: Flask, personas) -> None:
+    staff = next(persona for name, persona in personas.items() if name.startswith("staff"))
     client = sign_in(app, staff)
     page = client.get("/log").text
     kinds = [line for line in page.split("<code>") if ":" in line.partition("</code>")[0]]
@@ -200,20 +202,19 @@ def test_staff_read_what_every_entry_says(app: Flask, personas) -> None:
         position, kind, entry = connection.execute(
             sa.text("SELECT position, kind, entry FROM log_entry WHERE content IS NOT NULL LIMIT 1")
         ).one()
-    answer = client.get(f"/log/entry/{position}/opening.json")
-    assert answer.json["content"]["kind"] == kind
-    assert commitment.verify_opening(bytes(entry), answer.json)
+    response = client.get(f"/log/entry/{position}/opening.json")
+    assert response.json["content"]["kind"] == kind
+    assert commitment.verify_opening(bytes(entry), response.json)
     for name in ("anonymous", "member"):
         other = sign_in(app, personas[name])
         assert other.get(f"/log/entry/{position}/opening.json").status_code in {303, 403, 404}
         assert kind not in other.get("/log").text
 
 
-# --- for whoever it concerns ----------------------------------------------------------------------
+# --- Members' proofs ---
 
 
-def test_a_member_can_show_that_an_entry_is_about_its_answer(app: Flask, personas) -> None:
-    """The file that the receipt's page offers is checked without the portal; no other member gets it."""
+def test_signoff_log_proof_verifies_offline_and_is_private_to_its_member(app: Flask, personas) -> None:
     with db.get_database().read.connect() as connection:
         rows = connection.execute(
             sa.text(
@@ -223,15 +224,15 @@ def test_a_member_can_show_that_an_entry_is_about_its_answer(app: Flask, persona
         ).all()
     (signoff_id, digest, seat_id, person_id, member_id), *_others = rows
     client = sign_in(app, Persona("voter", person_id, seat_id, member_id))
-    address = f"/signoffs/{signoff_id}/proof.json"
-    assert address in client.get(f"/signoffs/{signoff_id}").text
-    found = client.get(address)
-    assert found.headers["Cache-Control"] == "no-store"
+    url = f"/signoffs/{signoff_id}/proof.json"
+    assert url in client.get(f"/signoffs/{signoff_id}").text
+    response = client.get(url)
+    assert response.headers["Cache-Control"] == "no-store"
     vkey = app.test_client().get("/log/vkey").text
-    assert verify_logged(found.json, vkey)
-    assert found.json["receipt"]["digest"] == digest
-    assert not verify_logged({**found.json, "opening": {}}, vkey)
-    stranger = next(row for row in rows if row.member_id != member_id)
-    other = sign_in(app, Persona("other", stranger.person_id, stranger[2], stranger.member_id))
-    assert other.get(address).status_code == 404
-    assert app.test_client().get(address).status_code == 303
+    assert verify_logged(response.json, vkey)
+    assert response.json["receipt"]["digest"] == digest
+    assert not verify_logged({**response.json, "opening": {}}, vkey)
+    outsider = next(row for row in rows if row.member_id != member_id)
+    other = sign_in(app, Persona("other", outsider.person_id, outsider[2], outsider.member_id))
+    assert other.get(url).status_code == 404
+    assert app.test_client().get(url).status_code == 303

@@ -1,4 +1,4 @@
-"""Nothing that a person reads is written past the catalogue: on any page, in any mail, in any refusal."""
+"""All user-visible text on pages, error pages and emails goes through the translation catalogue."""
 
 import json
 
@@ -18,14 +18,14 @@ from tests.application.marked_catalogue import (
     mark_translations,
     outside_marks,
 )
-from tests.application.test_routes import EVERYBODY, chosen
+from tests.application.test_routes import CRAWL_PERSONAS, select_personas
 
-ELSEWHERE = {
-    "/styleguide": "shows the components with examples that are typed in there",
+EXEMPT_PAGES = {
+    "/styleguide": "shows the components with hard-coded examples",
     "/help": "a long text, written in each language (portal/help/texts)",
-    "/help/words": "likewise",
+    "/help/words": "the glossary, written in each language",
 }
-"""Pages whose words are not all in the catalogue, and why."""
+"""Pages with text that is not in the catalogue, with the reason."""
 
 
 @pytest.fixture(scope="session")
@@ -39,31 +39,33 @@ def corpus(installation: Installation) -> Corpus:
 @pytest.mark.parametrize(
     "installation", [pytest.param("in the vote", marks=pytest.mark.soak), "after the letter"], indirect=True
 )
-@pytest.mark.parametrize("name", EVERYBODY)
-def test_every_page(app: Flask, corpus: Corpus, personas, name: str) -> None:
-    found: dict[str, str] = {}
-    read = []
+@pytest.mark.parametrize("name", CRAWL_PERSONAS)
+def test_no_page_shows_untranslated_text(app: Flask, corpus: Corpus, personas, name: str) -> None:
+    untranslated: dict[str, str] = {}
+    checked = []
 
-    def look(address: str, answer: TestResponse) -> None:
-        if answer.mimetype != "text/html" or address.partition("?")[0] in ELSEWHERE:
+    def check_response(url: str, response: TestResponse) -> None:
+        if response.mimetype != "text/html" or url.partition("?")[0] in EXEMPT_PAGES:
             return
-        if answer.status_code not in {301, 302, 303}:
-            read.append(address)
-            for text in find_untranslated(page(answer.text, address), corpus):
-                found.setdefault(text, address)
+        if response.status_code not in {301, 302, 303}:
+            checked.append(url)
+            for text in find_untranslated(page(response.text, url), corpus):
+                untranslated.setdefault(text, url)
 
     with mark_translations():
-        crawl(sign_in(app, personas[name]), ["/", *list_parameterless_urls(app)], look, alike_pages=1)
-    assert len(read) > 4
-    assert not found, "\n".join(f"{where}: {text}" for text, where in found.items())
+        crawl(
+            sign_in(app, personas[name]), ["/", *list_parameterless_urls(app)], check_response, alike_pages=1
+        )
+    assert len(checked) > 4
+    assert not untranslated, "\n".join(f"{where}: {text}" for text, where in untranslated.items())
 
 
-def test_every_refusal(app: Flask, corpus: Corpus, personas) -> None:
-    found: dict[str, str] = {}
+def test_no_error_page_shows_untranslated_text(app: Flask, corpus: Corpus, personas) -> None:
+    untranslated: dict[str, str] = {}
     with mark_translations():
         for name in ("anonymous", "staff", "member"):
-            client = sign_in(app, chosen(personas, name)[0])
-            answers = [
+            client = sign_in(app, select_personas(personas, name)[0])
+            responses = [
                 client.get("/nothing-here"),
                 client.get("/healthz/none"),
                 client.post("/account"),
@@ -72,16 +74,18 @@ def test_every_refusal(app: Flask, corpus: Corpus, personas) -> None:
                 client.get("/messages"),
                 client.get("/drafts/" + "0" * 32),
             ]
-            for answer in answers:
-                if answer.status_code not in {302, 303}:
-                    assert answer.status_code >= 400 or name == "staff"
-                    for text in find_untranslated(page(answer.text), corpus):
-                        found.setdefault(text, f"{name} {answer.request.path} → {answer.status_code}")
-    assert not found, "\n".join(f"{where}: {text}" for text, where in found.items())
+            for response in responses:
+                if response.status_code not in {302, 303}:
+                    assert response.status_code >= 400 or name == "staff"
+                    for text in find_untranslated(page(response.text), corpus):
+                        untranslated.setdefault(
+                            text, f"{name} {response.request.path} → {response.status_code}"
+                        )
+    assert not untranslated, "\n".join(f"{where}: {text}" for text, where in untranslated.items())
 
 
-def test_every_mail(installation: Installation, corpus: Corpus) -> None:
-    found: dict[str, str] = {}
+def test_no_email_contains_untranslated_text(installation: Installation, corpus: Corpus) -> None:
+    untranslated: dict[str, str] = {}
     table = sa.table("message", sa.column("template"), sa.column("context"), sa.column("language"))
     with installation.database.read.connect() as connection:
         rows = connection.execute(sa.select(sa.text("template, context")).select_from(table)).all()
@@ -92,12 +96,12 @@ def test_every_mail(installation: Installation, corpus: Corpus) -> None:
             values = {"path": "/invitation/x", **values}
             subject, text = delivery.render_email(template, "ja", values, installation.mailer)
             for rest in find_untranslated_text(f"{subject}\n{text}", corpus):
-                found.setdefault(rest, template)
-    assert not found, "\n".join(f"{where}: {text}" for text, where in found.items())
+                untranslated.setdefault(rest, template)
+    assert not untranslated, "\n".join(f"{where}: {text}" for text, where in untranslated.items())
 
 
 @pytest.mark.parametrize(
-    ("html", "said"),
+    ("html", "expected"),
     [
         ("<p>〖Fine〗</p>", []),
         ("<p>Bad</p>", ["Bad"]),
@@ -111,12 +115,14 @@ def test_every_mail(installation: Installation, corpus: Corpus) -> None:
         ('<input type="submit" value="Go on" aria-label="〖x〗">', ["Go on"]),
     ],
 )
-def test_the_check_itself(html: str, said: list[str], corpus: Corpus) -> None:
+def test_untranslated_text_check_flags_only_unmarked_words_that_are_not_data(
+    html: str, expected: list[str], corpus: Corpus
+) -> None:
     root = page(
         f'<!doctype html><html lang="ja"><head><title>〖t〗</title></head><body><main><h1>〖t〗</h1>{html}</main></body></html>'
     )
-    assert find_untranslated(root, corpus) == said
+    assert find_untranslated(root, corpus) == expected
 
 
-def test_marks_may_be_nested() -> None:
+def test_text_inside_nested_translation_marks_is_ignored() -> None:
     assert outside_marks("a 〖b 〖c〗 d〗 e")[0].split() == ["a", "e"]

@@ -20,25 +20,25 @@ def make_large_face() -> tuple[FontFace, list[str]]:
     return FontFace("large", data, reload=lambda: reads.append("read") or data), reads
 
 
-def test_the_application_starts_without_its_largest_packages():
+def test_importing_the_application_does_not_load_large_packages():
     command = [sys.executable, "-c", "import sys, portal.app; print(*sys.modules)"]
     loaded = subprocess.check_output(command, cwd=ROOT, text=True).split()
     assert not LOADED_ON_FIRST_USE.intersection(loaded)
 
 
-def test_flask_babel_translates_from_the_portals_catalogue(app):
+def test_flask_babel_shares_the_portals_loaded_catalogue(app):
     with app.test_request_context(headers={"Accept-Language": "ja"}):
         translated = flask_babel.gettext("Campaigns")
     assert translated != "Campaigns"
     assert translated is messages.load_catalogue("ja").gettext("Campaigns")
 
 
-def test_the_password_blocklist_does_not_keep_its_package():
+def test_loading_password_blocklist_leaves_zxcvbn_unloaded():
     assert "password" in passwords.load_breached_passwords()
     assert not [name for name in sys.modules if name.startswith("zxcvbn")]
 
 
-def test_a_large_font_is_held_until_released_and_then_shapes_as_before():
+def test_released_large_font_is_reloaded_once_and_shapes_identically():
     face, reads = make_large_face()
     glyphs = face.shape("連署")
     assert face.shape("連署") == glyphs

@@ -1,4 +1,4 @@
-"""Migrations: numbered, up and down with data, and the newest one equals the models."""
+"""Migrations are numbered consecutively, can be reversed with data, and produce the models' schema."""
 
 import re
 from datetime import UTC, datetime
@@ -20,8 +20,8 @@ VERSIONS = sorted((ROOT / "migrations" / "versions").glob("*.py"))
 
 
 @pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])
-def empty(request, tmp_path):
-    """A database without any table."""
+def empty_database(request, tmp_path):
+    """Yield a database without tables."""
     if request.param == "sqlite":
         database = db.Database(f"sqlite:///{tmp_path / 'empty.db'}")
     else:
@@ -40,35 +40,35 @@ def empty(request, tmp_path):
     database.dispose()
 
 
-def test_they_are_numbered_without_gaps():
+def test_migrations_are_numbered_without_gaps():
     numbers = [re.match(r"(\d{4})_\w+\.py$", path.name)[1] for path in VERSIONS]
     assert numbers == [f"{number:04d}" for number in range(1, len(numbers) + 1)]
 
 
-def test_the_newest_equals_the_models(empty):
-    db.run_migrations(empty)
-    with empty.write.connect() as connection:
+def test_migrated_schema_matches_models(empty_database):
+    db.run_migrations(empty_database)
+    with empty_database.write.connect() as connection:
         context = MigrationContext.configure(
             connection, opts={"compare_type": True, "compare_server_default": True}
         )
         differences = compare_metadata(context, db.Base.metadata)
-    differences = [one for one in differences if not _is_a_type_of_ours(one)]
+    differences = [difference for difference in differences if not _is_type_difference(difference)]
     assert differences == []
-    migrated = _shape(empty)
-    with empty.write.begin() as connection:
+    migrated = _read_schema(empty_database)
+    with empty_database.write.begin() as connection:
         db.Base.metadata.drop_all(connection)
-    with empty.write.begin() as connection:
+    with empty_database.write.begin() as connection:
         db.Base.metadata.create_all(connection)
-    assert migrated == _shape(empty)
+    assert migrated == _read_schema(empty_database)
 
 
-def _is_a_type_of_ours(difference):
-    """Instant, Json and the choices are read back from SQLite as what they are stored as."""
-    return isinstance(difference, list) and all(one[0] == "modify_type" for one in difference)
+def _is_type_difference(difference):
+    """SQLite reflects Instant, Json and enum columns as their storage types."""
+    return isinstance(difference, list) and all(change[0] == "modify_type" for change in difference)
 
 
-def _shape(database):
-    """Tables with columns, constraints, indexes and triggers, as the database itself tells them."""
+def _read_schema(database):
+    """Return the tables with their columns, constraints, indexes and triggers, as the database reports them."""
     if database.is_sqlite:
         with database.write.connect() as connection:
             rows = connection.exec_driver_sql(
@@ -78,12 +78,12 @@ def _shape(database):
             (kind, name): " ".join(sorted(re.split(r"[\s,()]+", sql.replace('"', ""))))
             for kind, name, sql in rows
         }
-    shape = {}
+    schema = {}
     inspector = sa.inspect(database.write)
     for table in inspector.get_table_names():
         if table == "alembic_version":
             continue
-        shape[table] = {
+        schema[table] = {
             "columns": sorted(
                 (c["name"], str(c["type"]), c["nullable"], c["comment"]) for c in inspector.get_columns(table)
             ),
@@ -94,30 +94,29 @@ def _shape(database):
             "ck": sorted(map(str, inspector.get_check_constraints(table))),
         }
     with database.write.connect() as connection:
-        shape["triggers"] = sorted(
+        schema["triggers"] = sorted(
             connection.exec_driver_sql(
                 "SELECT tgname, pg_get_triggerdef(oid) FROM pg_trigger WHERE NOT tgisinternal"
             )
         )
-    return shape
+    return schema
 
 
-def test_up_and_down_with_data(empty, tmp_path):
-    """The whole demonstration is in it while every migration is taken back, and the way up is open again."""
+def test_all_migrations_downgrade_with_demo_data_and_upgrade_again(empty_database, tmp_path):
     from portal.config import Settings
     from portal.letters.installation import open_installation
     from portal.notifications import delivery, mailer
     from portal.rehearsal import demo
 
-    settings = Settings(data_dir=tmp_path / "data", database_url=empty.url, secret_key="s" * 40)
+    settings = Settings(data_dir=tmp_path / "data", database_url=empty_database.url, secret_key="s" * 40)
     (tmp_path / "data").mkdir()
-    db.run_migrations(empty)
+    db.run_migrations(empty_database)
     mailer.configure_mailer(delivery.create_mailer(settings))
     demo.create_demo_data(datetime.now(UTC), open_installation(settings))
     for path in reversed(VERSIONS):
         number = int(path.name[:4]) - 1
-        db.run_migrations(empty, f"{number:04d}" if number else "base", down=True)
-    assert set(sa.inspect(empty.write).get_table_names()) == {"alembic_version"}
-    db.run_migrations(empty)
-    assert db.is_schema_at_head(empty)
+        db.run_migrations(empty_database, f"{number:04d}" if number else "base", down=True)
+    assert set(sa.inspect(empty_database.write).get_table_names()) == {"alembic_version"}
+    db.run_migrations(empty_database)
+    assert db.is_schema_at_head(empty_database)
     assert Path(settings.data_dir).is_dir()

@@ -13,7 +13,7 @@ from portal.core.i18n.messages import get_localized_text, msg
 from portal.members import service as members
 from tests.application.conftest import Persona, sign_in
 from tests.application.crawl import CrawlResult, crawl, list_parameterless_urls
-from tests.application.test_routes import EVERYBODY
+from tests.application.test_routes import CRAWL_PERSONAS
 
 MAX_INTRO_LENGTH = 280
 SENTENCE_ENDINGS = tuple(".?!。？！")
@@ -52,13 +52,13 @@ def find_header_problems(result: CrawlResult, persona: Persona) -> dict[str, str
     }
 
 
-@pytest.mark.parametrize("name", EVERYBODY)
-def test_page_headers_are_valid(reading, personas, name: str) -> None:
-    assert find_header_problems(reading(name), personas[name]) == {}
+@pytest.mark.parametrize("name", CRAWL_PERSONAS)
+def test_pages_have_valid_intro_and_name_the_users_organisation(crawl_as, personas, name: str) -> None:
+    assert find_header_problems(crawl_as(name), personas[name]) == {}
 
 
 @pytest.mark.integration
-def test_page_headers_are_valid_in_japanese(app: Flask, personas) -> None:
+def test_japanese_pages_have_valid_intro_and_name_the_users_organisation(app: Flask, personas) -> None:
     client = sign_in(app, personas["member"])
     with client.session_transaction() as cookie:
         cookie["language"] = "ja"
@@ -76,7 +76,9 @@ def test_page_headers_are_valid_in_japanese(app: Flask, personas) -> None:
     ],
     ids=["absent", "English", "Japanese", "fragment", "long"],
 )
-def test_invalid_intros_are_detected(app: Flask, intro: str | None, problem: str) -> None:
+def test_page_intro_check_detects_fragments_and_overlong_text(
+    app: Flask, intro: str | None, problem: str
+) -> None:
     template = '{% import "components.html" as ui %}{{ ui.head("Log", asked=intro) }}'
     with app.test_request_context():
         html = app.jinja_env.from_string(template).render(intro=intro)

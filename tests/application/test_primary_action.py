@@ -6,7 +6,7 @@ import pytest
 from flask import Flask
 from markupsafe import Markup
 
-from tests.application.test_routes import EVERYBODY
+from tests.application.test_routes import CRAWL_PERSONAS
 
 EXCEPTIONS = {
     "drafting.passage": "each open proposal has its own decision, beside the comment form",
@@ -27,7 +27,7 @@ def list_primary_actions(html: str) -> list[str]:
     return sorted({Markup(label).striptags() for _tag, label in _PRIMARY.findall(_COLLAPSED.sub("", html))})
 
 
-def test_only_visible_primary_buttons_count() -> None:
+def test_primary_action_check_ignores_secondary_and_collapsed_buttons() -> None:
     html = (
         '<a class="btn" href="/">Edit</a><button type="submit" class="btn">Save</button>'
         '<a class="btn btn-secondary" href="/">Back</a><details><button class="btn">Confirm</button></details>'
@@ -35,12 +35,12 @@ def test_only_visible_primary_buttons_count() -> None:
     assert list_primary_actions(html) == ["Edit", "Save"]
 
 
-@pytest.mark.parametrize("name", EVERYBODY)
-def test_pages_have_at_most_one_primary_action(app: Flask, reading, name: str) -> None:
+@pytest.mark.parametrize("name", CRAWL_PERSONAS)
+def test_pages_have_at_most_one_primary_action(app: Flask, crawl_as, name: str) -> None:
     routes = app.url_map.bind("localhost")
     offenders = {
         routes.match(url.partition("?")[0])[0]: labels
-        for url, response in reading(name).answers.items()
+        for url, response in crawl_as(name).answers.items()
         if response.status_code == 200 and response.mimetype == "text/html"
         if len(labels := list_primary_actions(response.text)) > 1
     }

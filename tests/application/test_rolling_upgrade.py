@@ -1,7 +1,7 @@
-"""Old nodes run on the new tables until each has been restarted (docs/operations.md, "Upgrading").
+"""Old nodes run on the new schema until each has been restarted (docs/operations.md, "Upgrading").
 
-So a migration only adds. One that does more says why that is no harm, or what has to be stopped first, in a
-constant ``OLD_CODE`` of its file.
+A migration may therefore only add. One that does more defines a constant ``OLD_CODE`` that explains why this
+is safe, or what must be stopped first.
 """
 
 import importlib.util
@@ -14,57 +14,59 @@ from tests.conftest import ROOT
 
 VERSIONS = sorted((ROOT / "migrations" / "versions").glob("*.py"))
 SINCE = "0030"
-"""Every migration after this one keeps the rule; there was no release before."""
+"""The rule applies to every later migration. There was no earlier release."""
 
 
-def columns(engine: sa.Engine) -> dict[str, dict[str, tuple[str, bool]]]:
-    """By table and column: the type, and whether a row may be written that does not name it."""
+def read_columns(engine: sa.Engine) -> dict[str, dict[str, tuple[str, bool]]]:
+    """Return each column's type and whether an INSERT may omit it, by table and column name."""
     inspector = sa.inspect(engine)
     return {
         table: {
-            one["name"]: (str(one["type"]), bool(one["nullable"] or one["default"] or one.get("primary_key")))
-            for one in inspector.get_columns(table)
+            column["name"]: (
+                str(column["type"]),
+                bool(column["nullable"] or column["default"] or column.get("primary_key")),
+            )
+            for column in inspector.get_columns(table)
         }
         for table in inspector.get_table_names()
     }
 
 
-def in_the_way(before: dict, after: dict) -> list[str]:
-    """What the program for the tables *before* stumbles over in those *after*."""
-    found = [f"{table} is gone" for table in before if table not in after]
+def list_breaking_changes(before: dict, after: dict) -> list[str]:
+    """Return the changes in schema *after* that break code written for schema *before*."""
+    changes = [f"{table} was dropped" for table in before if table not in after]
     for table in before.keys() & after.keys():
         old, new = before[table], after[table]
-        found += [f"{table}.{name} is gone" for name in old if name not in new]
-        found += [
-            f"{table}.{name} has another type"
-            for name in old.keys() & new.keys()
-            if old[name][0] != new[name][0]
+        changes += [f"{table}.{name} was dropped" for name in old if name not in new]
+        changes += [
+            f"{table}.{name} changed type" for name in old.keys() & new.keys() if old[name][0] != new[name][0]
         ]
-        found += [
-            f"{table}.{name} must be given" for name, (_type, may_lack) in new.items()
-            if not may_lack and (name not in old or old[name][1])
-        ]  # fmt: skip
-    return sorted(found)
+        changes += [
+            f"{table}.{name} is required"
+            for name, (_type, is_optional) in new.items()
+            if not is_optional and (name not in old or old[name][1])
+        ]
+    return sorted(changes)
 
 
-def excuse(path) -> str:
+def read_old_code_note(path) -> str:
     spec = importlib.util.spec_from_file_location(path.stem, path)
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return getattr(module, "OLD_CODE", "")
 
 
-def test_each_migration_leaves_the_old_program_running(tmp_path):
+def test_each_migration_is_compatible_with_old_code_or_explains_why_not(tmp_path):
     database = db.Database(f"sqlite:///{tmp_path / 'rolling.db'}")
     try:
         db.run_migrations(database, SINCE)
-        before, broken = columns(database.write), {}
+        before, broken = read_columns(database.write), {}
         for path in VERSIONS:
             if path.name[:4] > SINCE:
                 db.run_migrations(database, path.name[:4])
-                after = columns(database.write)
-                if (found := in_the_way(before, after)) and not excuse(path):
-                    broken[path.name] = found
+                after = read_columns(database.write)
+                if (changes := list_breaking_changes(before, after)) and not read_old_code_note(path):
+                    broken[path.name] = changes
                 before = after
     finally:
         database.dispose()
@@ -72,29 +74,29 @@ def test_each_migration_leaves_the_old_program_running(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("change", "found"),
+    ("change", "expected"),
     [
         ("CREATE TABLE more (id TEXT NOT NULL)", []),
         ("ALTER TABLE thing ADD COLUMN more TEXT", []),
         ("ALTER TABLE thing ADD COLUMN more TEXT NOT NULL DEFAULT 'x'", []),
-        ("DROP TABLE thing", ["thing is gone"]),
-        ("ALTER TABLE thing DROP COLUMN name", ["thing.name is gone"]),
-        ("ALTER TABLE thing RENAME COLUMN name TO title", ["thing.name is gone"]),
-        ("DROP TABLE thing; CREATE TABLE thing (id TEXT, name INTEGER)", ["thing.name has another type"]),
-        ("DROP TABLE thing; CREATE TABLE thing (id TEXT, name TEXT NOT NULL)", ["thing.name must be given"]),
+        ("DROP TABLE thing", ["thing was dropped"]),
+        ("ALTER TABLE thing DROP COLUMN name", ["thing.name was dropped"]),
+        ("ALTER TABLE thing RENAME COLUMN name TO title", ["thing.name was dropped"]),
+        ("DROP TABLE thing; CREATE TABLE thing (id TEXT, name INTEGER)", ["thing.name changed type"]),
+        ("DROP TABLE thing; CREATE TABLE thing (id TEXT, name TEXT NOT NULL)", ["thing.name is required"]),
         (
             "DROP TABLE thing; CREATE TABLE thing (id TEXT, name TEXT, a TEXT NOT NULL)",
-            ["thing.a must be given"],
+            ["thing.a is required"],
         ),
     ],
 )
-def test_what_an_old_program_stumbles_over_is_seen(change, found):
+def test_schema_changes_that_break_old_code_are_detected(change, expected):
     engine = sa.create_engine("sqlite://", poolclass=sa.StaticPool)
     with engine.begin() as connection:
         connection.exec_driver_sql("CREATE TABLE thing (id TEXT, name TEXT)")
-    before = columns(engine)
+    before = read_columns(engine)
     with engine.begin() as connection:
         for statement in change.split("; "):
             connection.exec_driver_sql(statement)
-    assert in_the_way(before, columns(engine)) == found
+    assert list_breaking_changes(before, read_columns(engine)) == expected
     engine.dispose()

@@ -1,4 +1,4 @@
-"""Rules that hold for every route: declared access, no unexpected error, headers, other people's ids."""
+"""Rules for every route: declared access, no server errors, security headers and isolation between members."""
 
 import re
 
@@ -14,16 +14,16 @@ from tests.application.conftest import Installation, sign_in
 from tests.application.crawl import list_parameterless_urls
 
 PERSONAS = ("anonymous", "staff", "member", "other")
-EVERYBODY = (
+CRAWL_PERSONAS = (
     "anonymous",
     "staff 1",
     "member",
     *(pytest.param(name, marks=pytest.mark.soak) for name in ("staff 2", "staff 3", "other")),
 )
 """The personas that crawl every page. The access matrix follows every role's links in CI."""
-ONE_STATE = pytest.mark.parametrize("installation", ["after the letter"], indirect=True)
-"""For tests that do not depend on how far the campaign is."""
-HEADERS = {
+SINGLE_STATE = pytest.mark.parametrize("installation", ["after the letter"], indirect=True)
+"""For tests that do not depend on the campaign's progress."""
+SECURITY_HEADERS = {
     "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; "
     "connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'; "
     "report-uri /policy-reports",
@@ -33,113 +33,113 @@ HEADERS = {
 }
 
 
-def chosen(personas, name: str) -> list:
-    return [one for key, one in personas.items() if name in {key, key.split()[0]}]
+def select_personas(personas, name: str) -> list:
+    return [persona for key, persona in personas.items() if name in {key, key.split()[0]}]
 
 
-def routes(app: Flask) -> list[Rule]:
+def list_routes(app: Flask) -> list[Rule]:
     return [rule for rule in app.url_map.iter_rules() if rule.endpoint != "static"]
 
 
-def pages(app: Flask) -> list[Rule]:
-    """Without the API, where no cookie counts (tests/api/auth/test_tokens.py)."""
-    return [rule for rule in routes(app) if not rule.endpoint.startswith("v1.")]
+def list_page_routes(app: Flask) -> list[Rule]:
+    """Return all routes except the API's, which ignore cookies (tests/api/auth/test_tokens.py)."""
+    return [rule for rule in list_routes(app) if not rule.endpoint.startswith("v1.")]
 
 
 @pytest.mark.asvs("8.2.1")
-def test_every_route_declares_who_may_use_it(app: Flask) -> None:
+def test_every_route_declares_a_permission_or_is_public(app: Flask) -> None:
     with app.app_context():
-        undeclared = [rule.rule for rule in routes(app) if get_endpoint_access(rule.endpoint) is None]
-        access = {get_endpoint_access(rule.endpoint) for rule in routes(app)} - {PUBLIC, None}
+        undeclared = [rule.rule for rule in list_routes(app) if get_endpoint_access(rule.endpoint) is None]
+        access = {get_endpoint_access(rule.endpoint) for rule in list_routes(app)} - {PUBLIC, None}
     assert undeclared == []
-    assert all(isinstance(one, Permission) and one in POLICY for one in access)
+    assert all(isinstance(permission, Permission) and permission in POLICY for permission in access)
 
 
-def test_every_permission_has_a_rule() -> None:
+def test_every_permission_has_a_policy_entry_with_roles() -> None:
     assert set(POLICY) == set(Permission)
     for permission in Permission:
         assert re.fullmatch(r"[a-z_]+:[a-z_]+:[a-z_]+", permission.value)
         assert POLICY[permission].roles
 
 
-def test_a_view_is_reached_by_one_method_of_reading_or_writing(app: Flask) -> None:
-    """Nothing but GET and POST, which is what browsers' forms and our CSRF protection know."""
-    for rule in pages(app):
+def test_page_routes_use_only_get_and_post(app: Flask) -> None:
+    """HTML forms and the CSRF protection support no other methods."""
+    for rule in list_page_routes(app):
         assert set(rule.methods or ()) <= {"GET", "HEAD", "OPTIONS", "POST"}, rule.rule
 
 
-WITHOUT_TOKEN = {"policy_reports"}
-"""What programs send by themselves, and what does nothing in anybody's name."""
+CSRF_EXEMPT = {"policy_reports"}
+"""Endpoints for automatic requests that do nothing on a user's behalf."""
 
 
-def test_only_programs_post_without_a_form_token(app: Flask) -> None:
+def test_only_api_and_csp_reports_are_exempt_from_csrf_protection(app: Flask) -> None:
     exempt = app.extensions["csrf"]._exempt_views
-    views = (app.view_functions[endpoint] for endpoint in WITHOUT_TOKEN)
+    views = (app.view_functions[endpoint] for endpoint in CSRF_EXEMPT)
     assert exempt == {f"{view.__module__}.{view.__name__}" for view in views}
     assert app.extensions["csrf"]._exempt_blueprints == {app.blueprints["v1"]}
 
 
 @pytest.mark.parametrize("method", ["POST"])
 @pytest.mark.asvs("3.5.1")
-def test_a_post_without_a_form_token_is_refused(app: Flask, personas, method: str) -> None:
+def test_post_without_csrf_token_is_rejected_on_every_page_route(app: Flask, personas, method: str) -> None:
     with app.app_context():
-        client = sign_in(app, next(iter(chosen(personas, "staff"))))
-        for rule in pages(app):
-            if method in (rule.methods or ()) and rule.endpoint not in WITHOUT_TOKEN:
+        client = sign_in(app, next(iter(select_personas(personas, "staff"))))
+        for rule in list_page_routes(app):
+            if method in (rule.methods or ()) and rule.endpoint not in CSRF_EXEMPT:
                 path = re.sub(r"<[^>]+>", "0" * 32, re.sub(r"<int:[^>]+>", "1", rule.rule))
-                answer = client.open(path, method=method, data={})
-                assert answer.status_code == 400, f"{path} → {answer.status_code}"
+                response = client.open(path, method=method, data={})
+                assert response.status_code == 400, f"{path} → {response.status_code}"
 
 
-@pytest.mark.parametrize("name", EVERYBODY)
-def test_every_page_that_needs_no_id(app: Flask, reading, name: str) -> None:
-    for address in list_parameterless_urls(app):
-        status = reading(name).answers[address].status_code
-        expected = {200, 401, 404} if address.startswith("/api/v1/") else {200, 303, 403, 404}
-        assert status in expected, f"{name} {address} → {status}"
+@pytest.mark.parametrize("name", CRAWL_PERSONAS)
+def test_every_parameterless_url_returns_an_expected_status(app: Flask, crawl_as, name: str) -> None:
+    for url in list_parameterless_urls(app):
+        status = crawl_as(name).answers[url].status_code
+        expected = {200, 401, 404} if url.startswith("/api/v1/") else {200, 303, 403, 404}
+        assert status in expected, f"{name} {url} → {status}"
 
 
-@pytest.mark.parametrize("name", EVERYBODY)
-def test_every_link_leads_somewhere(reading, name: str) -> None:
-    """Whoever is shown a link may follow it; every page on the way is proofed by the client."""
-    read = reading(name)
+@pytest.mark.parametrize("name", CRAWL_PERSONAS)
+def test_no_link_shown_to_a_user_returns_an_error(crawl_as, name: str) -> None:
+    """The client also validates the HTML of every page that it fetches."""
+    result = crawl_as(name)
     followed = {
-        at: answer.status_code
-        for at, answer in read.answers.items()
-        if read.led_to.get(at, "/styleguide") != "/styleguide"  # whose links are examples
+        url: response.status_code
+        for url, response in result.answers.items()
+        if result.led_to.get(url, "/styleguide") != "/styleguide"  # Its links are examples.
     }
     assert len(followed) > 4
-    assert {f"{read.led_to[at]}: {at}": status for at, status in followed.items() if status >= 400} == {}
+    assert {f"{result.led_to[url]}: {url}": status for url, status in followed.items() if status >= 400} == {}
 
 
-@pytest.mark.parametrize("address", ["/static/img/mark.svg", "/static/vendor/VENDOR.toml"])
-def test_a_file_has_the_headers_of_a_page(app: Flask, address: str) -> None:
-    answer = app.test_client().get(address)
-    assert answer.status_code == 200
-    assert {name: answer.headers.get(name) for name in HEADERS} == HEADERS
+@pytest.mark.parametrize("url", ["/static/img/mark.svg", "/static/vendor/VENDOR.toml"])
+def test_static_files_have_security_headers(app: Flask, url: str) -> None:
+    response = app.test_client().get(url)
+    assert response.status_code == 200
+    assert {name: response.headers.get(name) for name in SECURITY_HEADERS} == SECURITY_HEADERS
 
 
-@ONE_STATE
+@SINGLE_STATE
 @pytest.mark.parametrize("name", PERSONAS)
 @pytest.mark.asvs("3.4.3", "3.4.4", "3.4.5", "3.4.6")
-def test_every_response_has_its_headers(app: Flask, personas, name: str) -> None:
-    client = sign_in(app, chosen(personas, name)[0])
-    addresses = [
+def test_every_response_has_security_and_cache_headers(app: Flask, personas, name: str) -> None:
+    client = sign_in(app, select_personas(personas, name)[0])
+    urls = [
         *list_parameterless_urls(app),
         "/nothing-here",
         "/static/nothing-here",
         "/log/proof/99999999",
         "/api/v1/letters/none",
     ]
-    for address in addresses:
-        answer = client.get(address)
-        assert {key: answer.headers.get(key) for key in HEADERS} == HEADERS, address
-        if not address.startswith("/static/"):
-            assert answer.headers.get("Cache-Control"), address
-        assert "Server" not in answer.headers
+    for url in urls:
+        response = client.get(url)
+        assert {key: response.headers.get(key) for key in SECURITY_HEADERS} == SECURITY_HEADERS, url
+        if not url.startswith("/static/"):
+            assert response.headers.get("Cache-Control"), url
+        assert "Server" not in response.headers
 
 
-def test_the_session_cookie(app: Flask) -> None:
+def test_session_cookie_is_httponly_and_samesite_lax(app: Flask) -> None:
     client = app.test_client()
     client.get("/sign-in")
     cookie = client.get_cookie("rensho")
@@ -148,13 +148,13 @@ def test_the_session_cookie(app: Flask) -> None:
     assert cookie.same_site == "Lax"
 
 
-# --- other people's things ------------------------------------------------------------------------
+# --- Other members' resources ---
 
-ALIASES = {"issue": "letter_issue", "participation": None}
+TABLE_ALIASES = {"issue": "letter_issue", "participation": None}
 
 
-def ids_of(installation: Installation, table: str, member_id: str) -> list[str]:
-    """The ids in *table* of rows that are of this member alone."""
+def list_member_row_ids(installation: Installation, table: str, member_id: str) -> list[str]:
+    """Return up to three IDs of rows in *table* that belong to the member."""
     columns = Base.metadata.tables[table].columns
     if table == "member":
         return [member_id]
@@ -166,45 +166,45 @@ def ids_of(installation: Installation, table: str, member_id: str) -> list[str]:
         )
 
 
-def private_rules(app: Flask) -> list[tuple[Rule, str]]:
-    """Routes with one id, and the table it is of."""
-    found = []
-    for rule in pages(app):
+def list_single_id_routes(app: Flask) -> list[tuple[Rule, str]]:
+    """Return the routes that take one ID, each with the table that the ID refers to."""
+    rules = []
+    for rule in list_page_routes(app):
         if len(rule.arguments) == 1 and (name := next(iter(rule.arguments))).endswith("_id"):
-            table = ALIASES.get(name[:-3], name[:-3])
+            table = TABLE_ALIASES.get(name[:-3], name[:-3])
             if table in Base.metadata.tables:
-                found.append((rule, table))
-    return found
+                rules.append((rule, table))
+    return rules
 
 
-@pytest.mark.parametrize(("who", "whose"), [("other", "member"), ("member", "other")])
-def test_another_members_ids_are_not_found(
-    app: Flask, installation: Installation, personas, who: str, whose: str
+@pytest.mark.parametrize(("visitor", "owner"), [("other", "member"), ("member", "other")])
+def test_another_members_resource_returns_404_like_an_unknown_id(
+    app: Flask, installation: Installation, personas, visitor: str, owner: str
 ) -> None:
-    """Another company's thing is 404, whatever the role: nothing is told of it, not even that it is there."""
-    client = sign_in(app, personas[who])
+    """The response must not reveal that the resource exists, whatever the user's role."""
+    client = sign_in(app, personas[visitor])
     tried = 0
-    for rule, table in private_rules(app):
+    for rule, table in list_single_id_routes(app):
         if "GET" not in (rule.methods or ()):
             continue
-        for key in ids_of(installation, table, personas[whose].member_id):
+        for key in list_member_row_ids(installation, table, personas[owner].member_id):
             path = re.sub(r"<[^>]+>", key, rule.rule)
-            answer = client.get(path)
-            assert answer.status_code == 404, f"{path} → {answer.status_code}"
+            response = client.get(path)
+            assert response.status_code == 404, f"{path} → {response.status_code}"
             absent = client.get(re.sub(r"<[^>]+>", "f" * 32, rule.rule))
-            assert absent.status_code == answer.status_code, f"{path}: telling from an id that does not exist"
+            assert absent.status_code == response.status_code, f"{path}: differs from an unknown ID"
             tried += 1
     assert tried > 0
 
 
-@ONE_STATE
-def test_ids_that_are_no_ids(app: Flask, personas) -> None:
-    client, wrong = sign_in(app, chosen(personas, "staff")[0]), []
-    for rule in routes(app):
+@SINGLE_STATE
+def test_malformed_url_parameters_cause_no_server_error(app: Flask, personas) -> None:
+    client, unexpected = sign_in(app, select_personas(personas, "staff")[0]), []
+    for rule in list_routes(app):
         if "GET" in (rule.methods or ()) and rule.arguments:
             for value in ("0", "x" * 300, "%00", "..%2f..", "9" * 30, "𠮷"):
                 path = re.sub(r"<[^>]+>", value, rule.rule)
-                answer = client.get(path)
-                if answer.status_code not in {200, 303, 400, 401, 403, 404, 429}:  # Links are rate-limited.
-                    wrong.append(f"{path} → {answer.status_code}")
-    assert wrong == []
+                response = client.get(path)
+                if response.status_code not in {200, 303, 400, 401, 403, 404, 429}:  # Links are rate-limited.
+                    unexpected.append(f"{path} → {response.status_code}")
+    assert unexpected == []

@@ -1,4 +1,4 @@
-"""Every text of the portal is there in Japanese too; and the check that says so notices what is missing."""
+"""The Japanese catalogue is complete and consistent, and the catalogue check detects missing translations."""
 
 import io
 from pathlib import Path
@@ -11,23 +11,25 @@ from portal.config import ROOT
 from tools import translations
 
 
-def test_every_text_is_translated(capsys: pytest.CaptureFixture[str]) -> None:
+def test_shipped_catalogues_pass_the_translation_check(capsys: pytest.CaptureFixture[str]) -> None:
     status = translations.main([])
     assert status == 0, capsys.readouterr().out[-4000:]
 
 
-def test_texts_are_found_where_they_stand() -> None:
-    found = translations.extract_messages()
-    assert len(found) > 100
-    places = {name.split("/")[0] for message in found for name, _line in message.locations}
-    assert places == {"portal", "templates"}
-    assert found.get("Published letters") is not None  # a template
-    assert found.get("The delivery date cannot be before the dispatch date.") is not None  # a sentence
-    assert found.get("Destination") is not None  # a label
+def test_messages_are_extracted_from_python_source_and_templates() -> None:
+    messages = translations.extract_messages()
+    assert len(messages) > 100
+    folders = {name.split("/")[0] for message in messages for name, _line in message.locations}
+    assert folders == {"portal", "templates"}
+    assert messages.get("Published letters") is not None  # From a template.
+    assert (
+        messages.get("The delivery date cannot be before the dispatch date.") is not None
+    )  # An error message.
+    assert messages.get("Destination") is not None  # A form label.
 
 
 @pytest.mark.parametrize(
-    ("po", "wrong"),
+    ("po", "problem_count"),
     [
         ('msgid "Sign %(name)s"\nmsgstr "%(name)sの署名"\n', 0),
         ("", 1),
@@ -37,41 +39,46 @@ def test_texts_are_found_where_they_stand() -> None:
         ('msgid "Sign %(name)s"\nmsgstr "%(nmae)sの署名"\n', 1),
     ],
 )
-def test_what_is_missing_is_noticed(po: str, wrong: int) -> None:
-    wanted = Catalog()
-    wanted.add("Sign %(name)s", locations=[("portal/x.py", 1)])
-    assert len(translations.find_catalogue_problems(wanted, read_po(io.StringIO(po), locale="ja"))) == wrong
+def test_catalogue_check_detects_missing_fuzzy_and_mismatched_translations(
+    po: str, problem_count: int
+) -> None:
+    extracted = Catalog()
+    extracted.add("Sign %(name)s", locations=[("portal/x.py", 1)])
+    assert (
+        len(translations.find_catalogue_problems(extracted, read_po(io.StringIO(po), locale="ja")))
+        == problem_count
+    )
 
 
-def test_plurals() -> None:
-    wanted = Catalog()
-    wanted.add(("%(n)s work", "%(n)s works"), locations=[("portal/x.py", 1)])
-    one = 'msgid "%(n)s work"\nmsgid_plural "%(n)s works"\nmsgstr[0] "{}"\n'
+def test_catalogue_check_rejects_empty_plural_translation() -> None:
+    extracted = Catalog()
+    extracted.add(("%(n)s work", "%(n)s works"), locations=[("portal/x.py", 1)])
+    po = 'msgid "%(n)s work"\nmsgid_plural "%(n)s works"\nmsgstr[0] "{}"\n'
     assert (
         translations.find_catalogue_problems(
-            wanted, read_po(io.StringIO(one.format("%(n)s作品")), locale="ja")
+            extracted, read_po(io.StringIO(po.format("%(n)s作品")), locale="ja")
         )
         == []
     )
     assert (
-        len(translations.find_catalogue_problems(wanted, read_po(io.StringIO(one.format("")), locale="ja")))
+        len(translations.find_catalogue_problems(extracted, read_po(io.StringIO(po.format("")), locale="ja")))
         == 1
     )
 
 
-def test_each_plural_form_of_the_language_is_needed():
-    wanted = Catalog()
-    wanted.add(("%(n)s work", "%(n)s works"), locations=[("portal/x.py", 1)])
+def test_catalogue_check_requires_every_plural_form_of_the_language():
+    extracted = Catalog()
+    extracted.add(("%(n)s work", "%(n)s works"), locations=[("portal/x.py", 1)])
     po = (
         'msgid ""\nmsgstr "Plural-Forms: nplurals=3; plural=n==1?0:n<5?1:2;\\n"\n\n'
         'msgid "%(n)s work"\nmsgid_plural "%(n)s works"\nmsgstr[0] "%(n)s dzieło"\nmsgstr[1] "%(n)s dzieła"\n'
     )
-    assert len(translations.find_catalogue_problems(wanted, read_po(io.StringIO(po)))) == 1
-    whole = read_po(io.StringIO(po + 'msgstr[2] "%(n)s dzieł"\n'))
-    assert translations.find_catalogue_problems(wanted, whole) == []
+    assert len(translations.find_catalogue_problems(extracted, read_po(io.StringIO(po)))) == 1
+    complete = read_po(io.StringIO(po + 'msgstr[2] "%(n)s dzieł"\n'))
+    assert translations.find_catalogue_problems(extracted, complete) == []
 
 
-def test_only_a_catalogue_that_promises_all_must_have_all(
+def test_missing_translations_fail_only_a_catalogue_declared_complete(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert translations.main(["--collect", "fr"], tmp_path) == 0
@@ -82,7 +89,7 @@ def test_only_a_catalogue_that_promises_all_must_have_all(
     wrong = po.replace('msgid "Home"\nmsgstr ""', 'msgid "Home"\nmsgstr "Accueil %(name)s"')
     assert wrong != po
     path.write_text(wrong.replace('msgid "Campaigns"\nmsgstr ""', 'msgid "Campaigns"\nmsgstr "Dossiers"'))
-    assert translations.main([], tmp_path) == 0  # a text without places may say what it likes
+    assert translations.main([], tmp_path) == 0  # A message without placeholders is not compared.
     assert "fr: 2 of" in capsys.readouterr().out
     path.write_text(
         po.replace('"Language: fr\\n"', '"Language: fr\\n"\n"X-Complete: yes\\n"'), encoding="utf-8"
@@ -130,20 +137,19 @@ def test_japanese_uses_one_term_per_concept(other: str, term: str) -> None:
         ("サインイン", "ログイン"),
     ],
 )
-def test_the_catalogue_avoids_terms_kept_only_for_frozen_layouts(other: str, term: str) -> None:
+def test_japanese_catalogue_avoids_terms_kept_only_for_frozen_layouts(other: str, term: str) -> None:
     assert other not in translations.catalogue("ja").read_text(encoding="utf-8"), f"use {term}"
 
 
 @pytest.mark.parametrize("staff", ["entered", "confirmed"])
-def test_the_associations_own_people_have_no_honorific_towards_members(staff: str) -> None:
-    """敬語: one's own people are not raised before outsiders."""
+def test_japanese_messages_add_no_honorific_to_staff_names(staff: str) -> None:
+    """In polite Japanese (敬語), colleagues get no honorific when one addresses outsiders."""
     text = translations.catalogue("ja").read_text(encoding="utf-8")
     assert f"%({staff})sが" in text
     for honorific in ("様", " 様", "さん", "氏"):
         assert f"%({staff})s{honorific}" not in text
 
 
-def test_japanese_promises_all() -> None:
-    """English is the source; Japanese is the other language that the portal is made for."""
+def test_japanese_catalogue_is_declared_complete() -> None:
     assert "ja" in translations.languages()
     assert translations.is_declared_complete(translations.catalogue("ja").read_bytes())

@@ -1,4 +1,4 @@
-"""On the way down works keep what could be said of them before, in the form in which it was said."""
+"""Downgrading converts works' identifiers and co-owners to the format of the earlier schema."""
 
 import json
 from fractions import Fraction
@@ -10,10 +10,10 @@ from portal import db
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import CoOwner, WorkRow
 from tests.application.rows import insert
-from tests.application.test_migrations import VERSIONS, empty, postgres_cluster
+from tests.application.test_migrations import VERSIONS, empty_database, postgres_cluster
 from tests.works.sample_lists import make_works_scenario
 
-__all__ = ["empty", "postgres_cluster"]
+__all__ = ["empty_database", "postgres_cluster"]
 
 FULL = WorkRow(
     "霧",
@@ -30,26 +30,26 @@ PLAIN = WorkRow(
 )
 
 
-def _let_a_file_wait(session, _act):
+def _insert_pending_upload(session, _act):
     insert(session, "works_upload", upload_id="waits")
     insert(session, "works_staged_row", upload_id="waits", kind="tv")
 
 
-def test_what_cannot_be_read_any_more_is_said_as_before(empty):
-    db.run_migrations(empty)
+def test_downgrade_converts_work_identifiers_and_co_owners_to_old_format(empty_database):
+    db.run_migrations(empty_database)
     stage = make_works_scenario()
     stage.give(stage.one, FULL, PLAIN)
     stage.fill(stage.other, FULL, PLAIN)
-    stage.fill(stage.other, PLAIN)  # the two are kept aside, to undo this
-    db.run(_let_a_file_wait, stage.staff)
-    (here,) = (path for path in VERSIONS if path.stem.endswith("works_in_full"))
-    db.run_migrations(empty, VERSIONS[VERSIONS.index(here) - 1].name[:4], down=True)
+    stage.fill(stage.other, PLAIN)  # The two replaced rows are staged for undo.
+    db.run(_insert_pending_upload, stage.staff)
+    (migration,) = (path for path in VERSIONS if path.stem.endswith("works_in_full"))
+    db.run_migrations(empty_database, VERSIONS[VERSIONS.index(migration) - 1].name[:4], down=True)
     full = (
         [["isbn", "978-4-08-872509-3", True], ["doi", "10.1000/x", False]],
         ["Harbour [East], Inc.", "朝霧"],
     )
     plain = [["isbn", PLAIN.identifiers[0].value, True]], ["朝霧"]
-    with empty.write.connect() as connection:
+    with empty_database.write.connect() as connection:
         for table, expected in (
             ("works_row", [full, plain, plain]),
             ("works_submitted_row", [full, plain]),

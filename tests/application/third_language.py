@@ -46,13 +46,18 @@ def main(folder: Path) -> None:
     with client.session_transaction() as cookie:
         cookie["_user_id"], cookie["_fresh"] = token, True
     account = client.get("/account").get_data(as_text=True)
-    token_of_form = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', account)
-    assert token_of_form is not None
-    client.post("/language", data={"csrf_token": token_of_form.group(1), "language": "pt-BR"})
+    csrf_token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', account)
+    assert csrf_token is not None
+    client.post("/language", data={"csrf_token": csrf_token.group(1), "language": "pt-BR"})
     values = {
-        "member": {"en": "M"}, "reader": "R", "subject": {"en": "S"}, "revision": 1, "revision_digest": "d",
-        "round_id": "r", "deadline": "2026-12-18T08:00:00Z",
-    }  # fmt: skip
+        "member": {"en": "M"},
+        "reader": "R",
+        "subject": {"en": "S"},
+        "revision": 1,
+        "revision_digest": "d",
+        "round_id": "r",
+        "deadline": "2026-12-18T08:00:00Z",
+    }
     works = ["%(n)s work submitted.", "%(n)s works submitted."]
     json.dump(
         {

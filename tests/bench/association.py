@@ -47,13 +47,15 @@ class Size:
 
     def listed(self, number: int) -> str:
         """Return a member's works list as CSV. One work in a thousand is also in an adjacent member's."""
-        chance = random.Random(number)
+        generator = random.Random(number)
         titles = (
-            f"共同製作{number // 2}の{place}" if place % 1_000 == 99 else "".join(chance.choices(KANJI, k=8))
-            for place in range(self.of(number))
+            f"共同製作{number // 2}の{index}"
+            if index % 1_000 == 99
+            else "".join(generator.choices(KANJI, k=8))
+            for index in range(self.of(number))
         )
         return "作品名,種別,発表年,地域\n" + "".join(
-            f"{title},漫画,{1980 + place % 45},JP\n" for place, title in enumerate(titles)
+            f"{title},漫画,{1980 + index % 45},JP\n" for index, title in enumerate(titles)
         )
 
 

@@ -46,8 +46,8 @@ def _measure_short_letter(folder: Path, *, trial: bool) -> Row:
     own = map(call, [letters_subprocess.ours(letter) for letter in letters])
     other = map(call, [letters_subprocess.typst(letter) for letter in letters])
     ours, typst = time_interleaved(lambda: next(own), lambda: next(other), times=times, warm=not trial)
-    for who in ("ours", "typst"):
-        _run_in_subprocess(who, letters[0])
+    for engine in ("ours", "typst"):
+        _run_in_subprocess(engine, letters[0])
     _check(letters[0], 0)
     return Row(Goal.short_letter, ours, 1, "typst", typst)
 
@@ -56,15 +56,17 @@ def _measure_long_letter(folder: Path, *, trial: bool) -> Row:
     count, times = (4, 1) if trial else (10_000, 3)
     before = [] if trial else [prepare_letter(folder, 36, 1)]  # Warm-up that loads the fonts.
     letter = prepare_letter(folder, count)
-    pairs = [[_run_in_subprocess(who, *before, letter) for who in ("ours", "typst")] for _ in range(times)]
+    pairs = [
+        [_run_in_subprocess(engine, *before, letter) for engine in ("ours", "typst")] for _ in range(times)
+    ]
     ours, typst = map(Attempts, zip(*pairs, strict=True))
     _check(letter, count)
     return Row(Goal.long_letter, ours, 0.11, "typst", typst)
 
 
-def _run_in_subprocess(who: str, *letters: Path) -> float:
+def _run_in_subprocess(engine: str, *letters: Path) -> float:
     """Render *letters* in a new process, and return the last one's seconds."""
-    command = [sys.executable, "-m", letters_subprocess.__name__, who, *letters]
+    command = [sys.executable, "-m", letters_subprocess.__name__, engine, *letters]
     return float(subprocess.check_output(command, cwd=ROOT))
 
 
@@ -129,10 +131,10 @@ def prepare_letter(root: Path, count: int, number: int = 0) -> Path:
     """Write each typesetter's input for an `example` to a new folder, and return the folder."""
     record, schedule = example(count, number)
     letter = LayoutContext(record)
-    about = pdf_letter._build_metadata(letter)
+    metadata = pdf_letter._build_metadata(letter)
     blocks = {
-        "title": about.title,
-        "head": f"{letter.reference}   {about.author}",
+        "title": metadata.title,
+        "head": f"{letter.reference}   {metadata.author}",
         "day": format_western_date(letter.day, letter.main),
         "edition": letter.edition,
         "blocks": [

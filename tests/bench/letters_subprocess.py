@@ -41,14 +41,14 @@ def _compiler(root: Path):
     return Compiler(root / "letters.typ", font_paths=fonts)
 
 
-def main(who: str, *folders: str) -> None:
+def main(engine: str, *folders: str) -> None:
     for folder in map(Path, folders):
-        work = {"ours": ours, "typst": typst}[who](folder)
-        begun = time.perf_counter()
+        work = {"ours": ours, "typst": typst}[engine](folder)
+        started = time.perf_counter()
         pdf = work()
-        taken = time.perf_counter() - begun
-        (folder / f"{who}.pdf").write_bytes(pdf)
-    print(taken)
+        elapsed = time.perf_counter() - started
+        (folder / f"{engine}.pdf").write_bytes(pdf)
+    print(elapsed)
 
 
 if __name__ == "__main__":

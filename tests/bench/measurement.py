@@ -100,12 +100,12 @@ def time_interleaved(*works: Callable[[], object], times: int, warm: bool = True
     for work in works if warm else ():
         work()
     rounds = [[time_call(work) for work in works] for _ in range(times)]
-    return [Attempts(taken) for taken in zip(*rounds, strict=True)]
+    return [Attempts(timings) for timings in zip(*rounds, strict=True)]
 
 
 def time_call(work: Callable[[], object]) -> float:
     """Return the seconds that *work* takes, after collecting earlier garbage."""
     gc.collect()
-    begun = time.perf_counter()
+    started = time.perf_counter()
     work()
-    return time.perf_counter() - begun
+    return time.perf_counter() - started

@@ -31,26 +31,26 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     yield Row(Goal.memory, Attempts([resident], "MB"), 180, note=note)
 
 
-def _crawl_site(running: Site, languages: tuple[str, ...], most: int) -> int:
-    """Crawl up to *most* kinds of page per visitor, through one worker. Return the number of loads."""
+def _crawl_site(running: Site, languages: tuple[str, ...], limit: int) -> int:
+    """Crawl up to *limit* kinds of page per visitor, through one worker. Return the number of loads."""
     loads = 0
     with closing(http.client.HTTPConnection(urlsplit(running.url).netloc, timeout=60)) as connection:
         for visitor, language in ((user, tag) for user in running.visitors.values() for tag in languages):
             cookie = running.cookie(visitor, language) if visitor.person_id else ""
-            waiting, kinds = ["/"], {"/"}
-            for path in waiting:
+            queue, kinds = ["/"], {"/"}
+            for path in queue:
                 connection.request(
                     "GET", path, headers={"Cookie": f"rensho={cookie}", "Accept-Language": language}
                 )
-                answer = connection.getresponse()
-                links = re.findall(r'(?:href|src)="(/[^"#]*)', answer.read().decode(errors="replace"))
-                assert answer.status < 500, path
-                for link in map(unescape, (*links, answer.getheader("Location", "/"))):
+                response = connection.getresponse()
+                links = re.findall(r'(?:href|src)="(/[^"#]*)', response.read().decode(errors="replace"))
+                assert response.status < 500, path
+                for link in map(unescape, (*links, response.getheader("Location", "/"))):
                     kind = re.sub(r"[0-9a-f]{32,}|\d+|\?.*", "", link)
-                    if kind not in kinds and len(kinds) < most:
+                    if kind not in kinds and len(kinds) < limit:
                         kinds.add(kind)
-                        waiting.append(link)
-            loads += len(waiting)
+                        queue.append(link)
+            loads += len(queue)
     return loads
 
 

@@ -52,8 +52,10 @@ def served(app: str, environment: Mapping[str, str]) -> Iterator[http.client.HTT
         args = f"--bind fd://{listener.fileno()} -k gthread --threads 4 --keep-alive 600 --no-control-socket"
         server = subprocess.Popen(
             [sys.executable, "-m", "gunicorn", "--log-level", "warning", *args.split(), app],
-            cwd=ROOT, env={**os.environ, **environment}, pass_fds=[listener.fileno()],
-        )  # fmt: skip
+            cwd=ROOT,
+            env={**os.environ, **environment},
+            pass_fds=[listener.fileno()],
+        )
         try:
             with closing(http.client.HTTPConnection(*listener.getsockname(), timeout=60)) as connection:
                 yield connection
@@ -66,20 +68,20 @@ def served(app: str, environment: Mapping[str, str]) -> Iterator[http.client.HTT
 class Page:
     """A page to load, with the user's session cookie."""
 
-    line: http.client.HTTPConnection
+    connection: http.client.HTTPConnection
     path: str
     cookie: str = ""
 
     def seconds(self) -> float:
         """Load the page and return the seconds it took."""
-        begun = time.perf_counter()
-        self.line.request("GET", self.path, headers={"Host": "localhost", "Cookie": self.cookie})
-        answer = self.line.getresponse()
-        answer.read()
-        taken = time.perf_counter() - begun
-        assert answer.status == 200, (self.path, answer.status)
-        self.cookie = answer.getheader("Set-Cookie", self.cookie).partition(";")[0]
-        return taken
+        started = time.perf_counter()
+        self.connection.request("GET", self.path, headers={"Host": "localhost", "Cookie": self.cookie})
+        response = self.connection.getresponse()
+        response.read()
+        elapsed = time.perf_counter() - started
+        assert response.status == 200, (self.path, response.status)
+        self.cookie = response.getheader("Set-Cookie", self.cookie).partition(";")[0]
+        return elapsed
 
 
 @dataclass
@@ -93,11 +95,14 @@ class Installation:
 
 def _open(stack: ExitStack, folder: Path, size: Size) -> Installation:
     with open_installation(folder, size) as (app, coalition):
-        line, database = stack.enter_context(served("wsgi:app", settings(folder, size))), db.get_database()
+        connection, database = (
+            stack.enter_context(served("wsgi:app", settings(folder, size))),
+            db.get_database(),
+        )
         stack.callback(database.dispose)
         pages = {
-            name: Page(line, path, f"rensho={cookie_for(app, who)}" if who else "")
-            for name, (path, who) in pages_of(coalition).items()
+            name: Page(connection, path, f"rensho={cookie_for(app, user)}" if user else "")
+            for name, (path, user) in pages_of(coalition).items()
         }
         counts = count_page_queries(app, coalition)
         return Installation(database, pages, {name: count.statements for name, count in counts.items()})
@@ -126,20 +131,22 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Result]:
         for name in few.pages:
             pages = [
                 (few.database, Page(minimal, "/")),
-                *((one.database, one.pages[name]) for one in (few, many)),
+                *((installation.database, installation.pages[name]) for installation in (few, many)),
             ]
-            floor, ours, grown = _time_loads(pages, rounds, each)
+            baseline, ours, grown = _time_loads(pages, rounds, each)
             label, statements = LABELS.get(name, name), max(few.statements[name], many.statements[name])
-            measured.append((
-                Row(Goal.statements, Attempts([statements], ""), 15, note=label),
-                Row(Goal.growth, grown, 2, str(small), ours, note=label),
-                Row(Goal.overhead, ours, 10, "Flask, Jinja and one query", floor, note=label),
-            ))  # fmt: skip
+            measured.append(
+                (
+                    Row(Goal.statements, Attempts([statements], ""), 15, note=label),
+                    Row(Goal.growth, grown, 2, str(small), ours, note=label),
+                    Row(Goal.overhead, ours, 10, "Flask, Jinja and one query", baseline, note=label),
+                )
+            )
     for column in zip(*measured, strict=True):
         yield max(column, key=lambda row: row.result.middle)
     yield "\n".join([PAGES_HEAD, *(_format_page(*page) for page in measured)])
 
 
 def _format_page(statements: Row, growth: Row, overhead: Row) -> str:
-    figures = (statements.ours, overhead.ours, overhead.result, growth.ours, growth.result)
-    return format_line([statements.note, *(Attempts([figure.middle], figure.unit) for figure in figures)])
+    results = (statements.ours, overhead.ours, overhead.result, growth.ours, growth.result)
+    return format_line([statements.note, *(Attempts([result.middle], result.unit) for result in results)])

@@ -23,16 +23,16 @@ def count_queries() -> Iterator[QueryCounts]:
     """Count the queries in the block. Each SELECT runs twice to count its rows, so do not time it."""
     counted = QueryCounts()
 
-    def note(_connection: Any, cursor: Any, statement: str, given: Any, *_: Any) -> None:
+    def record(_connection: Any, cursor: Any, statement: str, parameters: Any, *_: Any) -> None:
         counted.statements += not statement.startswith("BEGIN")
         if statement.startswith(("SELECT", "WITH")):
-            counted.rows += len(cursor.connection.execute(statement, given).fetchall())
+            counted.rows += len(cursor.connection.execute(statement, parameters).fetchall())
 
-    sa.event.listen(sa.Engine, "before_cursor_execute", note)
+    sa.event.listen(sa.Engine, "before_cursor_execute", record)
     try:
         yield counted
     finally:
-        sa.event.remove(sa.Engine, "before_cursor_execute", note)
+        sa.event.remove(sa.Engine, "before_cursor_execute", record)
 
 
 def commit_unrelated_write(database: db.Database) -> None:

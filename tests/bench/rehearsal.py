@@ -16,9 +16,43 @@ from tests.works.measure import KANJI
 
 COMMAND = ("-m", "portal", "rehearse")
 LIST_SIZES = (
-    150, 118, 111, 108, 101, 86, 84, 80, 77, 72, 72, 68, 65, 59, 57, 55, 49, 44,
-    43, 42, 42, 42, 39, 37, 36, 36, 35, 35, 35, 33, 33, 32, 28, 24, 21, 21,
-)  # fmt: skip
+    150,
+    118,
+    111,
+    108,
+    101,
+    86,
+    84,
+    80,
+    77,
+    72,
+    72,
+    68,
+    65,
+    59,
+    57,
+    55,
+    49,
+    44,
+    43,
+    42,
+    42,
+    42,
+    39,
+    37,
+    36,
+    36,
+    35,
+    35,
+    35,
+    33,
+    33,
+    32,
+    28,
+    24,
+    21,
+    21,
+)
 """The rows in each of the 36 real lists: 2,070 in all."""
 SHARED_WORKS = 40
 """The works that are in two of those lists."""
@@ -59,8 +93,12 @@ def run_rehearsal(inputs: Path, source: Path = ROOT, command: Sequence[str] = CO
         environment = os.environ | {"PYTHONPATH": str(source), "RENSHO_DATA": str(Path(name, "data"))}
         result = subprocess.run(
             [sys.executable, "-c", LAUNCHER, sys.executable, *arguments],
-            cwd=source, env=environment, capture_output=True, text=True, check=False,
-        )  # fmt: skip
+            cwd=source,
+            env=environment,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
     assert result.returncode == 0, result.stderr
     seconds, memory = map(float, result.stdout.split())
     return seconds, memory
@@ -68,16 +106,16 @@ def run_rehearsal(inputs: Path, source: Path = ROOT, command: Sequence[str] = CO
 
 def write_inputs(folder: Path, sizes: Sequence[int], shared: int) -> Path:
     """Write a member with a list for each of *sizes*, with *shared* works in two lists. Return *folder*."""
-    chance = random.Random(len(sizes))
-    lists = [[_make_work(chance) for _ in range(size)] for size in sizes]
+    generator = random.Random(len(sizes))
+    lists = [[_make_work(generator) for _ in range(size)] for size in sizes]
     free = [list(range(size)) for size in sizes]
     for _ in range(shared):
-        first, second = chance.sample([index for index, places in enumerate(free) if places], 2)
+        first, second = generator.sample([index for index, slots in enumerate(free) if slots], 2)
         lists[second][free[second].pop()] = lists[first][free[first].pop()]
     (folder / "works").mkdir(parents=True)
     members = []
     for number, works in enumerate(lists):
-        code, kana = f"studio-{number}", "".join(chance.choices(KANA, k=7))
+        code, kana = f"studio-{number}", "".join(generator.choices(KANA, k=7))
         names = [f"Studio {number} Co., Ltd.", f"株式会社{kana}", kana]
         members.append([code, *names, "animation", "JP", f"legal@{code}.example"])
         header = "title,title_japanese,title_english,type,episodes,aired_from"
@@ -88,14 +126,16 @@ def write_inputs(folder: Path, sizes: Sequence[int], shared: int) -> Path:
     return folder
 
 
-def _make_work(chance: random.Random) -> list[str]:
+def _make_work(generator: random.Random) -> list[str]:
     def make_title() -> str:
-        words = ("".join(chance.choices(SYLLABLES, k=3)) for _ in range(chance.randint(2, 5)))
+        words = ("".join(generator.choices(SYLLABLES, k=3)) for _ in range(generator.randint(2, 5)))
         return " ".join(words).title()
 
-    japanese = "".join([*chance.choices(KANJI, k=4), "の", *chance.choices(KANA, k=chance.randint(3, 10))])
-    aired = f"{chance.randint(1990, 2020)}-04-05"
-    return [make_title(), japanese, make_title(), "TV", str(chance.randint(10, 52)), aired]
+    japanese = "".join(
+        [*generator.choices(KANJI, k=4), "の", *generator.choices(KANA, k=generator.randint(3, 10))]
+    )
+    aired = f"{generator.randint(1990, 2020)}-04-05"
+    return [make_title(), japanese, make_title(), "TV", str(generator.randint(10, 52)), aired]
 
 
 def _write_csv(path: Path, header: str, lines: Iterable[Sequence[str]]) -> None:

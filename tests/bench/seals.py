@@ -52,12 +52,12 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
             pdf = render_letter_pdf(record, schedule)
             sealed = _sealed(pdf, house)
             verify_signature(sealed, find_signatures(sealed)[0], PinnedCertificate.parse(house.sealer.pem()))
-            yield _sealing(pdf, house, trial=trial)
-            yield _known(sealed, record, house, trial=trial)
+            yield _measure_sealing(pdf, house, trial=trial)
+            yield _measure_registered_letter(sealed, record, house, trial=trial)
         files = [sealed + b"\n% one line more\n"]  # All of its pages are re-rendered before it is rejected.
         if not trial:
             files += [deep(), _sealed(render_stub_pdf(*_letter(TOO_MANY, house)), house)]
-        yield from _hostile(files, app, house)
+        yield from _measure_hostile_uploads(files, app, house)
     finally:
         db.set_database(None)
         database.dispose()
@@ -73,7 +73,7 @@ def _sealed(pdf: bytes, house: Installation) -> bytes:
     return seal_pdf(pdf, house.sealer, reason="Issued", at=datetime.now(UTC))
 
 
-def _sealing(pdf: bytes, house: Installation, *, trial: bool) -> Row:
+def _measure_sealing(pdf: bytes, house: Installation, *, trial: bool) -> Row:
     own = house.sealer.signer
     signer = SimpleSigner(own.signing_cert, own.signing_key, own.cert_registry)
     metadata = PdfSignatureMetadata(field_name="Seal", md_algorithm="sha256")
@@ -86,7 +86,9 @@ def _sealing(pdf: bytes, house: Installation, *, trial: bool) -> Row:
     return Row(f"seal, {pages_in(pdf):,} pages", ours, 1.1, "pyHanko alone", plain)
 
 
-def _known(sealed: bytes, record: dict[str, Any], house: Installation, *, trial: bool) -> Row:
+def _measure_registered_letter(
+    sealed: bytes, record: dict[str, Any], house: Installation, *, trial: bool
+) -> Row:
     """Time the verification of a registered letter, from the file on disk to the verdict."""
     path = house.settings.data_dir / "known.pdf"
     path.write_bytes(sealed)
@@ -94,9 +96,13 @@ def _known(sealed: bytes, record: dict[str, Any], house: Installation, *, trial:
     def register(session, _act) -> None:
         issue = insert(session, "letter_issue", state="sealed")
         insert(
-            session, "letter_edition", issue_id=issue["id"], edition="addressee", projection=record,
+            session,
+            "letter_edition",
+            issue_id=issue["id"],
+            edition="addressee",
+            projection=record,
             file_digest=digest_bytes(sealed),
-        )  # fmt: skip
+        )
 
     def verify() -> None:
         assert verification.check_upload(path.read_bytes(), house=house).genuine
@@ -107,7 +113,7 @@ def _known(sealed: bytes, record: dict[str, Any], house: Installation, *, trial:
     return Row(f"verify a registered letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", summed)
 
 
-def _hostile(files: list[bytes], app: Flask, house: Installation) -> Iterator[Row]:
+def _measure_hostile_uploads(files: list[bytes], app: Flask, house: Installation) -> Iterator[Row]:
     """Upload each file to ``/verify`` while another thread of the same process requests pages."""
     reader = app.test_client()
 
@@ -115,37 +121,37 @@ def _hostile(files: list[bytes], app: Flask, house: Installation) -> Iterator[Ro
         assert reader.get("/verify").status_code == 200
 
     def upload(data: bytes) -> None:
-        answer = submit(app.test_client(), "/verify", file=(io.BytesIO(data), "letter.pdf"))
-        assert "is not in the association’s register" in answer.text
+        response = submit(app.test_client(), "/verify", file=(io.BytesIO(data), "letter.pdf"))
+        assert "is not in the association’s register" in response.text
 
     page()
-    waited, calm, meanwhile = [], [], []
+    waited, idle, busy = [], [], []
     with ThreadPoolExecutor(1) as uploader:
         for data in files:
-            calm.append(_median_page_time(page, until=uploader.submit(time.sleep, 0.5).done))
+            idle.append(_median_page_time(page, until=uploader.submit(time.sleep, 0.5).done))
             sent = uploader.submit(_timed, partial(upload, data))
-            meanwhile.append(_median_page_time(page, until=sent.done))
+            busy.append(_median_page_time(page, until=sent.done))
             waited.append(sent.result())
     work = "verify a hostile file, worst case"
     yield Row(f"{work}, time", Attempts([max(waited)]), 10)
     yield Row(f"{work}, memory", Attempts([max(_megabytes(data, house) for data in files)], "MB"), 512)
-    yield Row("page load while verifying a hostile file", Attempts(meanwhile), 1.5, "idle", Attempts(calm))
+    yield Row("page load while verifying a hostile file", Attempts(busy), 1.5, "idle", Attempts(idle))
 
 
 def _timed(work: Callable[[], None]) -> float:
     """Time *work*. Unlike `measurement.time_call`, do not collect garbage, which blocks other threads."""
-    begun = time.perf_counter()
+    started = time.perf_counter()
     work()
-    return time.perf_counter() - begun
+    return time.perf_counter() - started
 
 
 def _median_page_time(page: Callable[[], None], *, until: Callable[[], bool]) -> float:
     """Request a page repeatedly and return the median seconds."""
-    taken = [_timed(page)]
+    timings = [_timed(page)]
     while not until():
         time.sleep(0.02)
-        taken.append(_timed(page))
-    return median(taken)
+        timings.append(_timed(page))
+    return median(timings)
 
 
 def _megabytes(data: bytes, house: Installation) -> float:

@@ -13,21 +13,21 @@ from tools.lighthouse import ten_pages
 
 FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""
-PAGES = [one.name for one in ten_pages("", "")]
-STATEMENTS = {"board": 23, "member's home": 18, "sign-off": 24}
+PAGES = [page.name for page in ten_pages("", "")]
+STATEMENT_LIMITS = {"board": 23, "member's home": 18, "sign-off": 24}
 """The pages that miss the goal of 15 statements, and how many they run."""
-ROWS_FOR_A_MEMBER = {"board": 1.5, "members": 1}
+MAX_ROWS_PER_MEMBER = {"board": 1.5, "members": 1}
 """The rows that may be read per member, of whom half have answered."""
 
 
 def count_all_queries(app, coalition) -> dict[str, QueryCounts]:
-    found = count_page_queries(app, coalition)
+    results = count_page_queries(app, coalition)
     act = acting(coalition.signatories[-1])
-    with count_queries() as found["verdict"]:
+    with count_queries() as results["verdict"]:
         db.read(lambda session, _act: signoffs.get_verdict(session, coalition.vote, act.at), act)
-    with count_queries() as found["signing"]:
+    with count_queries() as results["signing"]:
         scenario.approve_round(act, coalition.vote)
-    return found
+    return results
 
 
 @pytest.fixture(scope="module")
@@ -37,37 +37,37 @@ def folder(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def counts(folder):
-    found = []
+    results = []
     for size in (FEW, MANY):
         with open_installation(folder, size) as (app, coalition):
-            found.append(count_all_queries(app, coalition))
-    return found
+            results.append(count_all_queries(app, coalition))
+    return results
 
 
 @pytest.mark.parametrize("name", PAGES)
-def test_a_page_stays_within_its_statements_after_a_write(counts, name):
-    assert all(0 < one[name].statements <= STATEMENTS.get(name, 15) for one in counts)
+def test_main_pages_stay_within_sql_statement_budget_after_a_write(counts, name):
+    assert all(0 < by_name[name].statements <= STATEMENT_LIMITS.get(name, 15) for by_name in counts)
 
 
 @pytest.mark.parametrize("name", [*PAGES, "verdict", "signing"])
 @pytest.mark.undisturbed
-def test_statements_do_not_grow_with_the_members(counts, name):
-    few, many = (one[name] for one in counts)
+def test_sql_statement_count_does_not_grow_with_member_count(counts, name):
+    few, many = (by_name[name] for by_name in counts)
     assert few.statements == many.statements
 
 
 @pytest.mark.parametrize("name", [*PAGES, "verdict"])
-def test_rows_grow_with_the_members_only_where_all_are_counted_and_never_with_others_works(counts, name):
-    few, many = (one[name] for one in counts)
+def test_rows_read_grow_only_within_per_member_allowance(counts, name):
+    few, many = (by_name[name] for by_name in counts)
     # The sign-off page searches the letter for the signer's own titles; the signer is the last member.
     own_works = MANY.of(MANY.members - 1) - FEW.of(FEW.members - 1) if name == "sign-off" else 0
-    assert many.rows - few.rows <= own_works + ROWS_FOR_A_MEMBER.get(name, 0) * (MANY.members - FEW.members)
+    assert many.rows - few.rows <= own_works + MAX_ROWS_PER_MEMBER.get(name, 0) * (MANY.members - FEW.members)
 
 
-def test_the_participants_of_a_campaign_come_by_the_fifty(folder):
+def test_campaign_participants_are_paginated_at_fifty(folder):
     with open_installation(folder, FEW) as (app, coalition):
-        path, who = pages_of(coalition)["campaign"]
-        client = client_for(app, who.person_id, who.seat_id)
+        path, user = pages_of(coalition)["campaign"]
+        client = client_for(app, user.person_id, user.seat_id)
         first, second = client.get(path).text, client.get(f"{path}?page=2").text
     assert f'href="{path}?page=2"' in first
     assert [page.count('<th scope="row">') for page in (first, second)] == [50, 2]

@@ -15,32 +15,32 @@ EMPTY = "<!-- goals -->\n<!-- /goals -->\nBetween\n<!-- pages -->\n<!-- /pages -
 @pytest.mark.soak
 @pytest.mark.skipif(sys.platform != "linux", reason="the benchmark reads /proc")
 @pytest.mark.parametrize("part", PARTS + OPTIONAL_PARTS)
-def test_a_part_runs(part, tmp_path, monkeypatch):
-    monkeypatch.setattr("gc.collect", int)  # before each attempt; after thousands of tests it takes seconds
+def test_each_benchmark_produces_results_at_trial_size(part, tmp_path, monkeypatch):
+    monkeypatch.setattr("gc.collect", int)  # Runs before each attempt, and is slow after many tests.
     assert table.format_rows(list(importlib.import_module(f"tests.bench.{part}").rows(tmp_path, trial=True)))
 
 
 @pytest.mark.parametrize(
-    ("more", "ends"),
+    ("options", "expected_end"),
     [
         ({"goal": 3}, "3× (2 to 8) | ≤ 3× | met |"),
         ({"goal": 2}, f"3× (2 to 8) | ≤ 2× | {table.MISSED} |"),
         ({"goal": 200, "at_least": True, "percent": True}, "300 % (200 to 800) | ≥ 200 % | met |"),
     ],
 )
-def test_a_line(more, ends):
-    row = Row("work", Attempts([1, 6, 2]), against="floor", theirs=Attempts([0.5, 2, 0.25]), **more)
+def test_benchmark_row_shows_ratio_to_baseline_and_whether_goal_is_met(options, expected_end):
+    row = Row("work", Attempts([1, 6, 2]), against="floor", theirs=Attempts([0.5, 2, 0.25]), **options)
     assert table.format_rows([row]) == {
-        "work": f"| work | 2 s (1 to 6) | floor: 500 ms (250 to 2,000) | {ends}"
+        "work": f"| work | 2 s (1 to 6) | floor: 500 ms (250 to 2,000) | {expected_end}"
     }
 
 
-def test_a_line_with_two_measurements_needs_both_to_be_met():
+def test_benchmark_goal_is_missed_if_one_of_two_measurements_misses():
     rows = [Row("work", Attempts([2]), 3), Row("work", Attempts([9], "MB"), 8)]
     assert table.format_rows(rows) == {"work": f"| work | 2 s; 9 MB |  |  | ≤ 3 s; ≤ 8 MB | {table.MISSED} |"}
 
 
-def test_a_part_replaces_only_its_own_results():
+def test_merging_benchmark_results_replaces_only_remeasured_goals():
     page = table.merge_results(EMPTY, [Row(Goal.statements, Attempts([9], ""), 15), "| by page |"])
     for megabytes in (170, 190):
         page = table.merge_results(page, [Row(Goal.memory, Attempts([megabytes], "MB"), 180)])
@@ -51,7 +51,7 @@ def test_a_part_replaces_only_its_own_results():
     assert table.find_causes(f"{page}- **{Goal.memory}.** Many\n  fonts.\n") == {Goal.memory: "Many fonts."}
 
 
-def test_the_page_has_every_goal_and_the_cause_of_each_missed_one():
+def test_performance_page_lists_every_goal_and_explains_missed_ones():
     page = PAGE.read_text("utf-8")
     assert all(f"| {goal} |" in table.read_block(page, "goals") for goal in Goal)
     assert all(table.find_causes(page).values())

@@ -15,8 +15,14 @@ def rows(_folder: Path, *, trial: bool) -> Iterator[Row]:
         measured, _work, audit = load.sign_offs(people, seconds)
     note = f"{clients} clients, p95 {measured.forms.ms(0.95):.0f} ms"
     yield Row(
-        Goal.votes, Attempts([measured.forms.rate], "/s"), 100 * load.MIN_SHARE_OF_BASELINE,
-        "Flask's “hello”", Attempts([hello], "/s"), at_least=True, percent=True, note=note,
-    )  # fmt: skip
+        Goal.votes,
+        Attempts([measured.forms.rate], "/s"),
+        100 * load.MIN_SHARE_OF_BASELINE,
+        "Flask's “hello”",
+        Attempts([hello], "/s"),
+        at_least=True,
+        percent=True,
+        note=note,
+    )
     faults = len(audit.lost) + len(audit.doubled) + len(audit.broken)
     yield Row(Goal.votes, Attempts([faults], "lost or doubled"), 0)

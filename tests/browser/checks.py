@@ -17,8 +17,8 @@ OVERFLOW_RULES = {"scrolls sideways", "text is cut off", "texts overlap"}
 
 
 def all_loads(walks: Mapping[str, WalkResult]) -> Iterator[PageLoad]:
-    for seen in walks.values():
-        yield from seen.loads
+    for result in walks.values():
+        yield from result.loads
 
 
 def violations(walks: Mapping[str, WalkResult], *, of: set[str] | None = None) -> list[Violation]:
@@ -26,8 +26,8 @@ def violations(walks: Mapping[str, WalkResult], *, of: set[str] | None = None) -
     ours = OVERFLOW_RULES | {"layout shift"}
     return [
         violation
-        for seen in walks.values()
-        for violation in seen.violations
+        for result in walks.values()
+        for violation in result.violations
         if (violation.rule in of if of is not None else violation.rule not in ours)
     ]
 
@@ -36,22 +36,24 @@ class PageChecks:
     min_responses: ClassVar[int]
     """A walk with no more responses than this is considered broken."""
 
-    def test_accessibility(self, walks: Mapping[str, WalkResult]) -> None:
+    def test_pages_have_no_accessibility_violations(self, walks: Mapping[str, WalkResult]) -> None:
         """No page violates WCAG 2.2 A or AA or best practice, in any language, light or dark."""
         npm_packages()
         failures = violations(walks)
         assert not failures, pages.format_violations(failures)
 
-    def test_there_is_room_for_every_text(self, walks: Mapping[str, WalkResult]) -> None:
+    def test_text_does_not_overflow_at_narrow_width_or_zoom(self, walks: Mapping[str, WalkResult]) -> None:
         """Nothing overflows, is clipped or overlaps at 320 px, 200 % text or (in the soak) 200 % zoom."""
         failures = violations(walks, of=OVERFLOW_RULES)
         assert not failures, pages.format_violations(failures)
 
-    def test_nothing_moves_while_a_page_loads(self, walks: Mapping[str, WalkResult]) -> None:
+    def test_pages_load_without_layout_shift(self, walks: Mapping[str, WalkResult]) -> None:
         failures = violations(walks, of={"layout shift"})
         assert not failures, pages.format_violations(failures)
 
-    def test_a_page_weighs_little(self, walks: Mapping[str, WalkResult]) -> None:
+    def test_first_page_load_stays_within_size_and_request_budget(
+        self, walks: Mapping[str, WalkResult]
+    ) -> None:
         """A first visit transfers at most 100 KB, excluding fonts, in at most 5 requests."""
         heaviest = sorted(all_loads(walks), key=lambda load: -load.weight)
         print(
@@ -73,13 +75,13 @@ class PageChecks:
         ]
         assert many == []
 
-    def test_the_console_is_silent(self, walks: Mapping[str, WalkResult]) -> None:
+    def test_pages_log_nothing_to_browser_console(self, walks: Mapping[str, WalkResult]) -> None:
         assert {text: load.where for load in all_loads(walks) for text in load.console} == {}
 
-    def test_nothing_comes_from_elsewhere(self, walks: Mapping[str, WalkResult]) -> None:
+    def test_pages_make_no_third_party_requests(self, walks: Mapping[str, WalkResult]) -> None:
         assert {url: load.where for load in all_loads(walks) for url in load.elsewhere} == {}
 
-    def test_every_answer_has_the_whole_policy(self, walks: Mapping[str, WalkResult]) -> None:
-        answers = {url: policy for load in all_loads(walks) for url, policy in load.policies.items()}
-        assert len(answers) > self.min_responses
-        assert {url: policy for url, policy in answers.items() if policy != CONTENT_SECURITY_POLICY} == {}
+    def test_every_response_has_full_content_security_policy(self, walks: Mapping[str, WalkResult]) -> None:
+        policies = {url: policy for load in all_loads(walks) for url, policy in load.policies.items()}
+        assert len(policies) > self.min_responses
+        assert {url: policy for url, policy in policies.items() if policy != CONTENT_SECURITY_POLICY} == {}

@@ -40,7 +40,7 @@ def measure(page: Page, name: str) -> Any:
 
 # --- Accessibility ---
 
-_RUN = """([only, thinned]) => axe.run(thinned ? {exclude: window.rensho.repeats()} : document, {runOnly: only, resultTypes: ["violations"], elementRef: false})
+_RUN = """([only, sampled]) => axe.run(sampled ? {exclude: window.rensho.repeats()} : document, {runOnly: only, resultTypes: ["violations"], elementRef: false})
 .then((found) => found.violations.flatMap((one) => one.nodes.map((node) =>
   [one.id, node.target.flat().join(" "), (node.any[0] || node.all[0] || node.none[0] || {message: one.help}).message])))"""
 
@@ -51,11 +51,11 @@ def axe(
     where: str,
     rules: tuple[str, ...] = (),
     *,
-    thinned: bool = False,
+    sampled: bool = False,
 ) -> list[Violation]:
     """Run axe-core (*source*) on the page, with *rules* or by default all of `RULES`.
 
-    If *thinned* is true, only the first two of a series of similar elements, such as rows, are checked.
+    If *sampled* is true, only the first two of a series of similar elements, such as rows, are checked.
     """
     page.evaluate(_measures())
     if not page.evaluate("() => Boolean(window.axe)"):
@@ -63,7 +63,7 @@ def axe(
     only = {"type": "rule", "values": list(rules)} if rules else {"type": "tag", "values": list(RULES)}
     return [
         Violation(rule, selector, where, " ".join(why.split()))
-        for rule, selector, why in page.evaluate(_RUN, [only, thinned])
+        for rule, selector, why in page.evaluate(_RUN, [only, sampled])
     ]
 
 
@@ -95,9 +95,9 @@ def _lines(groups: dict[tuple[str, str], list[Violation]]) -> Iterator[str]:
         if rule != last:
             yield f"\n{rule} ({sum(len(more) for (other, _), more in groups.items() if other == rule)} times)"
             last = rule
-        places = sorted({violation.where for violation in group})
+        locations = sorted({violation.where for violation in group})
         yield f"  {selector}\n      {group[0].why}"
-        yield f"      on {len(places)}: " + ", ".join(places[:4]) + (" …" if len(places) > 4 else "")
+        yield f"      on {len(locations)}: " + ", ".join(locations[:4]) + (" …" if len(locations) > 4 else "")
 
 
 # --- Text overflow ---
@@ -105,7 +105,7 @@ def _lines(groups: dict[tuple[str, str], list[Violation]]) -> Iterator[str]:
 
 SIZES = {"320 px": (NARROW, "100%"), "200 % zoom": (ZOOMED, "100%"), "text at 200 %": (DESKTOP, "200%")}
 """Viewport width and font size, by label."""
-_CRAMPED = """(size) => {
+_FIND_OVERFLOW = """(size) => {
   const style = document.documentElement.style;
   style.fontSize = size;
   const found = [window.rensho.sideways(), window.rensho.clipped(), window.rensho.overlaps()];
@@ -122,13 +122,13 @@ def check_overflow(page: Page, where: str, sizes: Iterable[str] = SIZES) -> list
     for label in sizes:
         width, text = SIZES[label]
         page.set_viewport_size({"width": width, "height": 900})
-        at, (over, clipped, overlaps) = f"{where} at {label}", page.evaluate(_CRAMPED, text)
+        at, (over, clipped, overlaps) = f"{where} at {label}", page.evaluate(_FIND_OVERFLOW, text)
         if over is not None:
             violations.append(Violation("scrolls sideways", over.split(": ", 1)[1], at, over.split(": ")[0]))
         violations += [Violation("text is cut off", selector, at) for selector in clipped]
         violations += [Violation("texts overlap", selector, at) for selector in overlaps]
-    if page.viewport_size != (desk := {"width": DESKTOP, "height": 900}):
-        page.set_viewport_size(desk)
+    if page.viewport_size != (desktop := {"width": DESKTOP, "height": 900}):
+        page.set_viewport_size(desktop)
     return violations
 
 
@@ -142,8 +142,8 @@ _CONTROLS = """() => {
   document.querySelector("main").focus();
   return document.querySelectorAll("main :is(a, button, input, select, textarea, summary, [tabindex])").length;
 }"""
-_LEFT = "() => [...window.renshoLeft].filter((one) => one.checkVisibility()).map(window.rensho.name)"
-_STOPS = 8
+_UNREACHED = "() => [...window.renshoLeft].filter((one) => one.checkVisibility()).map(window.rensho.name)"
+_MAX_TAB_STOPS = 8
 """Maximum tab stops of one control. A date and time field has several."""
 
 
@@ -152,12 +152,12 @@ def check_keyboard_access(page: Page, where: str) -> list[Violation]:
     page.set_viewport_size({"width": NARROW, "height": 900})
     page.evaluate(_measures())
     for _ in range(page.evaluate(_CONTROLS)):
-        if not page.evaluate(_LEFT):
+        if not page.evaluate(_UNREACHED):
             break
-        for _ in range(_STOPS):
+        for _ in range(_MAX_TAB_STOPS):
             page.keyboard.press("Tab")
     violations = [
-        Violation("out of the keyboard's reach", selector, where) for selector in page.evaluate(_LEFT)
+        Violation("out of the keyboard's reach", selector, where) for selector in page.evaluate(_UNREACHED)
     ]
     page.set_viewport_size({"width": DESKTOP, "height": 900})
     return violations

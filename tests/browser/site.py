@@ -68,9 +68,9 @@ class Site:
         db.set_database(self.database)  # Another site may have been opened and closed since.
         with sqlite3.connect(self.folder / "rensho.db", timeout=10) as database:
             database.execute("UPDATE person SET language = ? WHERE id = ?", (language, visitor.person_id))
-        entered = start_test_session(visitor.person_id, visitor.seat_id)
+        session = start_test_session(visitor.person_id, visitor.seat_id)
         signer = self.app.session_interface.get_signing_serializer(self.app)  # type: ignore[attr-defined]
-        return str(signer.dumps({"_user_id": entered.token, "_fresh": True, "language": language}))
+        return str(signer.dumps({"_user_id": session.token, "_fresh": True, "language": language}))
 
     def path(self, pattern: str) -> str:
         """Replace ``*`` in *pattern* with the newest ID of its kind: a round's for ``/rounds/*``."""
@@ -98,25 +98,29 @@ def site(state: str, folder: Path) -> Iterator[Site]:
     """Run the demo in one of `STATES`, or an ``empty`` portal, and make its database the current one."""
     port = free_port()
     origin = f"localhost:{port}/log"
-    demonstrates = state in STATES
+    is_demo = state in STATES
     settings = Settings(
-        data_dir=folder, database_url=f"sqlite:///{folder / 'rensho.db'}", secret_key=SECRET, demo=demonstrates,
-        base_url=f"http://localhost:{port}", log_origin=origin,
-    )  # fmt: skip
+        data_dir=folder,
+        database_url=f"sqlite:///{folder / 'rensho.db'}",
+        secret_key=SECRET,
+        demo=is_demo,
+        base_url=f"http://localhost:{port}",
+        log_origin=origin,
+    )
     app = create_app(settings)
     database, mail = db.get_database(), mailer.get_mailer()
     db.run_migrations(database)
-    if demonstrates:
+    if is_demo:
         demo.create_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
     if state == "after the letter":
         with ThreadPoolExecutor(
             1
-        ) as apart:  # Sealing needs its own event loop; Playwright's may run in this thread.
-            apart.submit(finish_demo_campaign, app).result()
-        _witnessed(app)
-    own = {"RENSHO_SECRET_KEY": SECRET, "RENSHO_LOG_ORIGIN": origin}
+        ) as executor:  # Sealing needs its own event loop; Playwright's may run in this thread.
+            executor.submit(finish_demo_campaign, app).result()
+        _attest_log(app)
+    environment = {"RENSHO_SECRET_KEY": SECRET, "RENSHO_LOG_ORIGIN": origin}
     try:
-        with running_portal(folder, demo=demonstrates, port=port, **own) as running:
+        with running_portal(folder, demo=is_demo, port=port, **environment) as running:
             db.set_database(database)
             mailer.configure_mailer(mail)
             yield Site(
@@ -125,7 +129,7 @@ def site(state: str, folder: Path) -> Iterator[Site]:
                 folder,
                 app,
                 database,
-                _visitors(folder) if demonstrates else {},
+                _visitors(folder) if is_demo else {},
                 running.pid,
             )
     finally:
@@ -134,7 +138,7 @@ def site(state: str, folder: Path) -> Iterator[Site]:
         database.dispose()
 
 
-def _witnessed(app: Flask) -> None:
+def _attest_log(app: Flask) -> None:
     with FakeWitness(app.extensions["rensho-log-key"].vkey) as witness:
         attestation.request_attestations(
             system_actor(datetime.now(UTC)), [attestation.create_witness(witness.vkey, witness.url)]
@@ -155,5 +159,5 @@ def _visitors(folder: Path) -> dict[str, Visitor]:
             if member_id is None or email in MEMBERS:
                 name = email.split("@")[0]
                 visitors[name] = Visitor(name, person_id, seat_id, member_id is not None)
-    assert len(visitors) >= 6, f"the demonstration has fewer people than were expected: {sorted(visitors)}"
+    assert len(visitors) >= 6, f"the demo has fewer users than expected: {sorted(visitors)}"
     return visitors

@@ -37,7 +37,9 @@ def open_settings(page: Page, name: str) -> None:
     page.get_by_role("heading", level=1, name=name).wait_for()
 
 
-def test_an_administrator_sets_up_mail_and_the_seal(browser: Browser, tmp_path: Path) -> None:
+def test_administrator_configures_email_server_and_seal_certificate_in_browser(
+    browser: Browser, tmp_path: Path
+) -> None:
     with (
         running_mail_server() as smtp,
         running_portal(tmp_path / "data") as portal,
@@ -57,7 +59,7 @@ def test_an_administrator_sets_up_mail_and_the_seal(browser: Browser, tmp_path: 
         assert any(sent.rcpt_tos == [ADMIN] and b"Test email" in sent.content for sent in smtp.envelopes)
         assert context.request.get(f"{portal.url}/inbox").status == 404
 
-        self_made = context.request.get(f"{portal.url}/verify/seal.pem").text()
+        self_signed = context.request.get(f"{portal.url}/verify/seal.pem").text()
         open_settings(page, "Seal certificate")
         file = {"name": "seal.p12", "mimeType": "application/x-pkcs12", "buffer": make_certificate_file()}
         page.get_by_label("Certificate file").set_input_files(file)
@@ -66,7 +68,7 @@ def test_an_administrator_sets_up_mail_and_the_seal(browser: Browser, tmp_path: 
         page.get_by_role("button", name="Upload certificate").click()
         page.get_by_text("CN=Alliance Seal").wait_for()
         assert pages.check_overflow(page, "Seal certificate") == []
-        assert context.request.get(f"{portal.url}/verify/seal.pem").text() != self_made
+        assert context.request.get(f"{portal.url}/verify/seal.pem").text() != self_signed
 
         # The worker runs in another process, which started before the server was saved.
         with browser.new_context(locale="en") as visitor:

@@ -1,4 +1,4 @@
-"""What looks at the pages finds what is wrong: each kind of defect, planted in a page, is seen."""
+"""The browser checks detect each kind of defect when it is planted in a page."""
 
 import threading
 from collections.abc import Callable, Iterator
@@ -13,7 +13,7 @@ from tests.journeys.keyboard import KeyboardUser
 
 pytestmark = pytest.mark.browser
 
-SOUND = """<!doctype html><html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
+VALID_PAGE = """<!doctype html><html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <title>A page</title><style>body { font: 16px/1.5 sans-serif; color: #222; background: #fff }</style></head>
 <body><main><h1>A page</h1><p>With a text that is long enough to be broken into several lines on a small phone.</p>
 <form><label for="a">Name</label> <input id="a"> <button>Send</button></form></main></body></html>"""
@@ -26,20 +26,19 @@ def page(browser: Browser) -> Iterator[Page]:
     context.close()
 
 
-def with_(old: str, new: str) -> str:
-    assert old in SOUND
-    return SOUND.replace(old, new)
+def modify_page(old: str, new: str) -> str:
+    assert old in VALID_PAGE
+    return VALID_PAGE.replace(old, new)
 
 
-def rules(found: list[Violation]) -> set[str]:
-    return {one.rule for one in found}
+def violated_rules(violations: list[Violation]) -> set[str]:
+    return {violation.rule for violation in violations}
 
 
-def test_a_sound_page_has_nothing_wrong(page: Page, axe_source: str) -> None:
-    page.set_content(SOUND)
+def test_browser_checks_report_nothing_for_valid_page(page: Page, axe_source: str) -> None:
+    page.set_content(VALID_PAGE)
     assert pages.axe(page, axe_source, "planted") == []
     assert pages.check_overflow(page, "planted") == []
-    assert pages.check_layout_shifts(page, "planted") == [] or page.url == "about:blank"
 
 
 @pytest.mark.parametrize(
@@ -55,33 +54,35 @@ def test_a_sound_page_has_nothing_wrong(page: Page, axe_source: str) -> None:
         ("width=device-width", "width=device-width, user-scalable=no", "meta-viewport"),
     ],
 )
-def test_what_axe_is_for(page: Page, axe_source: str, old: str, new: str, rule: str) -> None:
-    page.set_content(with_(old, new))
-    assert rule in rules(pages.axe(page, axe_source, "planted"))
+def test_axe_check_detects_planted_accessibility_defects(
+    page: Page, axe_source: str, old: str, new: str, rule: str
+) -> None:
+    page.set_content(modify_page(old, new))
+    assert rule in violated_rules(pages.axe(page, axe_source, "planted"))
 
 
-def test_a_colour_of_the_dark_only(page: Page, axe_source: str) -> None:
+def test_axe_check_detects_low_contrast_that_occurs_only_in_dark_mode(page: Page, axe_source: str) -> None:
     page.set_content(
-        with_("</style>", "@media (prefers-color-scheme: dark) { body { background: #333 } }</style>")
+        modify_page("</style>", "@media (prefers-color-scheme: dark) { body { background: #333 } }</style>")
     )
     assert pages.axe(page, axe_source, "light") == []
     page.emulate_media(color_scheme="dark")
-    assert rules(pages.axe(page, axe_source, "dark")) == {"color-contrast"}
+    assert violated_rules(pages.axe(page, axe_source, "dark")) == {"color-contrast"}
 
 
-def test_of_many_rows_those_are_looked_at_that_are_made_otherwise(page: Page, axe_source: str) -> None:
+def test_sampled_axe_check_skips_repeated_rows_but_not_distinct_ones(page: Page, axe_source: str) -> None:
     rows = "<li><i>Pale</i></li>" * 9 + '<li><i class="late">Pale too</i></li>'
-    page.set_content(with_("<form>", f"<style>i {{ color: #aaa }}</style><ul>{rows}</ul><form>"))
+    page.set_content(modify_page("<form>", f"<style>i {{ color: #aaa }}</style><ul>{rows}</ul><form>"))
     assert len(pages.axe(page, axe_source, "all", pages.COLOUR_RULES)) == 10
-    found = pages.axe(page, axe_source, "thinned", pages.COLOUR_RULES, thinned=True)
-    assert (len(found), found[-1].selector) == (3, ".late")
+    violations = pages.axe(page, axe_source, "sampled", pages.COLOUR_RULES, sampled=True)
+    assert (len(violations), violations[-1].selector) == (3, ".late")
 
 
-def test_what_is_folded_away_is_looked_at(page: Page, axe_source: str) -> None:
-    page.set_content(with_("<form>", "<details><summary>More</summary><input></details><form>"))
+def test_axe_check_covers_collapsed_content_after_expanding(page: Page, axe_source: str) -> None:
+    page.set_content(modify_page("<form>", "<details><summary>More</summary><input></details><form>"))
     assert pages.axe(page, axe_source, "folded") == []
     pages.unfold(page)
-    assert rules(pages.axe(page, axe_source, "unfolded")) == {"label"}
+    assert violated_rules(pages.axe(page, axe_source, "unfolded")) == {"label"}
 
 
 @pytest.mark.parametrize(
@@ -90,24 +91,30 @@ def test_what_is_folded_away_is_looked_at(page: Page, axe_source: str) -> None:
         ("<p>With", '<p style="width: 400px">With', "scrolls sideways"),
         ("<p>With", '<p style="white-space: nowrap">With', "scrolls sideways"),
         ("<p>With", '<p style="height: 1.5em; overflow: hidden">With', "text is cut off"),
-        ("<p>With", '<p style="width: 9em; white-space: nowrap; overflow: clip; text-overflow: ellipsis">With', "text is cut off"),
+        (
+            "<p>With",
+            '<p style="width: 9em; white-space: nowrap; overflow: clip; text-overflow: ellipsis">With',
+            "text is cut off",
+        ),
         ("<p>With", '<p style="margin-top: -4em">With', "texts overlap"),
     ],
-)  # fmt: skip
-def test_texts_without_room(page: Page, old: str, new: str, rule: str) -> None:
-    page.set_content(with_(old, new))
-    assert rule in rules(pages.check_overflow(page, "planted"))
+)
+def test_overflow_check_detects_scrolling_clipped_and_overlapping_text(
+    page: Page, old: str, new: str, rule: str
+) -> None:
+    page.set_content(modify_page(old, new))
+    assert rule in violated_rules(pages.check_overflow(page, "planted"))
 
 
-def test_text_that_only_screen_readers_meet_has_room(page: Page) -> None:
+def test_overflow_check_ignores_screen_reader_only_text(page: Page) -> None:
     hidden = (
         '<p style="position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%)">With'
     )
-    page.set_content(with_("<p>With", hidden))
+    page.set_content(modify_page("<p>With", hidden))
     assert pages.check_overflow(page, "planted") == []
 
 
-# --- what needs a server --------------------------------------------------------------------------
+# --- Checks that need a server ---
 
 SLOW = threading.Event()
 FILES: dict[str, tuple[str, bytes]] = {}
@@ -133,97 +140,118 @@ def serve() -> Iterator[Callable[[str], str]]:
     server = ThreadingHTTPServer(("127.0.0.1", 0), _Server)
     threading.Thread(target=server.serve_forever, daemon=True).start()
 
-    def at(html: str) -> str:
+    def publish(html: str) -> str:
         FILES["/"] = ("text/html; charset=utf-8", html.encode())
         return f"http://127.0.0.1:{server.server_port}"
 
-    yield at
+    yield publish
     server.shutdown()
 
 
-def test_a_shift_is_seen(page: Page, serve: Callable[[str], str]) -> None:
+def test_layout_shift_check_detects_late_stylesheet(page: Page, serve: Callable[[str], str]) -> None:
     FILES["/late.css"] = ("text/css", b"h1 { padding-top: 300px }")
     late = "<script>setTimeout(() => { const one = document.createElement('link'); one.rel = 'stylesheet'; one.href = '/late.css'; document.head.append(one) }, 50)</script>"
-    page.goto(serve(with_("</form>", f"</form>{late}")))
+    page.goto(serve(modify_page("</form>", f"</form>{late}")))
     page.wait_for_timeout(900)
-    assert rules(pages.check_layout_shifts(page, "planted")) == {"layout shift"}
-    page.goto(serve(SOUND))
+    assert violated_rules(pages.check_layout_shifts(page, "planted")) == {"layout shift"}
+    page.goto(serve(VALID_PAGE))
     assert pages.check_layout_shifts(page, "sound") == []
 
 
-def test_a_load_is_weighed_and_heard(page: Page, serve: Callable[[str], str]) -> None:
+def test_page_load_listener_records_bytes_console_and_external_requests(
+    page: Page, serve: Callable[[str], str]
+) -> None:
     FILES["/heavy.js"] = ("text/javascript", b"console.warn('said');" + b" " * 150_000)
     elsewhere = '<img alt="" src="http://localhost:9/picture.png">'
-    home = serve(with_("<h1>", f'<script src="/heavy.js"></script>{elsewhere}<h1>'))
+    home = serve(modify_page("<h1>", f'<script src="/heavy.js"></script>{elsewhere}<h1>'))
     listener = walk.Listener(page, home)
     listener.start("planted", "/")
     page.goto(home)
     page.wait_for_timeout(100)
     load = listener.load
     assert load.weight > 150_000
-    assert {"/", "/heavy.js"} <= {address.removeprefix(home) for address in load.bytes}
+    assert {"/", "/heavy.js"} <= {url.removeprefix(home) for url in load.bytes}
     assert "warning: said" in load.console
     assert load.elsewhere == ["http://localhost:9/picture.png"]
     assert set(load.policies.values()) == {""}
 
 
-# --- the keyboard ---------------------------------------------------------------------------------
+# --- Keyboard access ---
 
 
-def at_the_button(page: Page, html: str) -> None:
+def tab_to_button(page: Page, html: str) -> None:
     page.set_content(html)
     page.evaluate(pages._measures())
-    hands = KeyboardUser(page, "")
-    wanted = page.query_selector("button")
-    assert wanted is not None
-    hands.goes_to(wanted, "the button")
+    user = KeyboardUser(page, "")
+    button = page.query_selector("button")
+    assert button is not None
+    user.goes_to(button, "the button")
 
 
-def test_a_sound_page_is_used_with_the_keyboard(page: Page) -> None:
-    at_the_button(page, SOUND)
+def test_keyboard_user_reaches_button_on_valid_page(page: Page) -> None:
+    tab_to_button(page, VALID_PAGE)
+    assert page.evaluate("document.activeElement.tagName") == "BUTTON"
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "why"),
+    ("old", "new", "message"),
     [
         ("</style>", ":focus { outline: none }</style>", "nothing shows"),
         ("</style>", ":focus { outline: 2px solid #eee }</style>", "stands out by"),
         ("<button>", '<button tabindex="-1">', "cannot be reached"),
-        ('<input id="a"> <button>', '<input id="a" tabindex="2"> <a href="#x" tabindex="1">first</a> <button>', "jumps"),
-        ("<input", '<input onkeydown="if (event.key === \'Tab\') event.preventDefault()"', "is caught"),
-        ("<form>", '<form style="position: relative"><i style="position: absolute; inset: 0; background: #fff; z-index: 2"></i>', "covers"),
+        (
+            '<input id="a"> <button>',
+            '<input id="a" tabindex="2"> <a href="#x" tabindex="1">first</a> <button>',
+            "jumps",
+        ),
+        ("<input", "<input onkeydown=\"if (event.key === 'Tab') event.preventDefault()\"", "is caught"),
+        (
+            "<form>",
+            '<form style="position: relative"><i style="position: absolute; inset: 0; background: #fff; z-index: 2"></i>',
+            "covers",
+        ),
         ("<button>", '<button style="position: fixed; left: -900px">', "out of sight"),
     ],
-)  # fmt: skip
-def test_what_a_keyboard_cannot_do(page: Page, old: str, new: str, why: str) -> None:
-    with pytest.raises(AssertionError, match=why):
-        at_the_button(page, with_(old, new))
+)
+def test_keyboard_user_detects_focus_and_tab_order_defects(
+    page: Page, old: str, new: str, message: str
+) -> None:
+    with pytest.raises(AssertionError, match=message):
+        tab_to_button(page, modify_page(old, new))
 
 
-# --- pages that are alike -------------------------------------------------------------------------
+# --- Page structure ---
 
 
-def test_pages_are_alike_whatever_they_say() -> None:
-    other = with_("A page</h1>", "Another page</h1>").replace("several lines", "one")
-    assert walk.parse_structure(SOUND) == walk.parse_structure(other)
-    assert walk.parse_structure(SOUND) != walk.parse_structure(with_("<p>", '<p class="note">'))
-    assert walk.parse_structure(SOUND) != walk.parse_structure(with_("</form>", "<select></select></form>"))
+def test_page_structure_ignores_text_but_not_classes_or_elements() -> None:
+    other = modify_page("A page</h1>", "Another page</h1>").replace("several lines", "one")
+    assert walk.parse_structure(VALID_PAGE) == walk.parse_structure(other)
+    assert walk.parse_structure(VALID_PAGE) != walk.parse_structure(modify_page("<p>", '<p class="note">'))
+    assert walk.parse_structure(VALID_PAGE) != walk.parse_structure(
+        modify_page("</form>", "<select></select></form>")
+    )
 
 
-def test_a_page_is_looked_at_while_it_shows_more_than_others_of_its_route() -> None:
+def test_page_structure_counts_as_new_only_once_per_route() -> None:
     known: walk.CheckedStructures = {}
-    plain, other = walk.parse_structure(SOUND), walk.parse_structure(with_("<p>", '<p class="note">'))
-    assert [walk.has_new_structure(known, "a", made_of) for made_of in (plain, plain, other, plain)] == [
-        True, False, True, False,
-    ]  # fmt: skip
+    plain, other = (
+        walk.parse_structure(VALID_PAGE),
+        walk.parse_structure(modify_page("<p>", '<p class="note">')),
+    )
+    assert [walk.has_new_structure(known, "a", structure) for structure in (plain, plain, other, plain)] == [
+        True,
+        False,
+        True,
+        False,
+    ]
     assert walk.has_new_structure(known, "b", plain)
 
 
-def test_a_control_that_tab_passes_over_is_found(browser: Browser) -> None:
+def test_keyboard_check_detects_control_skipped_by_tab(browser: Browser) -> None:
     page = browser.new_page()
     page.set_content(
         '<main tabindex="-1"><input type="radio" name="a"><input type="radio" name="a"><input type="datetime-local">'
         '<button>Yes</button><textarea tabindex="-1"></textarea></main>'
     )
-    (found,) = pages.check_keyboard_access(page, "here")
-    assert "textarea" in found.selector
+    (violation,) = pages.check_keyboard_access(page, "here")
+    assert "textarea" in violation.selector

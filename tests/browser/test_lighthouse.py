@@ -1,4 +1,4 @@
-"""The ten main pages on a slow phone, as Lighthouse sees them. ``make lighthouse`` prints all of it."""
+"""Lighthouse scores of the ten main pages on a slow phone. ``make lighthouse`` prints them all."""
 
 from pathlib import Path
 
@@ -14,24 +14,24 @@ HEAVIEST = ("board", "sign-off")
 
 
 @pytest.mark.soak
-def test_main_pages_on_a_slow_phone(tmp_path: Path) -> None:
-    """At least 98 in each of the three; a page that is below at its first try is tried again, six times in all.
+def test_main_pages_meet_minimum_lighthouse_scores_on_slow_phone(tmp_path: Path) -> None:
+    """Each of the three scores must be at least 98. A page that falls short gets up to six attempts.
 
-    In each run those with most on them, of whose performance less is asked; in the soak all ten. ``make lighthouse``
-    has the machine for itself.
+    The soak audits all ten pages. Other runs audit the heaviest, with a lower performance threshold, because
+    unlike ``make lighthouse`` they share the machine.
     """
     performance = lighthouse.MIN_SCORE if SOAK else lighthouse.MIN_PERFORMANCE_UNDER_LOAD
     npm_packages()
     (tmp_path / "portal").mkdir()
-    with site("in the vote", tmp_path / "portal") as one:
-        pages = [page for page in lighthouse.main_pages(one) if SOAK or page.name in HEAVIEST]
-        results = lighthouse.audit_with_retries(one, pages, performance)
+    with site("in the vote", tmp_path / "portal") as portal:
+        pages = [page for page in lighthouse.main_pages(portal) if SOAK or page.name in HEAVIEST]
+        results = lighthouse.audit_with_retries(portal, pages, performance)
     assert len(lighthouse.aggregate_scores(results)) == (10 if SOAK else len(HEAVIEST))
     assert all(not result["error"] for result in results), results
     assert lighthouse.list_low_scores(results, performance) == []
 
 
-def test_the_best_performance_is_judged_and_says_what_lacks() -> None:
+def test_lighthouse_report_uses_best_performance_score_and_lists_failed_audits() -> None:
     def result(score: int, practices: int = 100) -> dict:
         scores = {"performance": score, "accessibility": 100, "best-practices": practices}
         return {"name": "home", "scores": scores, "lacks": ["Reduce unused CSS"] if score < 98 else []}

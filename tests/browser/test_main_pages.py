@@ -5,7 +5,7 @@ import pytest
 from tests.browser.checks import PageChecks
 from tests.browser.site import site
 from tests.browser.test_rendering import SAMPLE
-from tests.browser.walk import WalkResult, walker
+from tests.browser.walk import WalkResult, open_walker
 
 pytestmark = pytest.mark.browser
 
@@ -23,11 +23,13 @@ def walks(browser, axe_source, tmp_path_factory) -> dict[str, WalkResult]:
     walks = {}
     with site("in the vote", tmp_path_factory.mktemp("main-pages")) as portal:
         for language in ("en", "ja"):
-            seen = walks[language] = WalkResult(portal.state)
+            result = walks[language] = WalkResult(portal.state)
             for name, pattern in PAGES:
-                with walker(browser, portal, seen, portal.visitors[name], language, axe_source) as visitor:
-                    visitor.opens(portal.path(pattern))
-            assert seen.statuses == {200}
+                with open_walker(
+                    browser, portal, result, portal.visitors[name], language, axe_source
+                ) as visitor:
+                    visitor.visit(portal.path(pattern))
+            assert result.statuses == {200}
     return walks
 
 

@@ -1,4 +1,4 @@
-"""Ten pages on a slow line, cut in halves, and in colours that the reader chooses."""
+"""Layout stability on a slow or stalled connection, and contrast under the user's colour preferences."""
 
 import re
 import threading
@@ -17,43 +17,53 @@ from tests.browser.walk import SOAK
 pytestmark = pytest.mark.browser
 
 SAMPLE = (
-    ("anonymous", "/"), ("anonymous", "/verify"), ("anonymous", "/sign-in"), ("sakura", "/"), ("sakura", "/campaigns/*/board"),
-    ("sakura", "/campaigns/*"), ("sakura", "/members"), ("shota", "/"), ("shota", "/campaigns/*/works"), ("shota", "/rounds/*/sign"),
-)  # fmt: skip
-SLOW_LINE = {
+    ("anonymous", "/"),
+    ("anonymous", "/verify"),
+    ("anonymous", "/sign-in"),
+    ("sakura", "/"),
+    ("sakura", "/campaigns/*/board"),
+    ("sakura", "/campaigns/*"),
+    ("sakura", "/members"),
+    ("shota", "/"),
+    ("shota", "/campaigns/*/works"),
+    ("shota", "/rounds/*/sign"),
+)
+SLOW_NETWORK = {
     "offline": False,
     "latency": 150,
     "downloadThroughput": 1_600_000 / 8,
     "uploadThroughput": 750_000 / 8,
 }
-"""Lighthouse's slow 4G: 150 ms there and back, 1.6 Mbit/s."""
+"""Lighthouse's slow 4G: 150 ms round trip, 1.6 Mbit/s."""
 
 
 @pytest.fixture(scope="module")
-def demonstration(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    with site("in the vote", tmp_path_factory.mktemp("sample")) as one:
-        yield one
+def demo_site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+    with site("in the vote", tmp_path_factory.mktemp("sample")) as portal:
+        yield portal
 
 
-@pytest.mark.parametrize(("who", "pattern"), SAMPLE)
-def test_nothing_moves_on_a_slow_line(browser: Browser, demonstration: Site, who: str, pattern: str) -> None:
-    """With nothing in the browser's cache, and once more with all of it."""
-    context = demonstration.context(browser, demonstration.visitors[who], "ja")
+@pytest.mark.parametrize(("visitor", "pattern"), SAMPLE)
+def test_pages_have_no_layout_shift_on_slow_network(
+    browser: Browser, demo_site: Site, visitor: str, pattern: str
+) -> None:
+    """Each page is loaded with an empty browser cache, and again with a full one."""
+    context = demo_site.context(browser, demo_site.visitors[visitor], "ja")
     page = context.new_page()
-    line = context.new_cdp_session(page)
-    line.send("Network.enable")
-    line.send("Network.emulateNetworkConditions", SLOW_LINE)
-    path = demonstration.path(pattern)
-    found = []
-    for how in ("first visit", "again"):
-        page.goto(demonstration.url + path)
-        found += pages.check_layout_shifts(page, f"{path} {how}")
+    cdp = context.new_cdp_session(page)
+    cdp.send("Network.enable")
+    cdp.send("Network.emulateNetworkConditions", SLOW_NETWORK)
+    path = demo_site.path(pattern)
+    violations = []
+    for visit in ("first visit", "again"):
+        page.goto(demo_site.url + path)
+        violations += pages.check_layout_shifts(page, f"{path} {visit}")
     context.close()
-    assert not found, pages.format_violations(found)
+    assert not violations, pages.format_violations(violations)
 
 
 @pytest.mark.parametrize(
-    ("who", "pattern", "begins", "ends"),
+    ("visitor", "pattern", "begins", "ends"),
     [
         ("sakura", "/members", "<header", '<details class="account'),
         ("sakura", "/members", "<tbody", "</tr>"),
@@ -62,28 +72,28 @@ def test_nothing_moves_on_a_slow_line(browser: Browser, demonstration: Site, who
         ("sakura", "/drafts/*/rounds/new", 'for="deadline"', "</label>"),
     ],
 )
-def test_half_a_page_does_not_move(
-    browser: Browser, demonstration: Site, who: str, pattern: str, begins: str, ends: str
+def test_pages_have_no_layout_shift_when_html_arrives_in_two_parts(
+    browser: Browser, demo_site: Site, visitor: str, pattern: str, begins: str, ends: str
 ) -> None:
-    """The rest of a head, a table, a task comes a moment later, as over a bad line: nothing was painted that then moves."""
-    context = demonstration.context(browser, demonstration.visitors[who], "en")
+    """The response stalls inside a header, table or task, as on a poor connection."""
+    context = demo_site.context(browser, demo_site.visitors[visitor], "en")
     page = context.new_page()
-    page.goto(demonstration.url + demonstration.path(pattern))
+    page.goto(demo_site.url + demo_site.path(pattern))
     style = page.request.get(
         page.evaluate("() => document.querySelector('link[rel=stylesheet]').href")
     ).text()
     html = re.sub(r'<link rel="(?!expect)[^>]*>|<script .*?</script>', "", page.content())
     html = html.replace("</head>", f"<style>{style}</style></head>")
-    with in_halves(html, html.index(ends, html.index(begins))) as address:
-        page.goto(address)
-        found = pages.check_layout_shifts(page, f"{pattern} in halves")
+    with serve_with_stall(html, html.index(ends, html.index(begins))) as url:
+        page.goto(url)
+        violations = pages.check_layout_shifts(page, f"{pattern} in halves")
     context.close()
-    assert not found, pages.format_violations(found)
+    assert not violations, pages.format_violations(violations)
 
 
 @contextmanager
-def in_halves(html: str, at: int) -> Iterator[str]:
-    """The address of a server that gives this page, and waits before character *at*."""
+def serve_with_stall(html: str, at: int) -> Iterator[str]:
+    """Yield the URL of a server that sends *html* and pauses before character *at*."""
     halves = html[:at].encode(), html[at:].encode()
 
     class Server(BaseHTTPRequestHandler):
@@ -107,28 +117,28 @@ def in_halves(html: str, at: int) -> Iterator[str]:
         server.shutdown()
 
 
-_AS_FORCED = """() => { for (const one of document.body.querySelectorAll("*"))
+_APPLY_FORCED_COLOURS = """() => { for (const one of document.body.querySelectorAll("*"))
   one.style.webkitTextFillColor = getComputedStyle(one).color; }"""
-"""axe-core reads a property that Chromium paints in the forced colour and reports in the page's own."""
+"""axe-core reads a property that Chromium paints in the forced colour but reports in the page's colour."""
 
 
-@pytest.mark.parametrize(("who", "pattern"), SAMPLE if SOAK else SAMPLE[-2:])
+@pytest.mark.parametrize(("visitor", "pattern"), SAMPLE if SOAK else SAMPLE[-2:])
 @pytest.mark.parametrize("colours", ["forced", "more contrast"])
-def test_colours_that_the_reader_chooses(
-    browser: Browser, demonstration: Site, axe_source: str, who: str, pattern: str, colours: str
+def test_contrast_is_sufficient_in_forced_colour_and_high_contrast_modes(
+    browser: Browser, demo_site: Site, axe_source: str, visitor: str, pattern: str, colours: str
 ) -> None:
-    context = demonstration.context(browser, demonstration.visitors[who], "en")
+    context = demo_site.context(browser, demo_site.visitors[visitor], "en")
     page = context.new_page()
-    path, found = demonstration.path(pattern), []
+    path, violations = demo_site.path(pattern), []
     for scheme in ("light", "dark"):
         if colours == "forced":
             page.emulate_media(color_scheme=scheme, forced_colors="active")
         else:
             page.emulate_media(color_scheme=scheme, contrast="more")
-        page.goto(demonstration.url + path)
-        page.evaluate(_AS_FORCED)
-        found += pages.axe(
-            page, axe_source, f"{path} {scheme} {colours}", pages.COLOUR_RULES, thinned=not SOAK
+        page.goto(demo_site.url + path)
+        page.evaluate(_APPLY_FORCED_COLOURS)
+        violations += pages.axe(
+            page, axe_source, f"{path} {scheme} {colours}", pages.COLOUR_RULES, sampled=not SOAK
         )
     context.close()
-    assert not found, pages.format_violations(found)
+    assert not violations, pages.format_violations(violations)

@@ -35,7 +35,7 @@ def open_page(context, site, url):
     return page
 
 
-def test_a_drawing_is_saved_as_it_was_drawn(browser: Browser, site, url: str) -> None:
+def test_drawn_signature_is_saved_at_its_drawn_width(browser: Browser, site, url: str) -> None:
     with browser.new_context(viewport={"width": 320, "height": 900}) as context:
         page = open_page(context, site, url)
         page.get_by_role("button", name="Save drawing").click()
@@ -54,7 +54,9 @@ def test_a_drawing_is_saved_as_it_was_drawn(browser: Browser, site, url: str) ->
     assert 480 < image["width"] < 660, "half of the pad's 1,200 pixels"
 
 
-def test_typing_and_removing_work_without_javascript(browser: Browser, site, url: str) -> None:
+def test_typed_signature_can_be_saved_and_removed_without_javascript(
+    browser: Browser, site, url: str
+) -> None:
     with browser.new_context(java_script_enabled=False, reduced_motion="reduce") as context:
         page = open_page(context, site, url)
         assert not page.locator("canvas").is_visible()

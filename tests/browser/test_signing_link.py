@@ -1,4 +1,4 @@
-"""The pages under a personal link on a phone: accessible, uncramped, and usable without JavaScript."""
+"""The pages behind a personal link are accessible, fit a phone and work without JavaScript."""
 
 import threading
 from collections.abc import Iterator
@@ -33,7 +33,9 @@ def enter_code(page: Page, button: str) -> None:
     page.get_by_role("button", name=button, exact=True).click()
 
 
-def test_the_button_is_in_view_and_signs_without_javascript(browser: Browser, link_url: str) -> None:
+def test_sign_button_is_visible_on_phone_and_signs_without_javascript(
+    browser: Browser, link_url: str
+) -> None:
     with browser.new_context(viewport=PHONE, java_script_enabled=False, reduced_motion="reduce") as context:
         page = context.new_page()
         page.goto(link_url)
@@ -55,7 +57,7 @@ def test_the_button_is_in_view_and_signs_without_javascript(browser: Browser, li
 
 
 @pytest.mark.parametrize("has_script", [True, False])
-def test_decline_leads_to_the_reason_and_needs_no_job_title(
+def test_decline_button_focuses_reason_field_and_needs_no_job_title(
     browser: Browser, link_url: str, has_script: bool
 ) -> None:
     with browser.new_context(
@@ -71,7 +73,9 @@ def test_decline_leads_to_the_reason_and_needs_no_job_title(
         page.get_by_text("This is your receipt.").wait_for()
 
 
-def test_each_page_is_accessible_and_has_room(browser: Browser, link_url: str, axe_source: str) -> None:
+def test_personal_link_pages_are_accessible_and_do_not_overflow(
+    browser: Browser, link_url: str, axe_source: str
+) -> None:
     violations = []
     with browser.new_context() as context:
         page = context.new_page()

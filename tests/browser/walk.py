@@ -29,7 +29,16 @@ from tests.support.tiers import SOAK
 
 _SIZES = tuple(pages.SIZES) if SOAK else ("320 px", "text at 200 %")
 _VOID = {"area", "base", "br", "col", "hr", "img", "input", "link", "meta", "source", "track", "wbr"}
-_SHAPE = ("class", "role", "type", "aria-current", "aria-expanded", "hidden", "disabled", "required")
+_STRUCTURAL_ATTRIBUTES = (
+    "class",
+    "role",
+    "type",
+    "aria-current",
+    "aria-expanded",
+    "hidden",
+    "disabled",
+    "required",
+)
 _CONSOLE_NOISE = (
     "the server responded with a status of",  # Logged for every HTTP error.
     # The password manager's guess about a form with a client secret and a step-up password. It is one action.
@@ -70,8 +79,8 @@ class WalkResult:
     statuses: set[int] = field(default_factory=set)
     pages: set[tuple[str, str]] = field(default_factory=set)
     dialogs: set[str] = field(default_factory=set)
-    coloured: set[tuple[str, str]] = field(default_factory=set)
-    tabbed: "CheckedStructures" = field(default_factory=dict)
+    axe_checked: set[tuple[str, str]] = field(default_factory=set)
+    keyboard_checked: "CheckedStructures" = field(default_factory=dict)
     fetched: int = 0
     views: SimilarUrlFilter = field(default_factory=SimilarUrlFilter)
     """Sort orders and filters already requested. Outside the soak, only one visitor requests each."""
@@ -89,8 +98,10 @@ class _StructureParser(HTMLParser):
         self.pairs: set[tuple[str, str]] = set()
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        given = dict(attrs)
-        element = " ".join([tag, *(f"{key}={given[key]}" for key in _SHAPE if key in given)])
+        attributes = dict(attrs)
+        element = " ".join(
+            [tag, *(f"{key}={attributes[key]}" for key in _STRUCTURAL_ATTRIBUTES if key in attributes)]
+        )
         self.pairs.add((self.around[-1], element))
         if tag not in _VOID:
             self.around.append(element)
@@ -107,9 +118,9 @@ def parse_structure(html: str) -> frozenset[tuple[str, str]]:
 
     The surrounding layout is left out, because it is the same on all of a user's pages.
     """
-    shape = _StructureParser()
-    shape.feed(html.partition("<main")[2].partition("</main>")[0] or html)
-    return frozenset(shape.pairs)
+    parser = _StructureParser()
+    parser.feed(html.partition("<main")[2].partition("</main>")[0] or html)
+    return frozenset(parser.pairs)
 
 
 Pairs = frozenset[tuple[str, str]]
@@ -126,27 +137,27 @@ def has_scenes(language: str) -> bool:
     return SOAK or language == "en"
 
 
-def has_new_structure(known: CheckedStructures, endpoint: str, made_of: Pairs) -> bool:
+def has_new_structure(known: CheckedStructures, endpoint: str, structure: Pairs) -> bool:
     """Return True if a page has an element pair that is new for its route, and record it in *known*.
 
     In the soak, a new combination of known pairs also counts.
     """
-    place = (endpoint, made_of) if SOAK else endpoint
-    is_new = place not in known or not made_of <= known[place]
-    known.setdefault(place, set()).update(made_of)
+    key = (endpoint, structure) if SOAK else endpoint
+    is_new = key not in known or not structure <= known[key]
+    known.setdefault(key, set()).update(structure)
     return is_new
 
 
-def should_check_page(known: CheckedStructures, endpoint: str, made_of: Pairs) -> bool:
+def should_check_page(known: CheckedStructures, endpoint: str, structure: Pairs) -> bool:
     """Return True if a page is the first of its route or has an element pair not seen on any page.
 
     In the soak, it is compared only with the pages of its own route.
     """
     if SOAK:
-        return has_new_structure(known, endpoint, made_of)
+        return has_new_structure(known, endpoint, structure)
     is_first = endpoint not in known
     known.setdefault(endpoint, set())
-    return has_new_structure(known, "any route", made_of) or is_first
+    return has_new_structure(known, "any route", structure) or is_first
 
 
 def endpoint_of(app: Flask, path: str, method: str = "GET") -> str:
@@ -173,8 +184,8 @@ def list_campaign_paths(site: Site) -> list[str]:
 
 def resolve_portal_path(url: str, base: str, href: str) -> str:
     """Resolve *href* against *base* to a path in the portal at *url*, or an empty string if external."""
-    whole = urljoin(url + base, urldefrag(href).url)
-    return whole.removeprefix(url) if whole.startswith(url + "/") else ""
+    absolute = urljoin(url + base, urldefrag(href).url)
+    return absolute.removeprefix(url) if absolute.startswith(url + "/") else ""
 
 
 # --- Network and console recording ---
@@ -189,7 +200,7 @@ class Listener:
         self.cdp: CDPSession = page.context.new_cdp_session(page)
         self.cdp.send("Network.enable")
         self._addresses: dict[str, str] = {}
-        self.cdp.on("Network.responseReceived", self._answer)
+        self.cdp.on("Network.responseReceived", self._record_url)
         self.cdp.on("Network.loadingFinished", self._finished)
         page.on("console", lambda message: self._console(message.type, message.text))
         page.on("pageerror", lambda error: self.load.console.append(f"error: {error}"))
@@ -212,7 +223,7 @@ class Listener:
         if response.url.startswith(self.home):
             self.load.policies[response.url] = response.headers.get("content-security-policy", "")
 
-    def _answer(self, event: dict) -> None:
+    def _record_url(self, event: dict) -> None:
         self._addresses[event["requestId"]] = event["response"]["url"]
 
     def _finished(self, event: dict) -> None:
@@ -242,21 +253,21 @@ class Walker:
     def where(self, path: str) -> str:
         return f"{path} ({self.visitor.name}, {self.language}, {self.site.state})"
 
-    def opens(self, path: str) -> None:
+    def visit(self, path: str) -> None:
         """Load a page as on a first visit, and check it."""
         where = self.where(path)
         self.listener.start(where, path)
         response = self.page.goto(self.site.url + path, wait_until="load")
         assert response is not None
         self.seen.statuses.add(response.status)
-        self.looks(path)
+        self.check_page(path)
 
-    def looks(self, path: str) -> None:
+    def check_page(self, path: str) -> None:
         """Run all checks on the open page."""
         where = self.where(path)
         seen, page = self.seen, self.page
-        spoken = page.locator("html").get_attribute("lang")
-        assert spoken == self.language, f"{where}: the page is in {spoken}"
+        page_language = page.locator("html").get_attribute("lang")
+        assert page_language == self.language, f"{where}: the page is in {page_language}"
         seen.violations += pages.check_layout_shifts(page, where)
         seen.loads.append(self.listener.load)
         self.listener.start("", "")  # Later requests belong to another page.
@@ -264,30 +275,30 @@ class Walker:
         if endpoint := endpoint_of(self.site.app, page.url.removeprefix(self.site.url), "GET"):
             seen.endpoints.add(endpoint)
         pages.unfold(page)
-        if self.axe is not None and self._shows_new():
+        if self.axe is not None and self._has_unchecked_elements():
             seen.violations += self._light_and_dark(where)
             seen.violations += self._dialogs(where)
         seen.violations += pages.check_overflow(page, where, _SIZES)
         if (
             self.visitor.is_member
             and self.language == "en"
-            and has_new_structure(seen.tabbed, endpoint, parse_structure(page.content()))
+            and has_new_structure(seen.keyboard_checked, endpoint, parse_structure(page.content()))
         ):
             seen.violations += pages.check_keyboard_access(page, where)
 
-    def _shows_new(self) -> bool:
+    def _has_unchecked_elements(self) -> bool:
         """Return True if the page has an element pair that axe has not checked, and always in the soak."""
-        made_of = parse_structure(self.page.content())
-        if made_of <= self.seen.coloured and not SOAK:
+        structure = parse_structure(self.page.content())
+        if structure <= self.seen.axe_checked and not SOAK:
             return False
-        self.seen.coloured |= made_of
+        self.seen.axe_checked |= structure
         return True
 
     def _light_and_dark(self, where: str) -> list[Violation]:
         assert self.axe is not None
-        violations = pages.axe(self.page, self.axe, f"{where} light", thinned=not SOAK)
+        violations = pages.axe(self.page, self.axe, f"{where} light", sampled=not SOAK)
         self.page.emulate_media(color_scheme="dark")
-        violations += pages.axe(self.page, self.axe, f"{where} dark", pages.COLOUR_RULES, thinned=not SOAK)
+        violations += pages.axe(self.page, self.axe, f"{where} dark", pages.COLOUR_RULES, sampled=not SOAK)
         self.page.emulate_media(color_scheme="light")
         return violations
 
@@ -301,25 +312,25 @@ class Walker:
             yield from pages.axe(self.page, self.axe, f"{where} dialog {number}")
             self.page.evaluate("(n) => document.querySelectorAll('dialog')[n].close()", number)
 
-    def finds(self) -> dict[str, tuple[str, Pairs]]:
+    def find_pages(self) -> dict[str, tuple[str, Pairs]]:
         """Crawl the links this visitor can follow, and return each path's endpoint and structure.
 
         Each page is fetched once, and pages with the same endpoint and structure are left out.
         """
-        alike = SimilarUrlFilter(
+        url_filter = SimilarUrlFilter(
             MAX_SIMILAR_PAGES if SOAK or self.language == "en" else 2
         )  # Links are the same in every language.
         starts = ["/", *list_parameterless_urls(self.site.app), *list_campaign_paths(self.site)]
-        waiting = deque(starts)
+        queue = deque(starts)
         reachable: dict[str, tuple[str, Pairs]] = {}
-        while waiting:
-            path = waiting.popleft()
-            if not alike.takes(path) or ("?" in path and not SOAK and not self.seen.views.takes(path)):
+        while queue:
+            path = queue.popleft()
+            if not url_filter.takes(path) or ("?" in path and not SOAK and not self.seen.views.takes(path)):
                 continue
             response = self.page.request.get(self.site.url + path, max_redirects=0)
             self.seen.fetched += 1
             if "Location" in response.headers or "location" in response.headers:
-                waiting.append(resolve_portal_path(self.site.url, path, response.headers["location"]))
+                queue.append(resolve_portal_path(self.site.url, path, response.headers["location"]))
                 continue
             if not response.headers.get("content-type", "").startswith("text/html"):
                 if response.status < 400:
@@ -329,7 +340,7 @@ class Walker:
             key = (endpoint_of(self.site.app, path), parse_structure(html))
             if response.status == 200 and key not in reachable.values():
                 reachable[path] = key
-            waiting.extend(
+            queue.extend(
                 target
                 for href in re.findall(r'<a [^>]*?href="([^"]*)"', html)
                 if (target := resolve_portal_path(self.site.url, path, href.replace("&amp;", "&")))
@@ -338,7 +349,7 @@ class Walker:
 
 
 @contextmanager
-def walker(
+def open_walker(
     browser: Browser, site: Site, seen: WalkResult, visitor: Visitor, language: str, axe: str | None
 ) -> Iterator[Walker]:
     """Yield a `Walker` whose browser cache is disabled, so that every load is a first visit."""
@@ -364,14 +375,14 @@ def walk(
 
     *known* records what has been checked, possibly by earlier walks, and is updated.
     """
-    seen = WalkResult(site.state, coloured=known.setdefault("with axe", set()))
+    seen = WalkResult(site.state, axe_checked=known.setdefault("with axe", set()))
     reached: ReachablePages = {}
     for visitor in site.visitors.values():
-        with walker(browser, site, seen, visitor, language, axe) as visitor_walker:
-            reachable = visitor_walker.finds()
-            for path, (endpoint, made_of) in reachable.items():
-                if should_check_page(known, endpoint, made_of) or path == "/":
-                    visitor_walker.opens(path)
+        with open_walker(browser, site, seen, visitor, language, axe) as visitor_walker:
+            reachable = visitor_walker.find_pages()
+            for path, (endpoint, structure) in reachable.items():
+                if should_check_page(known, endpoint, structure) or path == "/":
+                    visitor_walker.visit(path)
         reached[visitor.name] = reachable
     if has_scenes(language):
         scenes(browser, site, language, seen, axe, reached)

@@ -1,4 +1,4 @@
-"""On a Japanese page no field's name is printed as the program calls it."""
+"""Japanese error messages use translated field labels, never internal field names."""
 
 import io
 import re
@@ -16,7 +16,7 @@ from tests.conftest import make_act
 from tests.works.sample_lists import AT, make_works_scenario
 
 
-def japanese(app, act):
+def japanese_client(app, act):
     db.run(
         lambda s, _a: (
             s.execute(sa.text("UPDATE person SET language = 'ja' WHERE id = :id"), {"id": act.person_id})
@@ -27,75 +27,81 @@ def japanese(app, act):
     return client_with_new_seat(app, act)
 
 
-def administrator():
+def create_administrator():
     act = make_act(Role.administrator, Role.case_manager, Role.officer, at=AT)
     db.run(lambda s, _a: insert(s, "person", id=act.person_id) and None, act)
     return act
 
 
-def problems_on(answer) -> str:
-    assert answer.status_code in {409, 422}, answer.text
-    root = page(answer.text)
-    (note,) = [one for one in root.iter() if one.get("role") == "alert"]
+def read_alert_text(response) -> str:
+    assert response.status_code in {409, 422}, response.text
+    root = page(response.text)
+    (note,) = [element for element in root.iter() if element.get("role") == "alert"]
     return text_of(note)
 
 
-def without_english(text: str, *allowed: str) -> None:
+def assert_no_english(text: str, *allowed: str) -> None:
     for word in allowed:
         text = text.replace(word, "")
     assert not re.search("[a-z]{3,}", text), text
 
 
-def test_the_members_import(app):
-    client = japanese(app, administrator())
+def test_member_import_errors_name_row_and_column_in_japanese(app):
+    client = japanese_client(app, create_administrator())
     table = "name_ja,name_kana,category,議決権\n架空映像,カクウ,animation,0\n"
-    answer = submit(client, "/members/import", file=(io.BytesIO(table.encode()), "members.csv"))
-    text = problems_on(answer)
+    response = submit(client, "/members/import", file=(io.BytesIO(table.encode()), "members.csv"))
+    text = read_alert_text(response)
     assert "2行目" in text
     assert "議決権" in text
     assert not re.search(r"line \d|column", text)
 
 
-def test_the_invitations(app):
-    client = japanese(app, administrator())
-    answer = submit(client, "/members/invitations", lines="a, no address@", roles=["viewer"], language="ja")
-    assert answer.status_code == 200  # the lines as they were understood; nothing is sent
-    table = next(page(answer.text).iter("table"))
+def test_bulk_invitation_preview_shows_errors_in_japanese(app):
+    client = japanese_client(app, create_administrator())
+    response = submit(client, "/members/invitations", lines="a, no address@", roles=["viewer"], language="ja")
+    assert response.status_code == 200  # A preview of the parsed lines. Nothing is sent.
+    table = next(page(response.text).iter("table"))
     text = text_of(table)
     assert "会員" in text
     assert "招待不可" in text
-    without_english(text, "name@company.example", "no address@")
+    assert_no_english(text, "name@company.example", "no address@")
 
 
-def test_the_campaign_form(app):
-    client = japanese(app, administrator())
-    answer = submit(client, "/campaigns/new", addressee_en="Fable", order_rule="gojuon")
-    assert answer.status_code == 422
-    text = text_of(page(answer.text))
+def test_japanese_campaign_form_errors_hide_internal_field_names(app):
+    client = japanese_client(app, create_administrator())
+    response = submit(client, "/campaigns/new", addressee_en="Fable", order_rule="gojuon")
+    assert response.status_code == 422
+    text = text_of(page(response.text))
     assert not re.search(r"\btitle", text)
-    assert 'href="#title_en"' in answer.text
+    assert 'href="#title_en"' in response.text
 
 
-def test_a_work_typed_by_hand(app):
+def test_work_entry_form_errors_are_in_japanese(app):
     stage = make_works_scenario()
-    client = japanese(app, stage.one)
-    answer = submit(
-        client, f"/campaigns/{stage.campaign_id}/works/rows/new", title="霧", kind="tv", published="soon", version="0", consent="",
+    client = japanese_client(app, stage.one)
+    response = submit(
+        client,
+        f"/campaigns/{stage.campaign_id}/works/rows/new",
+        title="霧",
+        kind="tv",
+        published="soon",
+        version="0",
+        consent="",
         identifiers="ISBN 123",
-    )  # fmt: skip
-    without_english(problems_on(answer), "ISBN", "soon")
+    )
+    assert_no_english(read_alert_text(response), "ISBN", "soon")
 
 
-def test_a_refusal_that_has_a_page_of_its_own(app, monkeypatch):
-    """Where no form is at hand the error page says the field's name, in words."""
+def test_validation_error_page_shows_japanese_field_label(app, monkeypatch):
+    """This page is used when there is no form in which to show the error."""
     stage = make_works_scenario()
-    client = japanese(app, stage.asked)
+    client = japanese_client(app, stage.asked)
 
     def refuse(*_args, **_kw):
         raise ValidationError([FieldError("reason", msg("Please fill this in."))])
 
     monkeypatch.setattr("portal.campaigns.service.answer_invitation", refuse)
     home = f"/campaigns/{stage.campaign_id}"
-    text = problems_on(submit(client, f"{home}/answer", on=home, answer="join"))
+    text = read_alert_text(submit(client, f"{home}/answer", on=home, answer="join"))
     assert "理由" in text
     assert "reason" not in text

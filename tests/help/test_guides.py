@@ -1,4 +1,4 @@
-"""The printable guides: they are what texts and pictures make, and can be read, searched and read aloud."""
+"""The printable guides match their texts and screenshots, and are searchable and accessible."""
 
 import subprocess
 from pathlib import Path
@@ -10,39 +10,42 @@ from portal.help.guide_pdf import WIDTH, GuideImage
 from portal.lib.pdf.images import read_png
 from tests.lib.pdf.test_images import png
 
-ALL = [(guide, language) for guide in guide_builder.GUIDES for language in ("en", "ja")]
+GUIDE_VERSIONS = [(guide, language) for guide in guide_builder.GUIDES for language in ("en", "ja")]
 
 
-def extracted(path: Path, *options: str) -> str:
+def extract_text(path: Path, *options: str) -> str:
     return subprocess.run(
         ["pdftotext", *options, path, "-"], capture_output=True, text=True, check=True
     ).stdout
 
 
-def squeezed(text: str) -> str:
+def strip_whitespace(text: str) -> str:
     return "".join(text.split())
 
 
-@pytest.mark.parametrize(("guide", "language"), ALL)
-def test_the_committed_guide_is_made_from_the_texts_and_pictures_of_today(guide, language):
+@pytest.mark.parametrize(("guide", "language"), GUIDE_VERSIONS)
+def test_committed_guide_pdfs_match_current_texts_and_screenshots(guide, language):
     committed = (guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language)).read_bytes()
-    made = guide_builder.build_guide(guide, language)
-    assert guide_builder.read_pdf_identifier(made)
-    assert guide_builder.read_pdf_identifier(made) == guide_builder.read_pdf_identifier(committed), (
+    built = guide_builder.build_guide(guide, language)
+    assert guide_builder.read_pdf_identifier(built)
+    assert guide_builder.read_pdf_identifier(built) == guide_builder.read_pdf_identifier(committed), (
         f"static/guides/{guide_builder.get_guide_file_name(guide, language)} is outdated; run make guides"
     )
 
 
-def test_another_word_or_another_picture_makes_another_guide(monkeypatch):
-    """The check above would notice."""
+def test_guide_pdf_identifier_changes_with_text_or_screenshot(monkeypatch):
     before = guide_builder.read_pdf_identifier(guide_builder.build_guide("member", "en"))
-    one = GuideImage(read_png(png(40, 20)))
-    pictured = guide_builder.read_pdf_identifier(guide_builder.build_guide("member", "en", lambda _name: one))
-    assert pictured != before
-    other = GuideImage(read_png(png(40, 20, first=7)))
+    image = GuideImage(read_png(png(40, 20)))
+    with_image = guide_builder.read_pdf_identifier(
+        guide_builder.build_guide("member", "en", lambda _name: image)
+    )
+    assert with_image != before
+    other_image = GuideImage(read_png(png(40, 20, first=7)))
     assert (
-        guide_builder.read_pdf_identifier(guide_builder.build_guide("member", "en", lambda _name: other))
-        != pictured
+        guide_builder.read_pdf_identifier(
+            guide_builder.build_guide("member", "en", lambda _name: other_image)
+        )
+        != with_image
     )
     text = markdown.load_help_text("guide-member", "en")
     changed = markdown.HelpDocument(
@@ -52,41 +55,44 @@ def test_another_word_or_another_picture_makes_another_guide(monkeypatch):
     )
     monkeypatch.setattr(markdown, "load_help_text", lambda *_a: changed)
     assert (
-        guide_builder.read_pdf_identifier(guide_builder.build_guide("member", "en", lambda _name: one))
-        != pictured
+        guide_builder.read_pdf_identifier(guide_builder.build_guide("member", "en", lambda _name: image))
+        != with_image
     )
 
 
-def test_same_input_same_bytes():
+def test_guide_pdf_build_is_reproducible():
     assert guide_builder.build_guide("staff", "ja") == guide_builder.build_guide("staff", "ja")
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("guide", "language"), ALL)
-def test_what_a_guide_says_can_be_copied_out_of_it(guide, language):
-    """Every paragraph, heading and cell comes back, in Japanese too."""
-    found = squeezed(
-        extracted(guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language), "-layout")
+@pytest.mark.parametrize(("guide", "language"), GUIDE_VERSIONS)
+def test_guide_text_can_be_extracted_from_pdf(guide, language):
+    laid_out = strip_whitespace(
+        extract_text(guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language), "-layout")
     )
-    raw = squeezed(
-        extracted(guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language), "-raw")
+    raw = strip_whitespace(
+        extract_text(guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language), "-raw")
     )
     text = markdown.load_help_text(f"guide-{guide}", language)
-    lost = []
+    missing = []
     for section in text.sections:
-        wanted = [section.title]
+        expected = [section.title]
         for block in section.blocks:
-            wanted += [block.text] if block.kind in {"heading", "paragraph", "picture"} else []
-            wanted += [markdown.join_span_text(item) for item in block.items]
-            wanted += [one.text for one in block.blocks]
-        # a paragraph may go on overleaf, where head and foot of the page stand between
-        lost += [one for one in wanted if not any(squeezed(one)[:24] in where for where in (found, raw))]
-    assert lost == []
+            expected += [block.text] if block.kind in {"heading", "paragraph", "picture"} else []
+            expected += [markdown.join_span_text(item) for item in block.items]
+            expected += [child.text for child in block.blocks]
+        # Compare only the start: a paragraph may continue on the next page, after a footer and header.
+        missing += [
+            passage
+            for passage in expected
+            if not any(strip_whitespace(passage)[:24] in extracted for extracted in (laid_out, raw))
+        ]
+    assert missing == []
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("guide", "language"), ALL)
-def test_a_guide_is_a_leaflet_and_no_book(guide, language):
+@pytest.mark.parametrize(("guide", "language"), GUIDE_VERSIONS)
+def test_guide_is_a_valid_tagged_a4_pdf_within_size_limits(guide, language):
     path = guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language)
     assert path.stat().st_size <= 1_500_000
     info = subprocess.run(["pdfinfo", path], capture_output=True, text=True, check=True).stdout
@@ -98,8 +104,8 @@ def test_a_guide_is_a_leaflet_and_no_book(guide, language):
     assert checked.returncode == 0, checked.stdout + checked.stderr
 
 
-@pytest.mark.parametrize(("guide", "language"), ALL)
-def test_pictures_are_told_to_who_cannot_see_them(guide, language):
+@pytest.mark.parametrize(("guide", "language"), GUIDE_VERSIONS)
+def test_every_guide_screenshot_has_alternative_text(guide, language):
     data = (guide_builder.GUIDES_DIR / guide_builder.get_guide_file_name(guide, language)).read_bytes()
     text = markdown.load_help_text(f"guide-{guide}", language)
     pictures = [block for section in text.sections for block in section.blocks if block.kind == "picture"]
@@ -107,7 +113,7 @@ def test_pictures_are_told_to_who_cannot_see_them(guide, language):
     assert all(block.alternative and block.text for block in pictures)
 
 
-def test_a_picture_that_is_missing_is_named(tmp_path):
+def test_missing_or_invalid_guide_screenshot_raises_descriptive_error(tmp_path):
     with pytest.raises(
         guide_builder.ScreenshotError, match=r"sign-off\.ja\.phone\.light\.png.*make pictures"
     ):
@@ -119,7 +125,7 @@ def test_a_picture_that_is_missing_is_named(tmp_path):
         guide_builder.load_screenshot("board", "ja", tmp_path)
 
 
-def test_the_reader_s_own_language_comes_first(tmp_path):
+def test_guide_screenshot_lookup_prefers_readers_language_and_applies_crop(tmp_path):
     for number, name in enumerate(["board.desk.png", "board.ja.desk.png", "board.ja.desk.light.png"], 1):
         (tmp_path / name).write_bytes(png(10 * number, 10))
         assert guide_builder.load_screenshot("board", "ja", tmp_path).picture.width == 10 * number
@@ -130,7 +136,7 @@ def test_the_reader_s_own_language_comes_first(tmp_path):
     assert part.width == WIDTH
 
 
-def test_a_text_that_cannot_be_shown_stops_the_making(monkeypatch, capsys):
+def test_guide_build_fails_on_unsupported_markdown(monkeypatch, capsys):
     def refuse(*_args):
         raise markdown.MarkdownError("line 3: nothing shows “fence”")
 

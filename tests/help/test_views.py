@@ -24,7 +24,7 @@ def read_documented_terms() -> dict[str, str]:
 # --- Glossary ---
 
 
-def test_the_glossary_matches_the_documentation():
+def test_help_glossary_terms_match_the_documentation():
     english = {entry.id: entry.word for entry in glossary.load_glossary("en")}
     japanese = {entry.id: entry.word for entry in glossary.load_glossary("ja")}
     assert english.keys() == japanese.keys()
@@ -32,42 +32,48 @@ def test_the_glossary_matches_the_documentation():
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_roles_are_called_as_on_the_pages(language):
+def test_glossary_role_names_match_role_labels_on_pages(language):
     for role, (name, _what) in ROLE_LABELS.items():
         word = glossary.get_glossary_entry(role.value.replace("_", "-"), language).word
         assert word.casefold() == name.render(language).casefold()
 
 
-def test_japanese_words_stand_in_the_order_of_their_readings():
-    readings = [one.reading for one in glossary.load_glossary("ja")]
+def test_japanese_glossary_is_sorted_by_kana_reading():
+    readings = [entry.reading for entry in glossary.load_glossary("ja")]
     assert all(re.fullmatch("[ぁ-んー]+", reading) for reading in readings), readings
     # 団体 before 段階 would be wrong: だんかい, だんたい
-    places = {one.id: number for number, one in enumerate(glossary.load_glossary("ja"))}
-    assert places["stage"] < places["association"]
+    positions = {entry.id: number for number, entry in enumerate(glossary.load_glossary("ja"))}
+    assert positions["stage"] < positions["association"]
     assert [group for group, _ in glossary.group_by_heading(glossary.load_glossary("ja"))] == [
-        "ア行", "カ行", "サ行", "タ行", "ハ行", "ヤ行", "ラ行",
-    ]  # fmt: skip
+        "ア行",
+        "カ行",
+        "サ行",
+        "タ行",
+        "ハ行",
+        "ヤ行",
+        "ラ行",
+    ]
 
 
-def test_english_words_stand_in_alphabetical_order():
-    shown = [one.word.casefold() for one in glossary.load_glossary("en")]
-    assert shown == sorted(shown)
+def test_english_glossary_is_sorted_alphabetically():
+    words = [entry.word.casefold() for entry in glossary.load_glossary("en")]
+    assert words == sorted(words)
     assert [group for group, _ in glossary.group_by_heading(glossary.load_glossary("en"))] == sorted(
-        {word[0].upper() for word in shown}
+        {word[0].upper() for word in words}
     )
 
 
-def test_a_language_without_a_file_gets_english():
+def test_help_and_glossary_fall_back_to_english():
     assert glossary.load_glossary("fr") == glossary.load_glossary("en")
     assert markdown.load_help_text("help", "fr") == markdown.load_help_text("help", "en")
 
 
-def test_a_word_that_is_not_there_is_a_mistake_of_the_template():
+def test_unknown_glossary_term_raises_key_error():
     with pytest.raises(KeyError):
         glossary.get_glossary_entry("nonsense", "en")
 
 
-def test_templates_name_words_that_are_there():
+def test_glossary_terms_used_in_templates_exist():
     named = set()
     for path in (ROOT / "templates").rglob("*.html"):
         source = path.read_text("utf-8")
@@ -75,48 +81,56 @@ def test_templates_name_words_that_are_there():
         for group in re.findall(r"ui\.explained\(\[([^\]]*)\]", source):
             named |= set(re.findall(r'"([^"]+)"', group))
     assert {"mandate", "reservation", "countersignature", "digest", "submission", "seal", "log"} <= named
-    assert named <= {one.id for one in glossary.load_glossary("en")}
+    assert named <= {entry.id for entry in glossary.load_glossary("en")}
 
 
-# --- the texts --------------------------------------------------------------------------------------
+# --- Help texts ---
 
 
-def shape(blocks):
-    """What a translation must have in common with the original: kinds, ids, numbers of items, where links lead."""
+def structure_of(blocks):
+    """Return what a translation must share with the original: block kinds, IDs, item counts and link targets."""
     return [
         (
-            block.kind, block.level, block.id, len(block.items), block.ordered, len(block.head), len(block.rows), block.name.split("#")[0],
-            [span.href for span in block.words if span.href], shape(block.blocks),
+            block.kind,
+            block.level,
+            block.id,
+            len(block.items),
+            block.ordered,
+            len(block.head),
+            len(block.rows),
+            block.name.split("#")[0],
+            [span.href for span in block.words if span.href],
+            structure_of(block.blocks),
         )
         for block in blocks
-    ]  # fmt: skip
+    ]
 
 
 @pytest.mark.parametrize("name", TEXTS)
-def test_both_languages_say_the_same_things_in_the_same_places(name):
+def test_english_and_japanese_help_texts_have_the_same_structure(name):
     english, japanese = markdown.load_help_text(name, "en"), markdown.load_help_text(name, "ja")
-    assert [one.id for one in english.sections] == [one.id for one in japanese.sections]
-    assert shape(english.lead) == shape(japanese.lead)
-    for one, other in zip(english.sections, japanese.sections, strict=True):
-        assert shape(one.blocks) == shape(other.blocks), one.id
+    assert [section.id for section in english.sections] == [section.id for section in japanese.sections]
+    assert structure_of(english.lead) == structure_of(japanese.lead)
+    for original, translation in zip(english.sections, japanese.sections, strict=True):
+        assert structure_of(original.blocks) == structure_of(translation.blocks), original.id
 
 
 @pytest.mark.parametrize("name", TEXTS)
 @pytest.mark.parametrize(("language", "quoted"), [("en", "“([^”]+)”"), ("ja", "「([^」]+)」")])
-def test_what_is_quoted_from_the_pages_stands_there(name, language, quoted):
-    """A button that is called otherwise since makes the guide wrong."""
+def test_interface_labels_quoted_in_help_exist_in_catalogue(name, language, quoted):
+    """Renaming a button would otherwise make the guide wrong."""
     with (ROOT / "portal/translations/ja/LC_MESSAGES/messages.po").open("rb") as file:
         catalogue = read_po(file)
     on_pages = set()
     for message in catalogue:
-        shown = message.id if language == "en" else message.string
-        on_pages |= set(shown if isinstance(shown, tuple) else (shown,))
+        text = message.id if language == "en" else message.string
+        on_pages |= set(text if isinstance(text, tuple) else (text,))
     source = (markdown.HELP_TEXTS_DIR / f"{name}.{language}.md").read_text("utf-8")
-    found = {one.rstrip(".,") for one in re.findall(quoted, source)}
-    assert found - on_pages == set()
+    labels = {label.rstrip(".,") for label in re.findall(quoted, source)}
+    assert labels - on_pages == set()
 
 
-def test_a_line_end_is_a_space_in_english_and_nothing_in_japanese():
+def test_markdown_line_break_becomes_space_in_english_but_not_japanese():
     text = markdown.parse_help_text("# T\n\none\ntwo [three\nfour](/x) five\n\n日本\n語\n")
     assert [block.text for block in text.lead] == ["one two three four five", "日本語"]
     assert text.lead[0].words[1] == markdown.HelpSpan("three four", "/x")
@@ -125,62 +139,68 @@ def test_a_line_end_is_a_space_in_english_and_nothing_in_japanese():
 @pytest.mark.parametrize(
     "source", ["no title\n", "# T\n\n```\ncode\n```\n", "# T\n\n<b>x</b> *y*\n", "# T\n\n- a\n\n  b\n"]
 )
-def test_what_cannot_be_shown_is_refused(source):
+def test_unsupported_markdown_in_help_text_is_rejected(source):
     with pytest.raises(markdown.MarkdownError):
         markdown.parse_help_text(source)
 
 
-# --- who may do what --------------------------------------------------------------------------------
+# --- Roles and permissions ---
 
 
-def test_every_permission_is_said_in_words():
+def test_every_permission_has_a_help_label():
     assert set(permission_labels.PERMISSION_LABELS) == set(Permission)
     assert {permission.split(":")[0] for permission in Permission} <= set(permission_labels.FEATURE_LABELS)
 
 
-def test_the_table_is_the_policy():
-    shown = {}
+def test_help_permission_table_matches_policy():
+    rows = {}
     for _heading, lines in permission_labels.list_role_permissions(permission_labels.HELP_STAFF_ROLES):
-        shown |= {line.sentence.msgid: line for line in lines}
+        rows |= {line.sentence.msgid: line for line in lines}
     for permission, sentence in permission_labels.PERMISSION_LABELS.items():
-        of_staff = POLICY[permission].roles & set(permission_labels.HELP_STAFF_ROLES)
-        assert (sentence.msgid in shown) is bool(of_staff)
-        if of_staff:
-            assert shown[sentence.msgid].roles == POLICY[permission].roles
-            assert shown[sentence.msgid].proof is (POLICY[permission].proof is not None)
+        staff_roles = POLICY[permission].roles & set(permission_labels.HELP_STAFF_ROLES)
+        assert (sentence.msgid in rows) is bool(staff_roles)
+        if staff_roles:
+            assert rows[sentence.msgid].roles == POLICY[permission].roles
+            assert rows[sentence.msgid].proof is (POLICY[permission].proof is not None)
     assert set(permission_labels.HELP_MEMBER_ROLES) | set(permission_labels.HELP_STAFF_ROLES) | {
         Role.system
     } == set(Role)
 
 
-def test_the_page_of_roles_says_who_decides(app):
+def test_roles_help_page_shows_that_only_signers_answer_for_company(app):
     root = page(app.test_client().get("/help/roles", headers={"Accept-Language": "en"}).text)
-    (row,) = [one for one in root.iter("tr") if text_of(one).strip().startswith("Give the company’s answer")]
+    (row,) = [
+        element
+        for element in root.iter("tr")
+        if text_of(element).strip().startswith("Give the company’s answer")
+    ]
     assert [bool(text_of(cell).strip()) for cell in row.iter("td")] == [False, False, True, False]
 
 
-# --- the pages --------------------------------------------------------------------------------------
+# --- Pages ---
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_help_is_there_for_everybody(app, language):
+def test_help_and_glossary_pages_are_public(app, language):
     client = app.test_client()
     headers = {"Accept-Language": language}
-    answer = client.get("/help", headers=headers)
-    root = page(answer.text)
-    assert answer.status_code == 200
-    ids = {one.get("id") for one in root.iter()}
+    response = client.get("/help", headers=headers)
+    root = page(response.text)
+    assert response.status_code == 200
+    ids = {element.get("id") for element in root.iter()}
     assert {section.id for section in markdown.load_help_text("help", language).sections} <= ids
     assert "shortcuts" in ids
-    assert f"guides/member.{language}.pdf" in answer.text
+    assert f"guides/member.{language}.pdf" in response.text
     words = page(client.get("/help/words", headers=headers).text)
-    assert {one.id for one in glossary.load_glossary(language)} <= {one.get("id") for one in words.iter()}
+    assert {entry.id for entry in glossary.load_glossary(language)} <= {
+        element.get("id") for element in words.iter()
+    }
 
 
-def test_the_guides_are_served(app):
+def test_guide_pdfs_are_served_in_both_languages(app):
     for guide in ("member", "staff"):
         for language in ("en", "ja"):
-            answer = app.test_client().get(f"/static/guides/{guide}.{language}.pdf")
-            assert answer.status_code == 200
-            assert answer.mimetype == "application/pdf"
-            assert answer.data.startswith(b"%PDF-1.7")
+            response = app.test_client().get(f"/static/guides/{guide}.{language}.pdf")
+            assert response.status_code == 200
+            assert response.mimetype == "application/pdf"
+            assert response.data.startswith(b"%PDF-1.7")

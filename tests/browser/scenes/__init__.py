@@ -17,9 +17,9 @@ def play_scenes(
     language: str,
     seen: WalkResult,
     axe: str | None,
-    found: ReachablePages,
+    reachable: ReachablePages,
 ) -> None:
-    """Run all scenes that the portal's state allows. *found* holds the pages each visitor can reach."""
+    """Run all scenes that the portal's state allows. *reachable* holds each visitor's pages."""
     director = Director(browser, site, language, seen, axe)
     if site.state == "in the vote":
         errors.show_error_pages(director)
@@ -29,7 +29,7 @@ def play_scenes(
         sign_in.show_second_factors(director)
         sign_in.show_account(director)
         campaigns.show_invalid_uploads(director)
-        errors.submit_empty_forms(director, found)
+        errors.submit_empty_forms(director, reachable)
         invitations.show_bulk_invitation(director)
         invitations.show_invitation_states(director)
         invitations.show_existing_user_invitation(director)
@@ -45,7 +45,7 @@ def play_scenes(
         campaigns.show_closing_and_countersigning(director)
     else:
         campaigns.show_verification(director)
-        errors.submit_empty_forms(director, found)
+        errors.submit_empty_forms(director, reachable)
         campaigns.show_revision_changes(director)
         campaigns.show_antitrust_hold(director)
     errors.show_server_error(director)

@@ -19,9 +19,9 @@ def show_token_and_webhook(director: Director) -> None:
     for position, status in enumerate((204, 500)):
         payload = {"endpoint": endpoint, "position": position, "tried": len(delivery.WEBHOOK_RETRY_DELAYS)}
         db.run(delivery._record_attempt, act, payload=payload, status=status, detail="")
-    director.stages(
+    director.run_as(
         "sakura",
         lambda walker: [
-            walker.opens(f"/api/{page}") for page in ("tokens", "webhooks", f"webhooks/{endpoint}")
+            walker.visit(f"/api/{page}") for page in ("tokens", "webhooks", f"webhooks/{endpoint}")
         ],
     )

@@ -36,7 +36,7 @@ def show_invalid_uploads(director: Director) -> None:
     site = director.site
     works = f"/campaigns/{director.ids('campaign')[0]}/works"
 
-    def of_works(walker: Walker) -> None:
+    def upload_works(walker: Walker) -> None:
         walker.page.goto(site.url + works)
         check_navigation(
             walker,
@@ -47,11 +47,11 @@ def show_invalid_uploads(director: Director) -> None:
         check_navigation(
             walker, file_submitter(walker.page, "works.csv", WORKS.encode()), f"{works}/preview with mistakes"
         )
-        walker.opens(works)
+        walker.visit(works)
         walker.page.goto(f"{site.url}{works}/preview")
-        again = walker.page.locator("#how button")
+        reread = walker.page.locator("#how button")
         walker.page.locator("#column-4").select_option("title")
-        check_navigation(walker, again.click, f"{works}/preview two columns alike")
+        check_navigation(walker, reread.click, f"{works}/preview two columns alike")
         walker.page.goto(f"{site.url}{works}/preview")
         button = walker.page.locator("main button[name=do][value=replace]")
         check_navigation(walker, button.click, f"{works} with works")
@@ -66,27 +66,27 @@ def show_invalid_uploads(director: Director) -> None:
             "files",
             "paste",
         ):
-            walker.opens(f"{works}/{page}")
-        walker.opens(f"{works}/submit")
-        walker.opens(f"{works}/claims")
-        walker.opens(f"{works}?q=nothing-like-it")
+            walker.visit(f"{works}/{page}")
+        walker.visit(f"{works}/submit")
+        walker.visit(f"{works}/claims")
+        walker.visit(f"{works}?q=nothing-like-it")
 
-    def of_members(walker: Walker) -> None:
-        for mistakes, table in (("with mistakes", MEMBERS), ("", "\n".join(MEMBERS.splitlines()[:2]))):
+    def upload_members(walker: Walker) -> None:
+        for label, table in (("with mistakes", MEMBERS), ("", "\n".join(MEMBERS.splitlines()[:2]))):
             walker.page.goto(site.url + "/members/import")
             check_navigation(
                 walker,
                 file_submitter(walker.page, "members.csv", table.encode()),
-                f"/members/import {mistakes}",
+                f"/members/import {label}",
             )
 
-    director.stages("taku", of_works)
-    director.stages("sakura", of_members)
+    director.run_as("taku", upload_works)
+    director.run_as("sakura", upload_members)
 
 
 def show_conflicting_claim(director: Director) -> None:
     """Show the pages for a title that two members claim, as a member and as staff."""
-    act, campaign = director.acting("taku"), director.ids("campaign")[0]
+    act, campaign = director.actor_of("taku"), director.ids("campaign")[0]
     scope = {"campaign_id": campaign, "member_id": act.member_id}
     submissions = db.read(lambda session, _act: works.get_latest_submissions(session, campaign), act)
     theirs = next(
@@ -99,29 +99,29 @@ def show_conflicting_claim(director: Director) -> None:
     db.run(works.submit_list, act, **scope, consent="public")
     claims = f"/campaigns/{campaign}/works/claims"
 
-    def of_the_member(walker: Walker) -> None:
-        walker.opens(claims)
+    def as_member(walker: Walker) -> None:
+        walker.visit(claims)
         walker.page.goto(director.site.url + claims)
         link = walker.page.locator("main a[href*='/works/claims/']").first.get_attribute("href")
         assert link
-        walker.opens(link)
+        walker.visit(link)
 
-    director.stages("taku", of_the_member)
-    director.stages("sakura", lambda walker: walker.opens(claims))
+    director.run_as("taku", as_member)
+    director.run_as("sakura", lambda walker: walker.visit(claims))
 
 
 def show_vote_opening(director: Director) -> None:
     """Show the page that opens a vote and its checks. Uses a second letter, as the first has a vote."""
     letter = second_letter(director)
-    address = f"/drafts/{letter}/rounds/new"
+    path = f"/drafts/{letter}/rounds/new"
 
     def scene(walker: Walker) -> None:
-        for page in ("/letters/new", f"/drafts/{letter}/signers", f"/drafts/{letter}/review", address):
-            walker.opens(page)
-        walker.page.goto(director.site.url + address)
-        check_navigation(walker, walker.page.locator("main button[name=check]").click, f"{address} checked")
+        for page in ("/letters/new", f"/drafts/{letter}/signers", f"/drafts/{letter}/review", path):
+            walker.visit(page)
+        walker.page.goto(director.site.url + path)
+        check_navigation(walker, walker.page.locator("main button[name=check]").click, f"{path} checked")
 
-    director.stages("sakura", scene)
+    director.run_as("sakura", scene)
 
 
 def second_letter(director: Director) -> str:
@@ -145,9 +145,12 @@ def show_revision_changes(director: Director) -> None:
     act = staff(Role.case_manager)
     copy = db.read(drafting.get_working_copy, act, letter_id=letter)
     db.run(
-        drafting.save_texts, act, letter_id=letter, versions={key: draft.version for key, draft in copy.items()},
+        drafting.save_texts,
+        act,
+        letter_id=letter,
+        versions={key: draft.version for key, draft in copy.items()},
         texts={key: _append_sentence(draft.text) for key, draft in copy.items()},
-    )  # fmt: skip
+    )
     versions = {
         key: draft.version for key, draft in db.read(drafting.get_working_copy, act, letter_id=letter).items()
     }
@@ -155,21 +158,26 @@ def show_revision_changes(director: Director) -> None:
     first = director.ids("revision", f"letter_id = '{letter}' AND id != '{second.id}'")[0]
 
     def scene(walker: Walker) -> None:
-        walker.opens(f"/revisions/{second.id}/changes/{first}")
-        walker.opens(f"/revisions/{second.id}")
+        walker.visit(f"/revisions/{second.id}/changes/{first}")
+        walker.visit(f"/revisions/{second.id}")
 
-    director.stages("sakura", scene)
+    director.run_as("sakura", scene)
 
 
 def show_antitrust_hold(director: Director) -> None:
     """Show wording that is on hold for antitrust review."""
     campaign, letter = director.ids("campaign")[0], director.ids("letter")[0]
     held = db.run(
-        holds.hold_if_flagged, staff(Role.counsel), kind=holds.LETTER_KIND, thing_id=letter, campaign_id=campaign,
-        text="None of us will license its works to the Company.", language="en",
-    )  # fmt: skip
+        holds.hold_if_flagged,
+        staff(Role.counsel),
+        kind=holds.LETTER_KIND,
+        thing_id=letter,
+        campaign_id=campaign,
+        text="None of us will license its works to the Company.",
+        language="en",
+    )
     assert held is not None
-    director.stages("sakura", lambda walker: walker.opens(f"/wording/{held.id}"))
+    director.run_as("sakura", lambda walker: walker.visit(f"/wording/{held.id}"))
 
 
 def show_reservation(director: Director) -> None:
@@ -186,19 +194,30 @@ def show_reservation(director: Director) -> None:
     section = next(iter(revision.document.sections.values()))[0].id
     db.run(drafting.confirm_read, act, revision_id=ballot.round.revision_id)
     db.run(
-        signoffs.submit_signoff, act, round_id=round_id, decision="approve_with_reservation", shown=scenario.get_displayed_digests(ballot, act), key=new_id(),
-        consents={"text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True},
+        signoffs.submit_signoff,
+        act,
+        round_id=round_id,
+        decision="approve_with_reservation",
+        shown=scenario.get_displayed_digests(ballot, act),
+        key=new_id(),
+        consents={
+            "text": True,
+            "mandate": True,
+            "naming": "public",
+            "listing": "public",
+            "corrections": True,
+        },
         reservation={"section_id": section, "text": "Please name the release too."},
-    )  # fmt: skip
+    )
     reservation = director.ids("reservation")[0]
 
-    def of_the_member(walker: Walker) -> None:
-        walker.opens(f"/rounds/{round_id}/reservations/{reservation}/lift")
-        walker.opens(f"/rounds/{round_id}/sign")
-        walker.opens("/")
+    def as_member(walker: Walker) -> None:
+        walker.visit(f"/rounds/{round_id}/reservations/{reservation}/lift")
+        walker.visit(f"/rounds/{round_id}/sign")
+        walker.visit("/")
 
-    director.stages("sakura", lambda walker: walker.opens(f"/rounds/{round_id}"))
-    director.stages("shota", of_the_member)
+    director.run_as("sakura", lambda walker: walker.visit(f"/rounds/{round_id}"))
+    director.run_as("shota", as_member)
 
 
 def show_closing_and_countersigning(director: Director) -> None:
@@ -207,18 +226,21 @@ def show_closing_and_countersigning(director: Director) -> None:
     for act in demo_after_issue._signatories():
         if not db.read(lambda session, act: signoffs.get_verdict(session, round_id, act.at), act).reached:
             demo_after_issue._approve(act, round_id)
-    director.stages("sakura", lambda walker: (walker.opens("/"), walker.opens(f"/rounds/{round_id}")))
+    director.run_as("sakura", lambda walker: (walker.visit("/"), walker.visit(f"/rounds/{round_id}")))
     round_ = db.run(signoffs.close_round, staff(Role.case_manager), round_id=round_id)
     letter_id = round_.letter_id
-    director.stages(
-        "makoto", lambda walker: (walker.opens("/"), walker.opens(f"/rounds/{round_id}/countersign"))
+    director.run_as(
+        "makoto", lambda walker: (walker.visit("/"), walker.visit(f"/rounds/{round_id}/countersign"))
     )
-    director.stages("shota", lambda walker: walker.opens("/"))
+    director.run_as("shota", lambda walker: walker.visit("/"))
     db.run(
-        signoffs.countersign_letter, staff(Role.officer), round_id=round_id,
-        revision_digest=round_.revision_digest, frame_digest=round_.frame_digest,
-    )  # fmt: skip
-    director.stages("sakura", lambda walker: (walker.opens("/"), walker.opens(f"/letters/{letter_id}/issue")))
+        signoffs.countersign_letter,
+        staff(Role.officer),
+        round_id=round_id,
+        revision_digest=round_.revision_digest,
+        frame_digest=round_.frame_digest,
+    )
+    director.run_as("sakura", lambda walker: (walker.visit("/"), walker.visit(f"/letters/{letter_id}/issue")))
 
 
 def show_verification(director: Director) -> None:
@@ -234,7 +256,7 @@ def show_verification(director: Director) -> None:
         for name, data in (("genuine", letter), ("altered", letter + b"\n"), ("no letter", b"none at all")):
             walker.page.goto(site.url + "/verify")
             check_navigation(walker, file_submitter(walker.page, "letter.pdf", data), f"/verify {name}")
-        walker.opens(reference.group(1).replace("/letters/", "/verify/"))
-        walker.opens("/verify/FCA-1999-0001")
+        walker.visit(reference.group(1).replace("/letters/", "/verify/"))
+        walker.visit("/verify/FCA-1999-0001")
 
-    director.stages("anonymous", scene)
+    director.run_as("anonymous", scene)

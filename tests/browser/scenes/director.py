@@ -10,7 +10,7 @@ from portal.core.actor import Actor
 from portal.core.permissions import Role
 from tests.application import demo_after_issue
 from tests.browser.site import Site
-from tests.browser.walk import CheckedStructures, Walker, WalkResult, walker
+from tests.browser.walk import CheckedStructures, Walker, WalkResult, open_walker
 
 
 class Director:
@@ -20,38 +20,42 @@ class Director:
         self, browser: Browser, site: Site, language: str, seen: WalkResult, axe: str | None
     ) -> None:
         self.browser, self.site, self.language, self.seen, self.axe = browser, site, language, seen, axe
-        self.looked_at: CheckedStructures = {}
+        self.submitted_structures: CheckedStructures = {}
 
-    def stages(self, who: str, scene: Callable[[Walker], None]) -> None:
+    def run_as(self, who: str, scene: Callable[[Walker], None]) -> None:
         """Run *scene* in a browser signed in as *who*."""
         visitor = self.site.visitors[who]
-        with walker(self.browser, self.site, self.seen, visitor, self.language, self.axe) as browser_walker:
+        with open_walker(
+            self.browser, self.site, self.seen, visitor, self.language, self.axe
+        ) as browser_walker:
             scene(browser_walker)
 
     def ids(self, table: str, where: str = "1=1") -> list[str]:
         with sqlite3.connect(self.site.folder / "rensho.db", timeout=10) as database:
             return [row[0] for row in database.execute(f"SELECT id FROM {table} WHERE {where} ORDER BY id")]
 
-    def acting(self, who: str) -> Actor:
+    def actor_of(self, who: str) -> Actor:
         """Return an actor with a step-up proof for this visitor, who must be a member's signatory."""
         person_id = self.site.visitors[who].person_id
         return next(actor for actor in demo_after_issue._signatories() if actor.person_id == person_id)
 
     def member_of(self, who: str) -> str:
         """Return the ID of this visitor's member."""
-        return self.acting(who).member_id or ""
+        return self.actor_of(who).member_id or ""
 
 
-def check_navigation(one: Walker, act: Callable[[], object], name: str, *, status: int | None = None) -> None:
+def check_navigation(
+    walker: Walker, act: Callable[[], object], name: str, *, status: int | None = None
+) -> None:
     """Call *act*, wait for the resulting page to load, and check it."""
-    one.listener.start(one.where(name), name)
-    with one.page.expect_navigation(wait_until="load") as coming:
+    walker.listener.start(walker.where(name), name)
+    with walker.page.expect_navigation(wait_until="load") as navigation:
         act()
-    response = coming.value
+    response = navigation.value
     if response is not None:
-        one.seen.statuses.add(response.status)
-        assert status in {None, response.status}, f"{one.where(name)}: {response.status}, not {status}"
-    one.looks(name)
+        walker.seen.statuses.add(response.status)
+        assert status in {None, response.status}, f"{walker.where(name)}: {response.status}, not {status}"
+    walker.check_page(name)
 
 
 _SEND = """([number, empty]) => {
@@ -77,16 +81,16 @@ def send(page: Page, number: int = 0, *, empty: bool = False) -> Callable[[], No
 
 def file_submitter(page: Page, name: str, data: bytes | Path) -> Callable[[], None]:
     """Return a function that chooses a file and submits its form. Pass a path for large *data*."""
-    given = data if isinstance(data, Path) else {"name": name, "mimeType": "text/plain", "buffer": data}
+    file = data if isinstance(data, Path) else {"name": name, "mimeType": "text/plain", "buffer": data}
 
-    def give() -> None:
-        page.set_input_files("main input[type=file]", given)
+    def submit_file() -> None:
+        page.set_input_files("main input[type=file]", file)
         number = page.evaluate(
             "() => [...document.querySelectorAll('main form')].findIndex((form) => form.querySelector('input[type=file]'))"
         )
         send(page, number)()
 
-    return give
+    return submit_file
 
 
 def set_hidden_field(page: Page, name: str, value: str) -> None:

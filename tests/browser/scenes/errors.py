@@ -20,21 +20,21 @@ def show_error_pages(director: Director) -> None:
     campaign = director.ids("campaign")[0]
 
     def as_anonymous(walker: Walker) -> None:
-        walker.opens("/no-such-page")
-        walker.opens("/sign-out")  # Accepts only POST.
+        walker.visit("/no-such-page")
+        walker.visit("/sign-out")  # Accepts only POST.
         walker.page.goto(site.url + "/sign-in")
         set_hidden_field(walker.page, "csrf_token", "old")
         check_navigation(walker, send(walker.page), "/sign-in sent late", status=400)
         walker.page.goto(site.url + "/verify")
-        most = site.app.view_functions["letters.verify"].most_bytes  # type: ignore[attr-defined]
+        max_bytes = site.app.view_functions["letters.verify"].most_bytes  # type: ignore[attr-defined]
         large = site.folder / "large.pdf"
         with large.open("wb") as file:
-            file.truncate((most or 64 << 20) + 1)
+            file.truncate((max_bytes or 64 << 20) + 1)
         check_navigation(walker, file_submitter(walker.page, "", large), "/verify sent too much", status=413)
         trigger_rate_limit(walker)
 
-    def of_a_member(walker: Walker) -> None:
-        walker.opens("/members")
+    def as_member(walker: Walker) -> None:
+        walker.visit("/members")
         walker.page.goto(f"{site.url}/campaigns/{campaign}/works/rows/new")
         set_hidden_field(walker.page, "acting_seat", "0" * 32)
         check_navigation(walker, send(walker.page), "a form of another seat", status=409)
@@ -43,51 +43,51 @@ def show_error_pages(director: Director) -> None:
             database.execute("DELETE FROM session WHERE person_id = ?", (site.visitors["taku"].person_id,))
         check_navigation(walker, send(walker.page), "a form after the session has ended", status=401)
 
-    director.stages("anonymous", as_anonymous)
-    director.stages("taku", of_a_member)
+    director.run_as("anonymous", as_anonymous)
+    director.run_as("taku", as_member)
 
 
-def trigger_rate_limit(one: Walker) -> None:
+def trigger_rate_limit(walker: Walker) -> None:
     """Submit wrong passwords until rate limited. The delay grows, so slow machines hit it too."""
     for number in range(16):
-        one.page.goto(one.site.url + "/sign-in")
-        one.page.fill("#email", "nobody@alliance.example")
-        one.page.fill("#password", "a wrong password")
+        walker.page.goto(walker.site.url + "/sign-in")
+        walker.page.fill("#email", "nobody@alliance.example")
+        walker.page.fill("#password", "a wrong password")
         if number == 0:
-            check_navigation(one, send(one.page, 1), "/sign-in wrong", status=None)
+            check_navigation(walker, send(walker.page, 1), "/sign-in wrong", status=None)
             continue
-        one.listener.start(one.where("/sign-in wrong too often"), "/sign-in")
-        with one.page.expect_navigation(wait_until="load") as coming:
-            send(one.page, 1)()
-        if coming.value.status == 429:
-            one.seen.statuses.add(429)
-            one.looks("/sign-in wrong too often")
+        walker.listener.start(walker.where("/sign-in wrong too often"), "/sign-in")
+        with walker.page.expect_navigation(wait_until="load") as navigation:
+            send(walker.page, 1)()
+        if navigation.value.status == 429:
+            walker.seen.statuses.add(429)
+            walker.check_page("/sign-in wrong too often")
             return
-    raise AssertionError("however often a wrong password is given, nothing makes it wait")
+    raise AssertionError("repeated wrong passwords were never rate limited")
 
 
 def show_server_error(director: Director) -> None:
-    def unforeseen(walker: Walker) -> None:
+    def scene(walker: Walker) -> None:
         with director.site.broken("message"):
-            walker.opens("/messages")
+            walker.visit("/messages")
 
-    director.stages("sakura", unforeseen)
+    director.run_as("sakura", scene)
 
 
-def submit_empty_forms(director: Director, found: ReachablePages) -> None:
-    """Submit every form with required fields empty, on the pages in *found*."""
-    for who, pages in found.items():
-        asking = [
+def submit_empty_forms(director: Director, reachable: ReachablePages) -> None:
+    """Submit every form with required fields empty, on the pages in *reachable*."""
+    for who, pages in reachable.items():
+        paths = [
             path
-            for path, (endpoint, made_of) in pages.items()
-            if any(" required=" in element for _around, element in made_of)
-            and has_new_structure(director.looked_at, endpoint, made_of)
+            for path, (endpoint, structure) in pages.items()
+            if any(" required=" in element for _parent, element in structure)
+            and has_new_structure(director.submitted_structures, endpoint, structure)
         ]
-        if asking:
-            director.stages(who, _sends_empty(director, asking))
+        if paths:
+            director.run_as(who, _build_empty_form_scene(director, paths))
 
 
-def _sends_empty(director: Director, paths: list[str]) -> Callable[[Walker], None]:
+def _build_empty_form_scene(director: Director, paths: list[str]) -> Callable[[Walker], None]:
     def scene(walker: Walker) -> None:
         for path in paths:
             walker.page.goto(director.site.url + path)

@@ -15,7 +15,7 @@ from portal.members.invitations.dto import message_key
 from tests.browser.scenes.director import FORMS_WITH_REQUIRED_FIELDS, Director, check_navigation, send, staff
 from tests.browser.walk import Walker
 
-MANY = """takahashi, one@takahashi-eizo.example, 一ノ瀬 光
+BULK_LINES = """takahashi, one@takahashi-eizo.example, 一ノ瀬 光
 nobody, somebody@elsewhere.example, 無名 志
 takahashi, not an address
 """
@@ -27,22 +27,24 @@ def show_invitation(director: Director) -> None:
 
     def scene(walker: Walker) -> None:
         link = newest_invitation(walker)
-        walker.opens(link)
-        for number, asks in enumerate(walker.page.evaluate(FORMS_WITH_REQUIRED_FIELDS)):
-            if asks:
+        walker.visit(link)
+        for number, has_required_fields in enumerate(walker.page.evaluate(FORMS_WITH_REQUIRED_FIELDS)):
+            if has_required_fields:
                 walker.page.goto(site.url + link)
                 check_navigation(
                     walker, send(walker.page, number, empty=True), "/invitation sent empty", status=422
                 )
-        walker.opens("/invitation/no-such-token")
+        walker.visit("/invitation/no-such-token")
 
-    director.stages("anonymous", scene)
+    director.run_as("anonymous", scene)
 
 
-def newest_invitation(one: Walker) -> str:
+def newest_invitation(walker: Walker) -> str:
     """Return the path of the newest invitation link in the inbox."""
-    for mail in re.findall(r'href="(/inbox/[^"]+)"', one.page.request.get(one.site.url + "/inbox").text()):
-        match = re.search(r"/invitation/[\w-]+", one.page.request.get(one.site.url + mail).text())
+    for mail in re.findall(
+        r'href="(/inbox/[^"]+)"', walker.page.request.get(walker.site.url + "/inbox").text()
+    ):
+        match = re.search(r"/invitation/[\w-]+", walker.page.request.get(walker.site.url + mail).text())
         if match:
             return match.group()
     raise AssertionError("no invitation is in the inbox")
@@ -53,44 +55,61 @@ def newest_invitation(one: Walker) -> str:
 
 def show_invitation_states(director: Director) -> None:
     """Show an invitation in each state to its recipient, to staff and to the company's manager."""
-    sent = {what: _invited(director, what) for what in ("bounced", "declined", "named", "late", "withdrawn")}
+    sent = {
+        state: _create_invitation(director, state)
+        for state in ("bounced", "declined", "named", "late", "withdrawn")
+    }
     holder = system_actor(datetime.now(UTC))
-    db.run(members.decline_invitation, holder, token=_link(director, sent["declined"]), reason="担当外です。")
     db.run(
-        members.redirect_invitation, holder, token=_link(director, sent["named"]), name="川瀬 結",
-        email="kawase@ginga-doga.example", reason="今月から川瀬が担当しています。",
-    )  # fmt: skip
+        members.decline_invitation,
+        holder,
+        token=_reissue_token(director, sent["declined"]),
+        reason="担当外です。",
+    )
+    db.run(
+        members.redirect_invitation,
+        holder,
+        token=_reissue_token(director, sent["named"]),
+        name="川瀬 結",
+        email="kawase@ginga-doga.example",
+        reason="今月から川瀬が担当しています。",
+    )
     db.run(members.revoke_invitation, staff(Role.administrator), invitation_id=sent["withdrawn"])
     _mark_bounced(director, sent["bounced"])
     with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
         (past,) = database.execute("SELECT min(sent_at) FROM invitation").fetchone()
         database.execute("UPDATE invitation SET expires_at = ? WHERE id = ?", (past, sent["late"]))
-    director.stages("sakura", lambda walker: _followed_up(walker, sent))
-    director.stages(
-        "shota", lambda walker: [walker.opens(path) for path in ("/", f"/invitations/{sent['named']}")]
+    director.run_as("sakura", lambda walker: _show_follow_up_pages(walker, sent))
+    director.run_as(
+        "shota", lambda walker: [walker.visit(path) for path in ("/", f"/invitations/{sent['named']}")]
     )
-    links = {what: _link(director, invitation_id) for what, invitation_id in sent.items()}
-    director.stages(
-        "anonymous", lambda walker: [walker.opens(f"/invitation/{link}") for link in links.values()]
+    links = {state: _reissue_token(director, invitation_id) for state, invitation_id in sent.items()}
+    director.run_as(
+        "anonymous", lambda walker: [walker.visit(f"/invitation/{link}") for link in links.values()]
     )
-    follows = db.run(
+    follow_up = db.run(
         members.invite_referred_colleague, staff(Role.administrator), invitation_id=sent["named"]
     )
-    director.stages("sakura", lambda walker: walker.opens(f"/invitations/{follows.id}"))
+    director.run_as("sakura", lambda walker: walker.visit(f"/invitations/{follow_up.id}"))
 
 
-def _invited(director: Director, name: str) -> str:
+def _create_invitation(director: Director, name: str) -> str:
     """Create an invitation to the member Ginga Hotaru Doga and return its ID."""
     member = director.member_of("shota")
     address = f"{name}@ginga-doga.example"
     roles = [Role.signatory, Role.manager]
     return db.run(
-        members.invite_person, staff(Role.administrator), email=address, name="風見 亮", roles=roles, member_id=member,
+        members.invite_person,
+        staff(Role.administrator),
+        email=address,
+        name="風見 亮",
+        roles=roles,
+        member_id=member,
         authority="Head of Legal",
-    ).id  # fmt: skip
+    ).id
 
 
-def _link(director: Director, invitation_id: str) -> str:
+def _reissue_token(director: Director, invitation_id: str) -> str:
     """Give the invitation a new token and return it. The emailed one is not stored."""
     token = secrets.token_urlsafe(32)
     with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
@@ -105,7 +124,7 @@ def _mark_bounced(director: Director, invitation_id: str) -> None:
     sent = False
     until = time.monotonic() + 15
     while not sent:
-        assert time.monotonic() < until, "the worker does not deliver"
+        assert time.monotonic() < until, "the worker did not deliver the invitation"
         time.sleep(0.1)
         with sqlite3.connect(director.site.folder / "rensho.db", timeout=10) as database:
             changed = database.execute(
@@ -115,52 +134,52 @@ def _mark_bounced(director: Director, invitation_id: str) -> None:
             sent = changed.rowcount == 1
 
 
-def _followed_up(walker: Walker, sent: dict[str, str]) -> None:
+def _show_follow_up_pages(walker: Walker, sent: dict[str, str]) -> None:
     """Show the home page's to-do items, each invitation, and the form that corrects an email address."""
-    walker.opens("/")
-    for what in ("bounced", "declined", "named", "late"):
-        walker.opens(f"/invitations/{sent[what]}")
+    walker.visit("/")
+    for state in ("bounced", "declined", "named", "late"):
+        walker.visit(f"/invitations/{sent[state]}")
     address = f"/invitations/{sent['bounced']}/address"
-    walker.opens(address)
+    walker.visit(address)
     walker.page.fill("#email", "no address")
     check_navigation(walker, send(walker.page), f"{address} no address", status=422)
 
 
 def show_existing_user_invitation(director: Director) -> None:
     """Show an invitation to an existing user: signed out, signed in, and signed in as someone else."""
-    staffs = staff(Role.administrator)
+    administrator = staff(Role.administrator)
     member = director.member_of("shota")
     sent = db.run(
         members.invite_person,
-        staffs,
+        administrator,
         email="taku@hoshizora.example",
         name="",
         roles=[Role.viewer],
         member_id=member,
     )
-    link = f"/invitation/{_link(director, sent.id)}"
+    link = f"/invitation/{_reissue_token(director, sent.id)}"
     for who in ("anonymous", "taku", "naoko"):
-        director.stages(who, lambda walker: walker.opens(link))
+        director.run_as(who, lambda walker: walker.visit(link))
     db.run(
         members.accept_invitation,
-        director.acting("taku"),
+        director.actor_of("taku"),
         token=link.rpartition("/")[2],
         name="",
         password=None,
     )
-    director.stages("anonymous", lambda walker: walker.opens(link))
-    director.stages("taku", lambda walker: walker.opens("/seats"))
+    director.run_as("anonymous", lambda walker: walker.visit(link))
+    director.run_as("taku", lambda walker: walker.visit("/seats"))
 
 
 def show_bulk_invitation(director: Director) -> None:
     """Show the preview of a bulk invitation, with valid and invalid lines."""
 
     def scene(walker: Walker) -> None:
-        for lines in (MANY.splitlines()[0], MANY):
+        for lines in (BULK_LINES.splitlines()[0], BULK_LINES):
             walker.page.goto(walker.site.url + "/members/invitations")
             walker.page.fill("#lines", lines)
             form = walker.page.locator("main form").filter(has=walker.page.locator("#lines"))
             button = form.locator("button[type=submit]").last
             check_navigation(walker, button.click, f"/members/invitations {len(lines.splitlines())} lines")
 
-    director.stages("sakura", scene)
+    director.run_as("sakura", scene)

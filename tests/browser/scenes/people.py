@@ -14,39 +14,41 @@ from tests.browser.walk import Walker
 def show_authority_claim(director: Director) -> None:
     """Show an authority claim as pending, queried and verified, and the claim and handover forms."""
     claim = create_authority_claim(director)
-    place, seat = f"/authority/{claim.id}", f"/seats/{claim.seat.id}"
+    claim_path, seat = f"/authority/{claim.id}", f"/seats/{claim.seat.id}"
 
-    def of_staff(walker: Walker) -> None:
-        for path in ("/", "/authority", place, f"/members/{claim.seat.member_id}"):
-            walker.opens(path)
-        walker.page.goto(director.site.url + place)
+    def as_staff(walker: Walker) -> None:
+        for path in ("/", "/authority", claim_path, f"/members/{claim.seat.member_id}"):
+            walker.visit(path)
+        walker.page.goto(director.site.url + claim_path)
         number = walker.page.evaluate(
             "() => [...document.querySelectorAll('main form')].findIndex((form) => form.action.endsWith('/decide'))"
         )
-        check_navigation(walker, send(walker.page, number), f"{place}/decide without a proof", status=422)
+        check_navigation(
+            walker, send(walker.page, number), f"{claim_path}/decide without a proof", status=422
+        )
 
-    def of_the_manager(walker: Walker) -> None:
-        for path in (place, seat, f"{seat}/authority", f"{seat}/hand-over", "/seats"):
-            walker.opens(path)
+    def as_manager(walker: Walker) -> None:
+        for path in (claim_path, seat, f"{seat}/authority", f"{seat}/hand-over", "/seats"):
+            walker.visit(path)
         walker.page.goto(f"{director.site.url}{seat}/authority")
         check_navigation(walker, send(walker.page, empty=True), f"{seat}/authority sent empty", status=422)
 
-    director.stages("sakura", of_staff)
-    director.stages("shota", of_the_manager)
+    director.run_as("sakura", as_staff)
+    director.run_as("shota", as_manager)
     db.run(
         members.ask_about_authority,
         staff(Role.case_manager),
         claim_id=claim.id,
         question="Who signed the power?",
     )
-    director.stages("shota", lambda walker: walker.opens(place))
-    shown = db.read(members.get_claim, staff(Role.case_manager), claim_id=claim.id).digest
-    db.run(members.verify_authority, staff(Role.case_manager), claim_id=claim.id, shown=shown)
-    director.stages("sakura", lambda walker: walker.opens(place))
-    manager = director.acting("shota")
+    director.run_as("shota", lambda walker: walker.visit(claim_path))
+    digest = db.read(members.get_claim, staff(Role.case_manager), claim_id=claim.id).digest
+    db.run(members.verify_authority, staff(Role.case_manager), claim_id=claim.id, shown=digest)
+    director.run_as("sakura", lambda walker: walker.visit(claim_path))
+    manager = director.actor_of("shota")
     db.run(members.hand_over, manager, seat_id=claim.seat.id, email="next@ginga-doga.example", name="銀河 次")
     db.run(members.withdraw_authority, manager, claim_id=claim.id, reason="The power was revoked.")
-    director.stages("shota", lambda walker: [walker.opens(path) for path in (seat, place)])
+    director.run_as("shota", lambda walker: [walker.visit(path) for path in (seat, claim_path)])
 
 
 def show_disabled_account(director: Director) -> None:
@@ -60,18 +62,18 @@ def show_disabled_account(director: Director) -> None:
     )
 
     def scene(walker: Walker) -> None:
-        walker.opens(f"/people/{director.site.visitors['shota'].person_id}")
+        walker.visit(f"/people/{director.site.visitors['shota'].person_id}")
         number = walker.page.evaluate("() => document.querySelectorAll('main form').length - 1")
         check_navigation(walker, send(walker.page, number), "/people/* without a proof", status=422)
-        walker.opens(f"/people/{person.id}")
+        walker.visit(f"/people/{person.id}")
 
     db.run(members.disable_person, act, person_id=person.id)
-    director.stages("sakura", scene)
+    director.run_as("sakura", scene)
 
 
 def create_authority_claim(director: Director) -> members.ClaimView:
     """Create a manager's claim, with a document, that a clerk may sign for the member."""
-    manager = director.acting("shota")
+    manager = director.actor_of("shota")
     clerk = db.run(
         identity.create_person,
         system_actor(manager.at),
@@ -104,18 +106,20 @@ def show_affiliates_and_merge(director: Director) -> None:
     first, second = director.member_of("shota"), director.member_of("taku")
     act = staff(Role.administrator)
     row = members.MemberRow(
-        names={"en": "Ginga Hotaru Doga", "ja": "銀河ほたる動画"}, reading="ギンガホタルドウガ", category="animation",
+        names={"en": "Ginga Hotaru Doga", "ja": "銀河ほたる動画"},
+        reading="ギンガホタルドウガ",
+        category="animation",
         country="JP",
-    )  # fmt: skip
-    twin = db.run(members.create_member, act, row=row).id
+    )
+    duplicate = db.run(members.create_member, act, row=row).id
     db.run(members.add_affiliate, act, member_id=first, sister_id=second)
 
     def scene(walker: Walker) -> None:
         for path in (f"/members/{first}", f"/members/{first}/sisters?q=a", f"/members/{first}/sisters?q=zzz"):
-            walker.opens(path)
-        for query in ("?q=Ginga", f"?twin={twin}", f"?twin={second}"):
-            walker.opens(f"/members/{first}/merge{query}")
-        walker.page.goto(f"{director.site.url}/members/{first}/merge?twin={twin}")
+            walker.visit(path)
+        for query in ("?q=Ginga", f"?twin={duplicate}", f"?twin={second}"):
+            walker.visit(f"/members/{first}/merge{query}")
+        walker.page.goto(f"{director.site.url}/members/{first}/merge?twin={duplicate}")
         check_navigation(walker, send(walker.page), "/members/*/merge without a proof", status=422)
 
-    director.stages("sakura", scene)
+    director.run_as("sakura", scene)

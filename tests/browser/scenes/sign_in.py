@@ -25,29 +25,33 @@ def show_password_reset(director: Director) -> None:
 
     def link(kind: str, address: str = "") -> str:
         token = db.run(
-            challenges.issue_challenge, system_actor(datetime.now(UTC)), kind=kind, valid_for=timedelta(minutes=30),
-            person_id=person_id, data={"email": address},
-        )  # fmt: skip
+            challenges.issue_challenge,
+            system_actor(datetime.now(UTC)),
+            kind=kind,
+            valid_for=timedelta(minutes=30),
+            person_id=person_id,
+            data={"email": address},
+        )
         return f"/reset/{token}" if kind == "reset" else f"/account/email/{token}"
 
     def as_anonymous(walker: Walker) -> None:
         walker.page.goto(site.url + "/reset")
         walker.page.fill("#email", "nobody@alliance.example")
         check_navigation(walker, send(walker.page), "/reset/sent")
-        walker.opens("/reset/sent")
-        walker.opens("/reset/no-such-token")
+        walker.visit("/reset/sent")
+        walker.visit("/reset/no-such-token")
         address = link("reset")
-        walker.opens(address)
+        walker.visit(address)
         walker.page.goto(site.url + address)
         walker.page.fill("#new", "short")
         check_navigation(walker, send(walker.page), "/reset with a short password", status=422)
 
-    def of_staff(walker: Walker) -> None:
-        walker.opens(link("email", "sakura.new@alliance.example"))
-        walker.opens("/account/email")
+    def as_staff(walker: Walker) -> None:
+        walker.visit(link("email", "sakura.new@alliance.example"))
+        walker.visit("/account/email")
 
-    director.stages("anonymous", as_anonymous)
-    director.stages("sakura", of_staff)
+    director.run_as("anonymous", as_anonymous)
+    director.run_as("sakura", as_staff)
 
 
 def show_second_factors(director: Director) -> None:
@@ -62,23 +66,23 @@ def show_second_factors(director: Director) -> None:
         walker.page.fill("#code", "000000")
         check_navigation(walker, send(walker.page), "/sign-in/second wrong", status=422)
 
-    def of_a_member(walker: Walker) -> None:
+    def as_member(walker: Walker) -> None:
         page = "/account/second-factor"
-        walker.opens("/account")
-        walker.opens(page)
+        walker.visit("/account")
+        walker.visit(page)
         walker.page.fill("#new_code", "000000")
         check_navigation(walker, send(walker.page, 1), f"{page} wrong", status=422)
 
-    def of_a_weak_session(walker: Walker) -> None:
+    def as_single_factor_session(walker: Walker) -> None:
         with sqlite3.connect(site.folder / "rensho.db", timeout=10) as database:
             database.execute(
                 "UPDATE session SET factors = '[]' WHERE person_id = ?", (site.visitors["taku"].person_id,)
             )
-        walker.opens("/account/second-factor")
+        walker.visit("/account/second-factor")
 
-    director.stages("anonymous", as_anonymous)
-    director.stages("taku", of_a_member)
-    director.stages("taku", of_a_weak_session)
+    director.run_as("anonymous", as_anonymous)
+    director.run_as("taku", as_member)
+    director.run_as("taku", as_single_factor_session)
 
 
 def show_account(director: Director) -> None:
@@ -88,8 +92,8 @@ def show_account(director: Director) -> None:
 
     def scene(walker: Walker) -> None:
         start_test_session(iris.person_id, iris.seat_id)
-        walker.opens("/account")
-        walker.opens("/account/second-factor")
+        walker.visit("/account")
+        walker.visit("/account/second-factor")
         walker.page.goto(director.site.url + "/account")
         form = walker.page.locator("form[action$='/account/recovery-codes']")
         walker.page.evaluate(
@@ -101,25 +105,33 @@ def show_account(director: Director) -> None:
         )
         walker.page.goto(director.site.url + "/account/email")
         check_navigation(walker, send(walker.page, empty=True), "/account/email sent empty", status=422)
-        walker.opens("/account/events")
+        walker.visit("/account/events")
 
-    director.stages("iris", scene)
+    director.run_as("iris", scene)
 
 
 def add_dummy_passkeys(person_id: str) -> None:
     """Add two dummy passkeys for this user. They can be listed and removed, but not used."""
 
-    def keep(session: Session, act: Actor) -> None:
+    def insert_passkeys(session: Session, act: Actor) -> None:
         for name, backed_up in (("iPhone", True), ("Security key in the safe of the secretariat", False)):
             session.add(
                 Passkey(
-                    id=new_id(), person_id=person_id, user_handle=new_id(), credential_id=new_id(), name=name,
-                    public_key=b"none", sign_count=0, transports=["internal"], backed_up=backed_up,
-                    created_at=act.at, last_used_at=act.at if backed_up else None,
+                    id=new_id(),
+                    person_id=person_id,
+                    user_handle=new_id(),
+                    credential_id=new_id(),
+                    name=name,
+                    public_key=b"none",
+                    sign_count=0,
+                    transports=["internal"],
+                    backed_up=backed_up,
+                    created_at=act.at,
+                    last_used_at=act.at if backed_up else None,
                 )
-            )  # fmt: skip
+            )
 
-    db.run(keep, system_actor(datetime.now(UTC)))
+    db.run(insert_passkeys, system_actor(datetime.now(UTC)))
 
 
 def show_single_sign_on(director: Director) -> None:
@@ -127,40 +139,49 @@ def show_single_sign_on(director: Director) -> None:
     act = system_actor(datetime.now(UTC))
     member = director.member_of("naoko")
     provider = db.run(
-        identity.add_provider, act, member_id=member, name="Accounts", issuer="https://login.kaze.example",
-        client_id=new_id(), secret="s" * 40, domains=["kaze.example"], max_age=None,
+        identity.add_provider,
+        act,
+        member_id=member,
+        name="Accounts",
+        issuer="https://login.kaze.example",
+        client_id=new_id(),
+        secret="s" * 40,
+        domains=["kaze.example"],
+        max_age=None,
         setup=identity.build_sso_config(director.site.app.extensions["rensho-settings"]),
-    )  # fmt: skip
+    )
     page = f"/oidc-providers/{provider.id}"
 
     def as_anonymous(walker: Walker) -> None:
-        walker.opens(f"/oidc/{provider.id}/callback?state=none&code=none")
+        walker.visit(f"/oidc/{provider.id}/callback?state=none&code=none")
         for address in ("legal@kaze.example", "legal@nobody.example"):
             walker.page.goto(director.site.url + "/oidc")
             walker.page.fill("#address", address)
             check_navigation(walker, send(walker.page), f"/oidc asked for {address}", status=200)
 
-    def of_staff(walker: Walker) -> None:
+    def as_staff(walker: Walker) -> None:
         for path in (
             f"/members/{member}/sign-in",
             f"/members/{member}/sign-in/new",
             "/association/sign-in/new",
             page,
         ):
-            walker.opens(path)
+            walker.visit(path)
         walker.page.goto(director.site.url + page)
-        asking = walker.page.locator("main form").filter(has=walker.page.locator("[name=do][value=ask]"))
-        check_navigation(walker, asking.locator("button").click, f"{page} asked in vain", status=200)
+        discovery_form = walker.page.locator("main form").filter(
+            has=walker.page.locator("[name=do][value=ask]")
+        )
+        check_navigation(walker, discovery_form.locator("button").click, f"{page} asked in vain", status=200)
 
-    director.stages("anonymous", as_anonymous)
-    director.stages("sakura", of_staff)
-    director.stages("naoko", lambda walker: walker.opens("/account/company"))
+    director.run_as("anonymous", as_anonymous)
+    director.run_as("sakura", as_staff)
+    director.run_as("naoko", lambda walker: walker.visit("/account/company"))
     _link_to(provider.id, provider.issuer, director.site.visitors["naoko"].person_id or "")
-    director.stages("naoko", lambda walker: walker.opens("/account/company"))
+    director.run_as("naoko", lambda walker: walker.visit("/account/company"))
     administrator = staff(Role.administrator)
     db.run(identity.disable_provider, administrator, provider_id=provider.id)
-    director.stages(
-        "sakura", lambda walker: [walker.opens(path) for path in (f"/members/{member}/sign-in", page)]
+    director.run_as(
+        "sakura", lambda walker: [walker.visit(path) for path in (f"/members/{member}/sign-in", page)]
     )
 
 
@@ -170,9 +191,14 @@ def _link_to(provider_id: str, issuer: str, person_id: str) -> None:
     def link(session: Session, act: Actor) -> None:
         session.add(
             OidcIdentity(
-                id=new_id(), provider_id=provider_id, issuer=issuer, subject="4711", person_id=person_id,
-                created_at=act.at, last_used_at=act.at,
+                id=new_id(),
+                provider_id=provider_id,
+                issuer=issuer,
+                subject="4711",
+                person_id=person_id,
+                created_at=act.at,
+                last_used_at=act.at,
             )
-        )  # fmt: skip
+        )
 
     db.run(link, system_actor(datetime.now(UTC)))

@@ -25,21 +25,28 @@ def show_offline_answer(director: Director) -> None:
     """Show an offline answer that awaits confirmation by a second staff user."""
     site = director.site
     round_id, act = director.ids("round", "state = 'open'")[0], staff(Role.case_manager)
-    stand = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), act)
-    silent = next(
+    current = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), act)
+    unanswered = next(
         actor
         for actor in demo_after_issue._signatories()
-        if actor.member_id not in stand and _is_on_roll(actor, round_id)
+        if actor.member_id not in current and _is_on_roll(actor, round_id)
     )
-    ballot = db.read(signoffs.get_ballot, silent, round_id=round_id)
+    ballot = db.read(signoffs.get_ballot, unanswered, round_id=round_id)
     answer = db.run(
-        offline.record_offline_answer, act, round_id=round_id, member_id=silent.member_id or "", decision="abstain",
-        heard=OfflineAnswerSource("山田 花子", "法務部長", Channel.telephone, act.at - timedelta(hours=1)), consents=None,
-        shown=scenario.get_displayed_digests(ballot, silent), uploads=[members.EvidenceUpload("note.txt.pdf", b"%PDF-1.7\n%%EOF")],
-        files=site.app.extensions["rensho-house"].files, key=new_id(),
-    )  # fmt: skip
-    director.stages(
-        "sakura", lambda walker: (walker.opens(f"/heard/{answer.id}"), walker.opens(f"/rounds/{round_id}"))
+        offline.record_offline_answer,
+        act,
+        round_id=round_id,
+        member_id=unanswered.member_id or "",
+        decision="abstain",
+        heard=OfflineAnswerSource("山田 花子", "法務部長", Channel.telephone, act.at - timedelta(hours=1)),
+        consents=None,
+        shown=scenario.get_displayed_digests(ballot, unanswered),
+        uploads=[members.EvidenceUpload("note.txt.pdf", b"%PDF-1.7\n%%EOF")],
+        files=site.app.extensions["rensho-house"].files,
+        key=new_id(),
+    )
+    director.run_as(
+        "sakura", lambda walker: (walker.visit(f"/heard/{answer.id}"), walker.visit(f"/rounds/{round_id}"))
     )
 
 
@@ -50,7 +57,7 @@ def _is_on_roll(act: Actor, round_id: str) -> bool:
         return False
 
 
-def _colleague(act: Actor) -> str:
+def _create_colleague(act: Actor) -> str:
     """Create another staff user and return their ID."""
     person = db.run(
         identity.create_person, act, email="second@alliance.example", name="霧島 光", language="ja"
@@ -65,15 +72,24 @@ def correct_typo(round_id: str, meanwhile: Callable[[], object] = lambda: None) 
     view = db.read(signoffs.get_round, act, round_id=round_id)
     texts = db.read(lambda session, _act: drafts.load_revision_sources(session, view.revision_id), act)
     correction = db.run(
-        corrections.propose_correction, act, round_id=round_id, shown=view.revision_digest, reason="A comma was missing.",
+        corrections.propose_correction,
+        act,
+        round_id=round_id,
+        shown=view.revision_digest,
+        reason="A comma was missing.",
         texts={code: text.replace("Yet in response", "Yet, in response", 1) for code, text in texts.items()},
-    )  # fmt: skip
+    )
     meanwhile()
-    second = replace(act, person_id=_colleague(act), person_name="霧島 光")
+    second = replace(act, person_id=_create_colleague(act), person_name="霧島 光")
     db.run(
-        corrections.confirm_correction, second, round_id=round_id, correction_id=correction.id, shown=correction.digest,
-        accepted=[finding.key for finding in correction.findings], window=timedelta(hours=48),
-    )  # fmt: skip
+        corrections.confirm_correction,
+        second,
+        round_id=round_id,
+        correction_id=correction.id,
+        shown=correction.digest,
+        accepted=[finding.key for finding in correction.findings],
+        window=timedelta(hours=48),
+    )
 
 
 def show_correction(director: Director) -> None:
@@ -81,10 +97,10 @@ def show_correction(director: Director) -> None:
     round_id = director.ids("round", "state = 'open'")[0]
     correct_typo(
         round_id,
-        lambda: director.stages("sakura", lambda walker: walker.opens(f"/rounds/{round_id}/correction")),
+        lambda: director.run_as("sakura", lambda walker: walker.visit(f"/rounds/{round_id}/correction")),
     )
-    director.stages(
+    director.run_as(
         "naoko",
-        lambda walker: (walker.opens(f"/rounds/{round_id}/object"), walker.opens(f"/rounds/{round_id}/sign")),
+        lambda walker: (walker.visit(f"/rounds/{round_id}/object"), walker.visit(f"/rounds/{round_id}/sign")),
     )
-    director.stages("sakura", lambda walker: walker.opens(f"/rounds/{round_id}"))
+    director.run_as("sakura", lambda walker: walker.visit(f"/rounds/{round_id}"))
