@@ -22,9 +22,13 @@ def start_own_letter(stage, language, addressee=ADDRESSEE):
     sections = (Section("body", heading, (Block("p1", BlockKind.paragraph, text),)),)
     document = Document((language,), language, {language: subject}, {language: sections})
     stage.campaign_id = db.run(
-        campaigns.create_campaign, stage.staff,
-        title={"en": "Paper duty"}, addressee=addressee, summary={}, collects_works=False,
-    ).id  # fmt: skip
+        campaigns.create_campaign,
+        stage.staff,
+        title={"en": "Paper duty"},
+        addressee=addressee,
+        summary={},
+        collects_works=False,
+    ).id
     db.run(campaigns.invite_members, stage.staff, campaign_id=stage.campaign_id, member_ids=stage.member_ids)
     for member_id, act in stage.signatories.items():
         db.run(

@@ -1,4 +1,4 @@
-"""A campaign: set up, who is asked, who joins, how it moves on; and who does not even learn that it exists."""
+"""Creating a campaign, inviting members, participation, stage transitions and visibility to uninvited members."""
 
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
@@ -17,37 +17,43 @@ from tests.application.rows import insert
 from tests.conftest import make_act
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
-NEW = {
+CAMPAIGN_FIELDS = {
     "title": {"en": "Fable Video 2", "ja": "動画生成モデル"},
-    "addressee": {"names": {"en": "Fable Systems Inc."}, "office": None, "person": None, "address": {"en": ["1 Example Street"]}, "email": None},
+    "addressee": {
+        "names": {"en": "Fable Systems Inc."},
+        "office": None,
+        "person": None,
+        "address": {"en": ["1 Example Street"]},
+        "email": None,
+    },
     "summary": {"en": "Clips like our members' films."},
     "order_rule": "gojuon",
-}  # fmt: skip
+}
 
 
 @dataclass(frozen=True)
-class House:
+class Actors:
     staff: Actor
-    one: Actor
-    other: Actor
+    member: Actor
+    other_member: Actor
 
 
 @pytest.fixture
-def house(database) -> House:
-    return make_house()
+def actors(database) -> Actors:
+    return create_actors()
 
 
 @pytest.fixture
-def lite(database) -> House:
-    return make_house()
+def lite(database) -> Actors:
+    return create_actors()
 
 
-def make_house() -> House:
+def create_actors() -> Actors:
     acts = [make_act(Role.signatory, Role.manager, member_id=new_id(), at=AT) for _ in range(2)]
-    made = House(make_act(Role.case_manager, at=AT), *acts)
+    actors = Actors(make_act(Role.case_manager, at=AT), *acts)
 
-    def rows(session, _act):
-        for act in (made.staff, *acts):
+    def insert_rows(session, _act):
+        for act in (actors.staff, *acts):
             insert(
                 session, "person", id=act.person_id, email=f"{act.person_id}@member.example", language="en"
             )
@@ -62,21 +68,24 @@ def make_house() -> House:
                     title={},
                 )
 
-    db.run(rows, made.staff)
-    return made
+    db.run(insert_rows, actors.staff)
+    return actors
 
 
-def create(house, **changes):
-    return db.run(campaigns.create_campaign, house.staff, **{**NEW, **changes})
+def create(actors, **changes):
+    return db.run(campaigns.create_campaign, actors.staff, **{**CAMPAIGN_FIELDS, **changes})
 
 
-def invite(house, campaign, *acts):
+def invite(actors, campaign, *acts):
     return db.run(
-        campaigns.invite_members, house.staff, campaign_id=campaign.id, member_ids=[a.member_id for a in acts]
+        campaigns.invite_members,
+        actors.staff,
+        campaign_id=campaign.id,
+        member_ids=[a.member_id for a in acts],
     )
 
 
-def answer(house, campaign, act, *, join=True, reason=""):
+def answer(actors, campaign, act, *, join=True, reason=""):
     return db.run(
         campaigns.answer_invitation,
         act,
@@ -87,58 +96,63 @@ def answer(house, campaign, act, *, join=True, reason=""):
     )
 
 
-def logged(session, _act):
+def list_log_kinds(session, _act):
     return list(session.scalars(sa.text("SELECT kind FROM log_entry ORDER BY position")))
 
 
-def test_from_setting_up_to_joining(house):
-    campaign = create(house)
+def test_invited_members_join_decline_and_leave_and_each_step_is_logged(actors):
+    campaign = create(actors)
     assert (campaign.stage, campaign.title["ja"], campaign.order_rule) == (
         Stage.outreach,
         "動画生成モデル",
         "gojuon",
     )
-    assert invite(house, campaign, house.one, house.other) == 2
-    assert invite(house, campaign, house.one) == 0
-    assert answer(house, campaign, house.one).state == "joined"
-    assert answer(house, campaign, house.one).state == "joined"  # pressing twice is no mistake
+    assert invite(actors, campaign, actors.member, actors.other_member) == 2
+    assert invite(actors, campaign, actors.member) == 0
+    assert answer(actors, campaign, actors.member).state == "joined"
+    assert answer(actors, campaign, actors.member).state == "joined"  # Idempotent.
     assert (
-        answer(house, campaign, house.other, join=False, reason="Not our product.").reason
+        answer(actors, campaign, actors.other_member, join=False, reason="Not our product.").reason
         == "Not our product."
     )
-    assert answer(house, campaign, house.other).state == "joined"
+    assert answer(actors, campaign, actors.other_member).state == "joined"
     left = db.run(
         campaigns.end_participation,
-        house.other,
+        actors.other_member,
         campaign_id=campaign.id,
-        member_id=house.other.member_id,
+        member_id=actors.other_member.member_id,
         reason="Settled.",
     )
     assert left.state == "left"
     with pytest.raises(Conflict):
-        answer(house, campaign, house.other)
-    assert db.read(lambda s, _a: campaigns.count_participants_by_state(s, [campaign.id]), house.staff)[
+        answer(actors, campaign, actors.other_member)
+    assert db.read(lambda s, _a: campaigns.count_participants_by_state(s, [campaign.id]), actors.staff)[
         campaign.id
     ] == {
         "joined": 1,
         "left": 1,
     }
-    assert db.read(logged, house.staff) == [
-        "campaigns:campaign:created", "campaigns:participation:invited", "campaigns:participation:invited",
-        "campaigns:participation:joined", "campaigns:participation:declined", "campaigns:participation:joined", "campaigns:participation:left",
-    ]  # fmt: skip
+    assert db.read(list_log_kinds, actors.staff) == [
+        "campaigns:campaign:created",
+        "campaigns:participation:invited",
+        "campaigns:participation:invited",
+        "campaigns:participation:joined",
+        "campaigns:participation:declined",
+        "campaigns:participation:joined",
+        "campaigns:participation:left",
+    ]
 
 
-def test_whoever_has_a_seat_is_told_once(lite):
+def test_invited_users_get_one_email_even_if_invited_twice(lite):
     campaign = create(lite)
-    invite(lite, campaign, lite.one)
-    invite(lite, campaign, lite.one, lite.other)
+    invite(lite, campaign, lite.member)
+    invite(lite, campaign, lite.member, lite.other_member)
     messages = db.read(
         lambda s, _a: s.execute(sa.text("SELECT recipient, template FROM message ORDER BY recipient")).all(),
         lite.staff,
     )
     assert sorted(messages) == sorted(
-        (f"{a.person_id}@member.example", "campaigns/invited") for a in (lite.one, lite.other)
+        (f"{a.person_id}@member.example", "campaigns/invited") for a in (lite.member, lite.other_member)
     )
 
 
@@ -146,87 +160,92 @@ def test_whoever_has_a_seat_is_told_once(lite):
     "changes",
     [{"title": {"en": " "}}, {"addressee": {"names": {}}}, {"addressee": {}}, {"order_rule": "by_size"}],
 )
-def test_a_campaign_without_title_addressee_or_order_is_refused(lite, changes):
+def test_campaign_with_invalid_title_addressee_or_order_rule_is_rejected(lite, changes):
     with pytest.raises(ValidationError):
         create(lite, **changes)
     campaign = create(lite)
     with pytest.raises(ValidationError):
-        db.run(campaigns.update_campaign, lite.staff, campaign_id=campaign.id, **{**NEW, **changes})
+        db.run(
+            campaigns.update_campaign, lite.staff, campaign_id=campaign.id, **{**CAMPAIGN_FIELDS, **changes}
+        )
 
 
-def test_it_is_edited_and_moved_on(house):
-    campaign = create(house)
+def test_campaign_can_be_edited_and_advanced_but_not_moved_back(actors):
+    campaign = create(actors)
     edited = db.run(
         campaigns.update_campaign,
-        house.staff,
+        actors.staff,
         campaign_id=campaign.id,
-        **{**NEW, "order_rule": "alphabetical"},
+        **{**CAMPAIGN_FIELDS, "order_rule": "alphabetical"},
     )
     assert edited.order_rule == "alphabetical"
     assert (
-        db.run(campaigns.move_stage, house.staff, campaign_id=campaign.id, stage=Stage.letter).stage
+        db.run(campaigns.move_stage, actors.staff, campaign_id=campaign.id, stage=Stage.letter).stage
         is Stage.letter
     )
     with pytest.raises(Conflict):
-        db.run(campaigns.move_stage, house.staff, campaign_id=campaign.id, stage=Stage.outreach)
+        db.run(campaigns.move_stage, actors.staff, campaign_id=campaign.id, stage=Stage.outreach)
 
 
 @pytest.mark.parametrize("old", list(Stage))
-def test_no_stage_leads_back(old):
+def test_stage_transitions_only_move_forward(old):
     order = list(Stage)
     assert all(order.index(new) > order.index(old) for new in STAGE_TRANSITIONS[old])
     assert set(STAGE_TRANSITIONS) == set(Stage)
     assert set(PARTICIPATION_TRANSITIONS) == set(ParticipationState)
 
 
-def test_who_was_not_asked_does_not_learn_that_it_exists(house):
-    campaign = create(house)
-    invite(house, campaign, house.one)
-    assert db.read(campaigns.get_campaign, house.one, campaign.id).id == campaign.id
-    assert [c.id for c in db.read(campaigns.list_campaigns, house.one)] == [campaign.id]
-    assert db.read(campaigns.list_campaigns, house.other) == ()
-    for use in (
-        lambda: db.read(campaigns.get_campaign, house.other, campaign.id),
-        lambda: db.read(campaigns.get_campaign, house.staff, new_id()),
-        lambda: answer(house, campaign, house.other),
+def test_campaign_is_hidden_from_uninvited_members(actors):
+    campaign = create(actors)
+    invite(actors, campaign, actors.member)
+    assert db.read(campaigns.get_campaign, actors.member, campaign.id).id == campaign.id
+    assert [c.id for c in db.read(campaigns.list_campaigns, actors.member)] == [campaign.id]
+    assert db.read(campaigns.list_campaigns, actors.other_member) == ()
+    for attempt in (
+        lambda: db.read(campaigns.get_campaign, actors.other_member, campaign.id),
+        lambda: db.read(campaigns.get_campaign, actors.staff, new_id()),
+        lambda: answer(actors, campaign, actors.other_member),
         lambda: db.run(
             campaigns.answer_invitation,
-            house.other,
+            actors.other_member,
             campaign_id=campaign.id,
-            member_id=house.one.member_id,
+            member_id=actors.member.member_id,
             join=True,
         ),
         lambda: db.read(
-            lambda s, _a: campaigns.require_joined(s, campaign.id, house.other.member_id), house.other
+            lambda s, _a: campaigns.require_joined(s, campaign.id, actors.other_member.member_id),
+            actors.other_member,
         ),
     ):
         with pytest.raises(NotFound):
-            use()
+            attempt()
     with pytest.raises(Conflict):
-        db.read(lambda s, _a: campaigns.require_joined(s, campaign.id, house.one.member_id), house.one)
+        db.read(
+            lambda s, _a: campaigns.require_joined(s, campaign.id, actors.member.member_id), actors.member
+        )
 
 
 @pytest.mark.parametrize("roles", [{Role.viewer}, {Role.contributor}])
-def test_only_who_may_commit_the_company_answers(lite, roles):
+def test_viewer_and_contributor_cannot_answer_campaign_invitation(lite, roles):
     campaign = create(lite)
-    invite(lite, campaign, lite.one)
+    invite(lite, campaign, lite.member)
     with pytest.raises(Forbidden):
-        answer(lite, campaign, replace(lite.one, roles=frozenset(roles)))
+        answer(lite, campaign, replace(lite.member, roles=frozenset(roles)))
 
 
-def test_members_do_not_run_campaigns(lite):
+def test_members_cannot_create_edit_advance_or_invite_to_campaigns(lite):
     campaign = create(lite)
-    for use in (
-        lambda: db.run(campaigns.create_campaign, lite.one, **NEW),
-        lambda: db.run(campaigns.update_campaign, lite.one, campaign_id=campaign.id, **NEW),
-        lambda: db.run(campaigns.move_stage, lite.one, campaign_id=campaign.id, stage=Stage.letter),
-        lambda: db.run(campaigns.invite_members, lite.one, campaign_id=campaign.id, member_ids=[]),
+    for attempt in (
+        lambda: db.run(campaigns.create_campaign, lite.member, **CAMPAIGN_FIELDS),
+        lambda: db.run(campaigns.update_campaign, lite.member, campaign_id=campaign.id, **CAMPAIGN_FIELDS),
+        lambda: db.run(campaigns.move_stage, lite.member, campaign_id=campaign.id, stage=Stage.letter),
+        lambda: db.run(campaigns.invite_members, lite.member, campaign_id=campaign.id, member_ids=[]),
     ):
         with pytest.raises(Forbidden):
-            use()
+            attempt()
 
 
-def test_strangers_to_the_registry_cannot_be_asked(lite):
+def test_unknown_member_cannot_be_invited(lite):
     campaign = create(lite)
-    with pytest.raises((ValidationError, NotFound)):
+    with pytest.raises(NotFound):
         db.run(campaigns.invite_members, lite.staff, campaign_id=campaign.id, member_ids=[new_id()])

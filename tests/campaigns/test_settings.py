@@ -17,7 +17,7 @@ from portal.signoffs.rounds.preview import RoundTerms, preview_round
 from portal.works.lists.service import open_list_for_editing
 from tests.application.small_app import client_with_new_seat, small_app, submit
 from tests.campaigns.own_letter import start_own_letter
-from tests.campaigns.test_service import make_house
+from tests.campaigns.test_service import create_actors
 from tests.letters.world import open_test_installation
 from tests.signoffs.stage import DEADLINE, build_scenario
 
@@ -26,12 +26,16 @@ DETAILS = {"title": {"en": "Duty"}, "addressee": {"names": {"en": "Ministry"}}, 
 
 def set_collects_works(stage, value):
     return db.run(
-        service.update_campaign, stage.staff,
-        campaign_id=stage.campaign_id, order_rule="gojuon", collects_works=value, **DETAILS,
-    )  # fmt: skip
+        service.update_campaign,
+        stage.staff,
+        campaign_id=stage.campaign_id,
+        order_rule="gojuon",
+        collects_works=value,
+        **DETAILS,
+    )
 
 
-def test_lists_and_votes_lock_the_setting(database):
+def test_collects_works_setting_is_locked_by_started_list_or_open_vote(database):
     stage = build_scenario()
     member_id = stage.member_ids[0]
     start_list = (open_list_for_editing, stage.signatories[member_id], stage.campaign_id, member_id)
@@ -55,9 +59,9 @@ def test_lists_and_votes_lock_the_setting(database):
     assert not {"schedule", "recipients", "cc"} & {*stage.open().frame, *stage.round.frame["addressee"]}
 
 
-def test_the_form_and_the_api_keep_what_older_clients_omit(tmp_path, sqlite_database):
+def test_form_and_api_keep_campaign_fields_that_older_clients_omit(tmp_path, sqlite_database):
     with small_app(tmp_path, sqlite_database) as app:
-        act = make_house().staff
+        act = create_actors().staff
         staff = client_with_new_seat(app, act)
         fields = {"title_en": "Duty", "addressee_ja": "経済産業省", "order_rule": "gojuon"}
 
@@ -78,8 +82,8 @@ def test_the_form_and_the_api_keep_what_older_clients_omit(tmp_path, sqlite_data
         values = campaigns_api.CampaignEntry(**DETAILS).values()
         assert db.run(service.create_campaign, act, **values).collects_works
         db.run(service.update_campaign, act, campaign_id=campaign.id, **values)
-        shown = db.read(campaigns_api.get_campaign, act, campaign.id)
-        assert (shown.collects_works, shown.addressee.recipients, shown.addressee.cc) == (
+        stored = db.read(campaigns_api.get_campaign, act, campaign.id)
+        assert (stored.collects_works, stored.addressee.recipients, stored.addressee.cc) == (
             False,
             ["A", "B"],
             ["C"],
@@ -87,8 +91,8 @@ def test_the_form_and_the_api_keep_what_older_clients_omit(tmp_path, sqlite_data
         assert "cc" not in post(f"/campaigns/{campaign.id}/edit", cc="").addressee
 
 
-def test_recipients_must_be_printable(sqlite_database):
-    act = make_house().staff
+def test_unprintable_or_oversized_recipient_lists_are_rejected(sqlite_database):
+    act = create_actors().staff
     for key, lines, message in (
         ("cc", ["Minister \U00020000"], "U+20000"),
         ("cc", ["x"] * 21, "no more than 20 recipients"),
@@ -104,7 +108,7 @@ def test_recipients_must_be_printable(sqlite_database):
         assert message in str(problem.sentence)
 
 
-def test_a_member_among_the_recipients_is_reported_before_the_vote(sqlite_database, tmp_path):
+def test_member_among_recipients_is_reported_before_vote(sqlite_database, tmp_path):
     install_preflight(open_test_installation(tmp_path))
     stage = build_scenario()
     start_own_letter(stage, "de", {"names": {"en": "Ministry"}, "cc": ["Company 1, Inc."]})

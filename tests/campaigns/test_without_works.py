@@ -50,12 +50,14 @@ def read_text(name: str, data: bytes) -> str:
 @pytest.mark.integration
 @pytest.mark.usefixtures("verify_in_process")
 @pytest.mark.parametrize(("language", "interface"), [("de", "en"), ("ja", "ja")])
-def test_nothing_mentions_works(tmp_path, sqlite_database, monkeypatch, language, interface):
+def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_emails(
+    tmp_path, sqlite_database, monkeypatch, language, interface
+):
     with small_app(tmp_path, sqlite_database) as app:
-        house, now = app.extensions["rensho-house"], datetime.now(UTC)
-        stage, worker = build_scenario(2, officers=1, at=now), make_worker(house)
+        installation, now = app.extensions["rensho-house"], datetime.now(UTC)
+        stage, worker = build_scenario(2, officers=1, at=now), make_worker(installation)
         worker.drain(now)
-        earlier_mail = set(house.settings.outbox_dir.glob("*.eml"))
+        earlier_mail = set(installation.settings.outbox_dir.glob("*.eml"))
         start_own_letter(stage, language)
         home, texts = f"/campaigns/{stage.campaign_id}", {}
         signatory = stage.signatories[stage.member_ids[0]]
@@ -100,7 +102,7 @@ def test_nothing_mentions_works(tmp_path, sqlite_database, monkeypatch, language
         stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
         read(staff, f"{vote}/countersign", f"{vote}/draft/public")
         stage.countersign()
-        issue = scenario.issue_letter(stage.staff, stage.letter_id, house, worker)
+        issue = scenario.issue_letter(stage.staff, stage.letter_id, installation, worker)
         db.run(letters.publish_issue, stage.staff, issue_id=issue.id)
         read(staff, f"/issues/{issue.id}", f"{home}/next", crawls=True)
         read(member, f"/issues/{issue.id}", f"{vote}/sign", crawls=True)
@@ -112,24 +114,24 @@ def test_nothing_mentions_works(tmp_path, sqlite_database, monkeypatch, language
             task = submit(client, path, on=on).location
             worker.drain(datetime.now(UTC))
             read(client, f"{task}/file")
-        for path in set(house.settings.outbox_dir.glob("*.eml")) - earlier_mail:
+        for path in set(installation.settings.outbox_dir.glob("*.eml")) - earlier_mail:
             texts[path.name] = (
                 email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
                 .get_body(("plain",))
                 .get_content()
             )
 
-        assert {name: found[0] for name, text in texts.items() if (found := FORBIDDEN.search(text))} == {}
+        assert {name: match[0] for name, text in texts.items() if (match := FORBIDDEN.search(text))} == {}
         for path in (opening, f"{vote}/sign", f"{vote}/countersign", f"/issues/{issue.id}"):
             assert all(line in texts[path] for line in ADDRESSEE["recipients"] + ADDRESSEE["cc"]), path
         certificate = texts[f"/issues/{issue.id}/certificate.pdf"].partition("\f")[0]
         assert label("internal", language) in certificate, "the first page is marked as internal too"
         pdf = tmp_path / "letter.pdf"
-        pdf.write_bytes(house.files.get(issue.editions[0].file_digest))
+        pdf.write_bytes(installation.files.get(issue.editions[0].file_digest))
         proof = db.read(lambda session, _act: verification.get_log_proof(session, issue.id), stage.staff)
-        assert verification.check_file(pdf, house=house).genuine
+        assert verification.check_file(pdf, house=installation).genuine
         assert verification.check_file_offline(
-            pdf, certificate=house.sealer.pem(), vkey=house.log_key.vkey, proof=proof
+            pdf, certificate=installation.sealer.pem(), vkey=installation.log_key.vkey, proof=proof
         ).genuine
         assert staff.get(f"/issues/{issue.id}/public/schedule.csv").status_code == 404
         assert member.get(f"{home}/works").status_code == staff.get(f"{home}/works/claims").status_code == 409

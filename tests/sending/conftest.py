@@ -52,9 +52,15 @@ class Office:
 
 def build_office(session, act):
     members.set_association(
-        session, act, names={"en": "Harbour Association"}, code="HA", address={}, contact="office@ha.example",
-        language="en", settings={"assurance": "standard"},
-    )  # fmt: skip
+        session,
+        act,
+        names={"en": "Harbour Association"},
+        code="HA",
+        address={},
+        contact="office@ha.example",
+        language="en",
+        settings={"assurance": "standard"},
+    )
     person = identity.create_person(session, act, email="sam@ha.example", name="Sam Lee", language="en")
     members.add_seat(session, act, person_id=person.id, member_id=None, roles=ROLES, title={"en": "Chair"})
     rows = (

@@ -85,7 +85,7 @@ def vote(site):  # noqa: F811
     ("old", "new", "page", "offers_correction"),
     [("feees", "fees", "edited", True), ("keep", "abolish", "review", True), ("14", "21", "review", False)],
 )
-def test_saved_change_leads_to_the_page_for_its_kind(vote, old, new, page, offers_correction):
+def test_saved_edit_redirects_to_correction_or_review_page_by_kind(vote, old, new, page, offers_correction):
     response = vote.edit(old, new)
     assert response.request.path == f"{vote.draft}/{page}"
     assert f'{old}</del> → <ins lang="en">{new}' in response.text
@@ -93,7 +93,7 @@ def test_saved_change_leads_to_the_page_for_its_kind(vote, old, new, page, offer
     assert f"{vote.draft}/review" in response.text
 
 
-def test_sole_staff_user_applies_a_correction_once_and_signatures_stay_displayed(vote):
+def test_sole_staff_user_applies_correction_alone_and_signatures_are_kept(vote):
     vote.sign(0)
     assert "1 signature will be kept" in vote.edit("feees", "fees").text
     vote.submit()
@@ -122,9 +122,13 @@ def test_correction_is_rejected_unless_confirmed_as_displayed(vote):
     shown = db.read(drafting.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
     with pytest.raises(StepUpRequiredError):
         db.run(
-            corrections.submit_working_copy, replace(vote.staff, proof=None), round_id=vote.id, shown=shown,
-            reason="A typo.", confirmation=corrections.Confirmation((), timedelta(hours=1)),
-        )  # fmt: skip
+            corrections.submit_working_copy,
+            replace(vote.staff, proof=None),
+            round_id=vote.id,
+            shown=shown,
+            reason="A typo.",
+            confirmation=corrections.Confirmation((), timedelta(hours=1)),
+        )
     vote.edit("14", "21")
     assert "Ask everyone to sign again" in vote.submit(422, shown=shown).text
     assert vote.office.column("SELECT id FROM correction") == []
@@ -138,7 +142,7 @@ def test_deadline_is_extended_to_cover_the_objection_period(site):  # noqa: F811
     assert vote.round.deadline == vote.round.amendments[0].object_until
 
 
-def test_colleague_must_confirm_even_if_a_confirmation_is_passed(vote):
+def test_correction_needs_colleague_even_if_proposer_passes_confirmation(vote):
     vote.add_user(None, Role.case_manager)
     vote.office.edit("feees", "fees")
     shown = db.read(drafting.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
@@ -148,7 +152,7 @@ def test_colleague_must_confirm_even_if_a_confirmation_is_passed(vote):
     assert vote.round.amendments == ()
 
 
-def test_unconfirmed_correction_holds_the_vote_open_and_is_raised_once_it_has_closed(vote):
+def test_unconfirmed_correction_delays_auto_close_and_is_flagged_after_closing(vote):
     vote.add_user(None, Role.case_manager)
     assert "Propose correction" in vote.edit("feees", "fees").text
     vote.submit()
@@ -175,6 +179,6 @@ def test_unsent_edit_is_shown_on_status_and_can_be_discarded(vote):
     assert "14 days" in vote.get(f"{vote.draft}/edit")
 
 
-def test_counsel_is_told_who_can_send_a_material_change(vote):
+def test_counsel_is_advised_who_can_send_material_change(vote):
     response = vote.edit("14", "21", vote.add_user(None, Role.counsel))
     assert "Ask a campaign manager to send the letter again" in response.text

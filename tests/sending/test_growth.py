@@ -20,7 +20,7 @@ from tests.sending.conftest import LETTER
 from tests.support.sessions import client_for
 
 
-def test_each_company_costs_a_few_statements_and_rows(office):
+def test_sending_uses_bounded_statements_and_rows_per_company(office):
     def count(size):
         signers = [Signer(f"Studio {size}-{n}", "Pat Lee", f"pat@s{size}-{n}.example") for n in range(size)]
         office.letter = db.run(
@@ -38,7 +38,7 @@ def test_each_company_costs_a_few_statements_and_rows(office):
     assert large.rows - small.rows <= 12 * 20
 
 
-def test_progress_counts_each_request_once(office_on_each_database):
+def test_sending_progress_counts_each_request_once(office_on_each_database):
     office = office_on_each_database
     view = office.send()
 
@@ -51,14 +51,14 @@ def test_progress_counts_each_request_once(office_on_each_database):
     assert get_progress() == SendingProgress(total=2, sent=2, queued=0)
 
 
-def test_bulk_requests_need_staff_an_open_round_and_members_on_its_roll(office):
+def test_bulk_requests_need_staff_open_round_and_members_on_roll(office):
     view = office.send()
 
     def request(act, company="Acme, Inc."):
         invitees = [Invitee(office.members[company], "Pat Lee", "pat@acme.example", "en", "")]
         db.run(requests.request_signatures, act, round_id=view.id, invitees=invitees)
 
-    with pytest.raises((Forbidden, NotFound)):
+    with pytest.raises(Forbidden):
         request(
             replace(office.staff, roles=frozenset({Role.signatory}), member_id=office.members["Acme, Inc."])
         )
@@ -68,7 +68,7 @@ def test_bulk_requests_need_staff_an_open_round_and_members_on_its_roll(office):
         request(office.staff, "Delta Ltd")
 
 
-def test_the_status_page_shows_progress_until_every_email_has_gone_out(app, office):
+def test_status_page_shows_sending_progress_until_all_emails_are_sent(app, office):
     path, staff = f"/rounds/{office.send().id}", client_for(app, office.staff.person_id)
     assert "<span>Request emails sent</span> <strong>0 / 2</strong>" in staff.get(path).text
     deliver_due(office.staff.at)

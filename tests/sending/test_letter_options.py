@@ -43,7 +43,7 @@ NUMBER = '<span class="text-number">1.</span>'
         ({"contact": {"name": "Ann", "email": "ann@"}}, "contact_email"),
     ],
 )
-def test_invalid_options_are_rejected(value, where):
+def test_invalid_letter_options_are_rejected(value, where):
     with pytest.raises(ValidationError) as caught:
         campaigns.parse_letter_options(value)
     assert [problem.where for problem in caught.value.problems] == [where]
@@ -58,7 +58,7 @@ def test_invalid_options_are_rejected(value, where):
         ({"jurisdictions": ["jp", "us"]}, "uk"),
     ],
 )
-def test_spelling_follows_the_governing_law_and_the_paper(brief, spelling):
+def test_spelling_follows_governing_law_and_paper_size(brief, spelling):
     keys = build_option_keys(campaigns.LetterOptions(), brief)
     assert bool(keys) == ("jurisdiction" in brief), "defaults are not frozen"
     assert describe_presentation({**keys, "paper": brief.get("paper")}, "Asia/Tokyo") == {
@@ -67,7 +67,7 @@ def test_spelling_follows_the_governing_law_and_the_paper(brief, spelling):
     }
 
 
-def test_options_are_saved_from_the_review_page_without_losing_the_rest(site, office):  # noqa: F811
+def test_saving_letter_options_on_review_page_keeps_other_input(site, office):  # noqa: F811
     page = open_review(site)
     assert NUMBER not in page
     assert "not a valid email address" in press(
@@ -80,7 +80,7 @@ def test_options_are_saved_from_the_review_page_without_losing_the_rest(site, of
 
 
 @pytest.mark.integration
-def test_sending_freezes_the_options(site, office):  # noqa: F811
+def test_sending_freezes_letter_options(site, office):  # noqa: F811
     staff, campaign_id = office.staff, office.letter.campaign_id
     round_id = press(site, open_review(site), 303, send="1", **OPTIONS).rpartition("/")[2]
     site.post(staff, f"/campaigns/{campaign_id}/edit", title_en="T", addressee_en="A", order_rule="gojuon")
@@ -104,7 +104,7 @@ def test_sending_freezes_the_options(site, office):  # noqa: F811
     assert b"NumberedParagraph" in zipfile.ZipFile(io.BytesIO(word)).read("word/document.xml")
 
 
-def test_a_contact_is_exported_and_erased_by_its_address(office):
+def test_reply_contact_is_exported_and_erased_by_email_address(office):
     staff, campaign_id = office.staff, office.letter.campaign_id
     options = campaigns.LetterOptions(numbered=True, contact={"name": "Ann", "email": "Ann@ha.example"})
     db.run(campaigns.set_letter_options, staff, campaign_id=campaign_id, options=options)
@@ -114,7 +114,7 @@ def test_a_contact_is_exported_and_erased_by_its_address(office):
     assert db.read(campaigns.get_campaign, staff, campaign_id).letter_options.as_json() == {"numbered": True}
 
 
-def test_a_rehearsal_reads_options_from_a_file(tmp_path):
+def test_rehearsal_reads_letter_options_from_file(tmp_path):
     path = tmp_path / "options.toml"
     path.write_text('numbered = true\n[contact]\nname_ja = "事務局"\n', "utf-8")
     assert _read_options(path) == campaigns.LetterOptions(

@@ -83,7 +83,7 @@ def holders(app, office):
     return {**people, OMAR: Holder(app, office, latest_token())}
 
 
-def discuss(office, author):
+def add_comment_and_proposal(office, author):
     """Comment on the first paragraph and propose a change to it."""
     revision = db.read(lambda session, _act: drafting.load_latest_revision(session, office.letter.id), author)
     section = revision.document.sections["en"][0]
@@ -94,8 +94,8 @@ def discuss(office, author):
     return comment, db.run(proposals.create_proposals, author, **common, changes=[change], reason="")[0]
 
 
-def test_only_the_author_gets_the_reply_and_the_decision_with_a_working_link(office, holders):
-    comment, proposal = discuss(office, holders[JANE].act)
+def test_comment_reply_and_proposal_decision_are_emailed_only_to_author_with_link(office, holders):
+    comment, proposal = add_comment_and_proposal(office, holders[JANE].act)
     reply = {"text": "Berth fees.", "audience": Audience.participants}
     db.run(comments.reply_to_comment, office.staff, comment_id=comment.id, **reply)
     db.run(proposals.decline_proposal, office.staff, proposal_id=proposal.id, reason="Too formal.")
@@ -105,7 +105,7 @@ def test_only_the_author_gets_the_reply_and_the_decision_with_a_working_link(off
         assert expected in text
 
 
-def test_returned_list_reaches_the_signer_and_the_colleague(office, holders):
+def test_returned_works_list_is_emailed_to_signer_and_delegate(office, holders):
     submission = holders[OMAR].submit_list("Alpha Voyage")
     db.run(
         works.return_submission,
@@ -118,14 +118,14 @@ def test_returned_list_reaches_the_signer_and_the_colleague(office, holders):
     assert names == {JANE: "Jane Smith", OMAR: "Omar Diaz"}
 
 
-def test_claims_reach_the_signers_who_can_answer_them(office, holders):
+def test_ownership_claims_are_emailed_to_signers_of_both_companies(office, holders):
     holders[YUI].submit_list("Alpha Voyage")
     works.notify_new_claims(office.staff, {"submission_id": holders[OMAR].submit_list("Alpha Voyage").id})
     assert read_emails("works/claimed").keys() == {JANE, YUI}
 
 
 @pytest.mark.parametrize(("assurance", "expected"), [("standard", {JANE, YUI}), ("strict", set())])
-def test_new_revision_is_announced_to_signers_unless_links_no_longer_suffice(
+def test_new_revision_is_announced_to_link_signers_only_at_standard_assurance(
     office, holders, assurance, expected
 ):
     configure(assurance=assurance)
@@ -138,7 +138,7 @@ def test_new_revision_is_announced_to_signers_unless_links_no_longer_suffice(
     assert read_emails("drafting/published").keys() == expected
 
 
-def test_circulating_again_sends_no_second_email_about_the_revision(office):
+def test_circulating_again_sends_no_separate_revision_email(office):
     for word in ("keep", "hold"):
         office.edit(word, "hold" if word == "keep" else "lower")
         signers = parse_signers(LINES)[0]
@@ -174,8 +174,8 @@ def list_dead_ends(app, client, start):
 
 
 @pytest.mark.parametrize("reader", [JANE, OMAR])
-def test_works_and_discussion_pages_offer_nothing_outside_the_session(app, office, holders, reader):
-    discuss(office, holders[JANE].act)
+def test_works_and_discussion_pages_link_only_to_pages_open_to_code_session(app, office, holders, reader):
+    add_comment_and_proposal(office, holders[JANE].act)
     client, home = holders[reader].client, holders[reader].home
     holders[YUI].submit_list("Alpha Voyage")
     submission = holders[OMAR].submit_list("Alpha Voyage")
@@ -197,7 +197,7 @@ def test_works_and_discussion_pages_offer_nothing_outside_the_session(app, offic
     assert {"works.preview", "works.submit", "works.edit_row"} <= seen
 
 
-def test_signer_answers_own_claim_but_cannot_read_another_list(holders):
+def test_signer_answers_own_claim_but_cannot_read_another_companys_list(holders):
     jane, yui = holders[JANE], holders[YUI]
     jane.submit_list("Alpha Voyage")
     other = yui.submit_list("Alpha Voyage", "Secret Garden")

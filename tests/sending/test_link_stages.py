@@ -136,7 +136,7 @@ def go_to_stage(app, office, stage):
 # --- Comments ---
 
 
-def test_circulating_emails_a_link_with_the_date_and_message_and_creates_no_account(letter):
+def test_circulating_emails_link_with_deadline_and_message_without_invitation(letter):
     circulate(letter)
     (email,) = read_mail(JANE)
     assert re.match(r"Please comment by \d+ \w+ \d{4}: Harbour fees\n", email)
@@ -147,13 +147,13 @@ def test_circulating_emails_a_link_with_the_date_and_message_and_creates_no_acco
     ] == [JANE, YAMADA]
 
 
-def test_circulating_again_emails_only_those_who_have_not_had_that_request(letter):
+def test_circulating_again_emails_only_new_signers(letter):
     circulate(letter)
     circulate(letter, f"{LINES}\nDelta Ltd, Dan Roe, dan@delta.example")
     assert [len(read_mail(address)) for address in (JANE, "dan@delta.example")] == [1, 1]
 
 
-def test_first_comment_is_stored_only_after_the_code(app, letter):
+def test_first_comment_is_stored_only_after_emailed_code_is_entered(app, letter):
     circulate(letter)
     jane = Visitor(app)
     part = jane.page.xpath("//option[starts-with(., 'Please keep')]/@value")[0]
@@ -172,7 +172,7 @@ def test_comment_typed_before_the_vote_opened_is_still_stored(app, letter):
     assert letter.column("SELECT text FROM letter_comment") == ["Say which fees."]
 
 
-def test_comment_on_a_discarded_draft_is_refused_and_shown_again(app, letter):
+def test_comment_on_discarded_draft_is_rejected_and_redisplayed(app, letter):
     circulate(letter)
     jane = Visitor(app)
     db.run(signoffs.abandon_letter, letter.staff, letter_id=letter.letter.id)
@@ -191,7 +191,7 @@ def test_draft_link_without_a_code_reveals_neither_list_nor_comments(app, letter
     assert Visitor(app).text == before
 
 
-def test_colleague_gets_an_own_page_that_shows_no_answer(app, letter):
+def test_works_delegate_page_hides_company_answer_and_signing(app, letter):
     jane = go_to_stage(app, letter, "vote")
     jane.open(jane.link).follow("Upload your works list").follow("Ask a colleague to upload the list")
     jane.press("Send request", name="Ren Oda", email="ren@acme.example")
@@ -200,7 +200,7 @@ def test_colleague_gets_an_own_page_that_shows_no_answer(app, letter):
     assert not re.search("Sign again|Approve|no signer", ren.text)
 
 
-def test_draft_circulated_after_a_cancelled_vote_is_what_the_link_opens(app, letter):
+def test_link_opens_draft_circulated_after_cancelled_vote(app, letter):
     view = letter.send()
     jane = Visitor(app)
     db.run(signoffs.cancel_round, letter.staff, round_id=view.id, reason="Too early")
@@ -230,7 +230,7 @@ def test_revision_sends_each_company_one_email_with_the_reason(letter):
     assert "The board asked for more." in email
 
 
-def test_first_vote_shows_what_has_changed_since_the_draft_and_why(app, letter):
+def test_first_vote_shows_reason_for_changes_since_circulated_draft(app, letter):
     circulate(letter)
     revise(letter)
     email = read_mail(JANE)[-1]
@@ -239,7 +239,7 @@ def test_first_vote_shows_what_has_changed_since_the_draft_and_why(app, letter):
     assert "asked to comment on revision 1. Changes and reasonsThe board asked for more." in Visitor(app).text
 
 
-def test_answer_sent_after_the_letter_went_back_out_for_comments_is_shown_again(app, letter):
+def test_answer_submitted_after_recirculation_is_redisplayed(app, letter):
     letter.send()
     jane = Visitor(app)
     letter.edit("keep the fees", "cut the fees")
@@ -285,13 +285,13 @@ def test_replaced_signer_loses_links_and_session_at_every_stage(app, letter, sta
     assert Visitor(app, address).start_session().status == 200
 
 
-def test_signer_replaced_on_review_loses_the_link(app, letter):
+def test_signer_replaced_on_review_page_loses_link(app, letter):
     jane = go_to_stage(app, letter, "comments")
     letter.send(LINES.replace("Jane Smith", "Noah Kim"))
     assert jane.open(jane.link).status == 404
 
 
-def test_receipt_names_the_person_who_was_asked_at_a_shared_address(app, letter):
+def test_receipt_names_current_signer_when_email_address_is_shared(app, letter):
     letter.send()
     Visitor(app).start_session()
     manage(letter, requests.request_signature, name="Noah Kim", email=JANE)
@@ -300,14 +300,14 @@ def test_receipt_names_the_person_who_was_asked_at_a_shared_address(app, letter)
     assert "Jane Smith" not in receipt
 
 
-def test_resent_link_hides_the_declared_title_and_the_old_one_offers_a_new_link(app, letter):
+def test_resent_link_hides_declared_title_and_old_link_offers_replacement(app, letter):
     jane = go_to_stage(app, letter, "vote")
     manage(letter, requests.resend_request)
     assert not Visitor(app).page.xpath("//input[@value='Counsel']")
     assert "We have sent a new link" in jane.open(jane.link).press("Email me a new link").text
 
 
-def test_link_resent_long_after_the_vote_opens(app, letter):
+def test_link_resent_60_days_after_vote_still_works(app, letter):
     go_to_stage(app, letter, "carried")
     letter.staff = replace(letter.staff, at=letter.staff.at + timedelta(days=60))
     with time_machine.travel(letter.staff.at):
@@ -316,7 +316,7 @@ def test_link_resent_long_after_the_vote_opens(app, letter):
         assert "Receipt" in Visitor(app).start_session().text
 
 
-def test_expired_link_emails_a_new_one_and_stays_expired(app, letter):
+def test_expired_link_can_request_replacement_but_stays_expired(app, letter):
     circulate(letter)
     with time_machine.travel(letter.staff.at + timedelta(days=40)):
         jane = Visitor(app)
@@ -353,20 +353,20 @@ def test_comment_session_reaches_no_other_company_or_campaign(app, office, reque
     assert jane.open(link).path == link
 
 
-def test_session_and_first_link_stop_at_a_strict_revision(app, letter):
+def test_code_session_cannot_access_works_or_sign_after_strict_revision(app, letter):
     jane = go_to_stage(app, letter, "vote")
     revise(letter, strict=True)
     assert jane.open(f"/campaigns/{letter.letter.campaign_id}/works").path == "/sign-in"
     assert "Approve and sign" not in jane.open(jane.link).text
 
 
-def test_finished_vote_keeps_its_receipt_but_not_the_works_of_a_campaign_raised_to_strict(app, letter):
+def test_raising_campaign_to_strict_blocks_works_but_not_receipt_for_code_session(app, letter):
     jane = go_to_stage(app, letter, "carried")
     receipt, works = jane.path, f"/campaigns/{letter.letter.campaign_id}/works"
     assert jane.open(works).path == works
     campaign = db.read(campaigns.get_campaign, letter.staff, letter.letter.campaign_id)
-    kept = {name: getattr(campaign, name) for name in ("title", "addressee", "summary", "order_rule")}
-    db.run(campaigns.update_campaign, letter.staff, campaign_id=campaign.id, **kept, strict=True)
+    fields = {name: getattr(campaign, name) for name in ("title", "addressee", "summary", "order_rule")}
+    db.run(campaigns.update_campaign, letter.staff, campaign_id=campaign.id, **fields, strict=True)
     assert jane.open(receipt).path == receipt
     assert jane.open(works).path == "/sign-in"
 

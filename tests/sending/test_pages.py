@@ -37,7 +37,7 @@ def open_review(site):
     return site.get(staff, site.post(staff, f"/drafts/{site.stage.letter.id}/signers", lines=LINES).location)
 
 
-def test_three_pages_send_a_letter(site, office):
+def test_letter_is_sent_through_letter_signers_and_review_pages(site, office):
     staff = office.staff
     signers = site.post(staff, "/letters/new", addressee="Port Authority", text=LETTER).location
     review = site.post(staff, signers, lines=LINES).location
@@ -53,7 +53,7 @@ def test_three_pages_send_a_letter(site, office):
     assert site.post(staff, f"{status}/signers", **fields, email="zoe@zenith.example").location == status
 
 
-def test_a_letter_starts_from_the_template_or_a_copy_but_not_from_nothing(site, office):
+def test_new_letter_needs_addressee_and_text_template_or_copy(site, office):
     site.post(office.staff, "/letters/new", 422, addressee="Ministry")
     assert "keep the fees" in site.post(office.staff, "/letters/new", 422, text=LETTER).text
     assert len(office.column("SELECT id FROM campaign")) == 1
@@ -69,7 +69,7 @@ def test_a_letter_starts_from_the_template_or_a_copy_but_not_from_nothing(site, 
     ("paragraphs", "words", "error"),
     [(1, 1_200, "The paragraph that starts “Fees fees"), (130, 200, "must be 120,000 characters or fewer")],
 )
-def test_overlong_letter_is_rejected_at_the_first_step_and_kept(site, office, paragraphs, words, error):
+def test_overlong_letter_is_rejected_at_first_step_and_redisplayed(site, office, paragraphs, words, error):
     text = "Harbour fees\n\n" + f"Fees{' fees' * words}.\n\n" * paragraphs + "The last words."
     page = site.post(office.staff, "/letters/new", 422, addressee="Ministry", text=text).text
     assert error in page
@@ -87,7 +87,7 @@ def test_too_many_signers_are_rejected_without_advice_to_split_the_list(site, of
     assert "Split it" not in page
 
 
-def test_signers_are_uploaded_or_picked_and_nothing_is_lost(site, office):
+def test_uploaded_and_picked_signers_survive_validation_errors(site, office):
     path, acme = f"/drafts/{office.letter.id}/signers", office.members["Acme, Inc."]
     assert "at least one signer" in site.post(office.staff, path, 422).text
     table = "会社名,氏名,メール\n青空,山田,yamada@aozora.example\n夕日,佐藤,sato".encode("cp932")
@@ -101,7 +101,7 @@ def test_signers_are_uploaded_or_picked_and_nothing_is_lost(site, office):
     assert all(text in page for text in ("Bell, Book", 'value="Jane Smith"', 'value="legal@acme.example"'))
 
 
-def test_the_signers_form_may_have_fields_for_the_most_signers(site, office):
+def test_signers_form_accepts_fields_for_maximum_number_of_signers(site, office):
     ids = [f"{number:032x}" for number in range(MAX_SIGNERS)]
     fields = {"picked": ids, **{f"{field}_{id_}": "x" for field in ("name", "email") for id_ in ids}}
     path = f"/drafts/{office.letter.id}/signers"
@@ -116,7 +116,7 @@ def read_preview_fields(page):
     return {name: html.unescape(value) for name, value in [*hidden, ("lines", lines), ("checked", "1")]}
 
 
-def test_hidden_signers_are_previewed_and_can_be_skipped(site, office):
+def test_signers_in_hidden_spreadsheet_rows_are_previewed_and_can_be_skipped(site, office):
     path, out = f"/drafts/{office.letter.id}/signers", io.BytesIO()
     with xlsxwriter.Workbook(out, {"in_memory": True}) as book:
         sheet = book.add_worksheet()
@@ -139,7 +139,7 @@ def test_hidden_signers_are_previewed_and_can_be_skipped(site, office):
         assert ("sato@" in saved, "al@old" in saved, "bo@bell" in saved) == (True, False, bool(lines + added))
 
 
-def test_edited_signers_replace_the_file_and_chosen_columns_are_saved(site, office):
+def test_edited_signer_lines_override_uploaded_file_after_column_mapping(site, office):
     path, table = f"/drafts/{office.letter.id}/signers", b"Company,Who,Email\nYuhi,Sato,sato@yuhi.example"
     fields = read_preview_fields(site.post(office.staff, path, 422, file=(io.BytesIO(table), "a.csv")).text)
     del fields["checked"]
@@ -151,7 +151,7 @@ def test_edited_signers_replace_the_file_and_chosen_columns_are_saved(site, offi
     assert "Yuhi, Ito, sato@yuhi.example" in site.get(office.staff, path)
 
 
-def test_a_paste_beside_a_file_keeps_its_notices(site, office):
+def test_notices_for_pasted_signers_must_be_acknowledged_alongside_upload(site, office):
     path, table = f"/drafts/{office.letter.id}/signers", b"Company,Name,Email\nYuhi,Sato,sato@yuhi.example"
     lines = "Company,Name,Email,Email\nAsahi,Ito,ito@asahi.example,ito@old.example"
     page = site.post(office.staff, path, 200, lines=lines, file=(io.BytesIO(table), "a.csv")).text
@@ -162,7 +162,7 @@ def test_a_paste_beside_a_file_keeps_its_notices(site, office):
     site.post(office.staff, path, **fields)
 
 
-def test_a_changed_letter_is_shown_again_before_it_is_sent(site, office):
+def test_letter_edited_after_review_must_be_reviewed_again(site, office):
     page = open_review(site)
     office.edit("keep", "raise")
     again = press(site, page, 409, send="1", message="Thank you.")
@@ -176,7 +176,7 @@ def test_a_changed_letter_is_shown_again_before_it_is_sent(site, office):
     )
 
 
-def test_the_rule_builder_is_under_advanced(site, office):
+def test_review_page_rule_builder_validates_and_saves_custom_rule(site, office):
     page = press(site, open_review(site), 200, customize="1", threshold="simple majority")
     page = press(site, page, 200, do="add rule", **{"rule.new": "count"})
     assert "cannot be met" in press(site, page, 409, send="1", **{"rule.2.at_least": "9"})
@@ -186,7 +186,7 @@ def test_the_rule_builder_is_under_advanced(site, office):
     assert all(word in rule for word in ("more_than", '"count"'))
 
 
-def test_the_api_sends_once_and_adds_a_company(app, office):
+def test_api_sends_letter_idempotently_and_adds_company(app, office):
     def post(scope, path, body, key=None):
         headers = {"Authorization": f"Bearer {secrets[scope]}", **({"Idempotency-Key": key} if key else {})}
         return app.test_client().post(f"/api/v1{path}", json=body, headers=headers)
@@ -216,7 +216,7 @@ def test_the_api_sends_once_and_adds_a_company(app, office):
     assert post(send, path, {**signer, "company": "Zenith"}).json["names"] == {"en": "Zenith"}
 
 
-def test_a_changed_mapping_is_previewed_before_the_signers_are_saved(site, office):
+def test_changed_column_mapping_is_previewed_before_signers_are_saved(site, office):
     path = f"/drafts/{office.letter.id}/signers"
     table = "Company,Who,Email\nYuhi,佐藤 様,sato@yuhi.example".encode()
     page = site.post(office.staff, path, 422, file=(io.BytesIO(table), "a.csv")).text
@@ -227,15 +227,15 @@ def test_a_changed_mapping_is_previewed_before_the_signers_are_saved(site, offic
     assert "Yuhi, 佐藤, sato@yuhi.example" in site.get(office.staff, path)
 
 
-def test_text_typed_into_an_older_review_page_is_shown_after_the_letter_was_sent(site, office):
+def test_stale_review_page_redisplays_message_after_letter_was_sent(site, office):
     page = open_review(site)
     press(site, page, 303, send="1")
-    refusal = press(site, page, 409, send="1", message="Please reply this week.")
-    assert "already been sent" in refusal
-    assert "Please reply this week." in refusal
+    error_page = press(site, page, 409, send="1", message="Please reply this week.")
+    assert "already been sent" in error_page
+    assert "Please reply this week." in error_page
 
 
-def test_circulating_the_same_draft_again_says_that_nobody_was_emailed(site, office):
+def test_recirculating_unchanged_draft_reports_that_no_emails_were_sent(site, office):
     review = f"/drafts/{office.letter.id}/review"
     assert "Draft circulated" in site.get(office.staff, press(site, open_review(site), 303, circulate="1"))
     again = press(site, site.get(office.staff, review), 303, circulate="1")
@@ -243,7 +243,7 @@ def test_circulating_the_same_draft_again_says_that_nobody_was_emailed(site, off
 
 
 @pytest.mark.parametrize(("origin", "status"), [("http://localhost", 409), ("http://elsewhere.example", 400)])
-def test_form_older_than_the_session_can_be_resubmitted_only_from_the_portal(site, office, origin, status):
+def test_form_with_stale_csrf_token_can_be_resubmitted_only_from_same_origin(site, office, origin, status):
     client, path = site.client(office.staff), f"/drafts/{office.letter.id}/review"
     fields = {**sent(open_review(site)), "csrf_token": "stale", "send": "1"}
     response = client.post(path, data=fields, headers={"Origin": origin})

@@ -19,7 +19,7 @@ from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.roll import digest_roll
 from tests.sending.conftest import LINES
 
-LATE = Signer("Zenith Oy", "Zoe Berg", "zoe@zenith.example")
+LATE_SIGNER = Signer("Zenith Oy", "Zoe Berg", "zoe@zenith.example")
 
 
 def get_roll(office, view):
@@ -30,7 +30,7 @@ def list_mail(office):
     return sorted(office.column("SELECT template FROM message WHERE recipient <> 'sam@ha.example'"))
 
 
-def test_a_secretariat_of_one_sends_without_step_up(office):
+def test_sole_staff_user_sends_letter_without_step_up(office):
     view = office.send(act=replace(office.staff, proof=None), seen=office.review().digest)
     roll = get_roll(office, view)
     assert [line.names for line in roll] == [{"en": "Acme, Inc."}, {"ja": "株式会社青空"}]
@@ -38,34 +38,34 @@ def test_a_secretariat_of_one_sends_without_step_up(office):
     assert list_mail(office) == ["signoffs/request"] * 2
 
 
-def test_sending_twice_at_once_sends_once(office_on_each_database):
+def test_concurrent_sends_open_one_round(office_on_each_database):
     office = office_on_each_database
-    seen = office.review().digest
+    reviewed_digest = office.review().digest
     with ThreadPoolExecutor(2) as pool:
-        first, second = pool.map(lambda _: office.send(seen=seen), range(2))
+        first, second = pool.map(lambda _: office.send(seen=reviewed_digest), range(2))
     assert first.id == second.id
     assert (len(list_mail(office)), len(office.column("SELECT id FROM member"))) == (2, 4)
     with pytest.raises(Conflict, match="already been sent"):
         office.send("Zenith Oy, Zoe Berg, zoe@zenith.example")
 
 
-def test_only_what_was_reviewed_is_sent(office):
-    seen = office.review().digest
+def test_sending_is_rejected_if_signers_or_text_changed_since_review(office):
+    reviewed_digest = office.review().digest
     with pytest.raises(StaleDataError):
-        office.send(LINES.replace("jane@", "joe@"), seen=seen)
+        office.send(LINES.replace("jane@", "joe@"), seen=reviewed_digest)
     office.edit("keep", "raise")
     with pytest.raises(StaleDataError):
-        office.send(seen=seen)
+        office.send(seen=reviewed_digest)
 
 
-def test_a_failed_check_leaves_nothing_behind(office):
+def test_failed_send_creates_no_revision_member_or_email(office):
     with pytest.raises(Conflict, match="cannot be met"):
         office.send(rule="5")
     assert (office.column("SELECT id FROM revision"), list_mail(office)) == ([], [])
     assert len(office.column("SELECT id FROM member")) == 3
 
 
-def test_companies_are_matched_by_name_or_contact_address(office):
+def test_companies_are_matched_by_name_or_contact_email(office):
     lines = "㈱ﾃﾞﾙﾀ, A, a@x.example\nDelta, B, recht@delta.example\nAcme Holdings, C, LEGAL@acme.example"
     matches = office.review(lines).matches
     assert [match.names["en"] for match in matches] == ["Delta Ltd", "Delta GmbH", "Acme, Inc."]
@@ -74,19 +74,19 @@ def test_companies_are_matched_by_name_or_contact_address(office):
     assert [match.member is None for match in group] == [True, False]
 
 
-def test_every_invalid_line_is_reported(office):
+def test_every_invalid_signer_line_is_reported(office):
     lines = "Delta, A, a@x.example\nNova, B, b@x.example\nNOVA Ltd, C, c@x.example\nOrbit, D, d@\nE\u202e, E, e@x.example"
     with pytest.raises(ValidationError) as raised:
         office.send(lines)
     assert [str(problem.place) for problem in raised.value.problems] == [f"Line {n}" for n in (1, 3, 4, 5)]
 
 
-def test_a_rule_can_name_a_company_that_is_not_a_member_yet(office):
+def test_rule_can_name_company_that_is_not_yet_a_member(office):
     view = office.send(rule={"kind": "must_include", "members": [office.review().matches[1].key]})
     assert view.rule["condition"]["members"] == [get_roll(office, view)[1].member_id]
 
 
-def test_a_new_revision_replaces_the_vote_and_reuses_the_signers(office_on_each_database):
+def test_sending_new_revision_replaces_vote_and_reuses_signers(office_on_each_database):
     office = office_on_each_database
     db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=parse_signers(LINES)[0])
     first = office.send()
@@ -101,13 +101,13 @@ def test_a_new_revision_replaces_the_vote_and_reuses_the_signers(office_on_each_
     assert list_mail(office).count("signoffs/request") == 4
 
 
-def test_the_campaign_takes_the_corrected_subject(office):
+def test_sending_updates_campaign_title_from_edited_subject(office):
     office.edit("Harbour fees", "Port fees")
     view = office.send()
     assert db.read(campaigns.get_campaign, office.staff, view.campaign_id).title == {"en": "Port fees"}
 
 
-def test_invited_members_are_on_the_roll_but_not_those_that_left(office):
+def test_roll_includes_invited_members_and_excludes_those_that_left(office):
     campaign_id, system = office.letter.campaign_id, system_actor(office.staff.at)
     invited, left = office.members["Delta Ltd"], office.members["Delta GmbH"]
     db.run(campaigns.invite_members, office.staff, campaign_id=campaign_id, member_ids=[invited, left])
@@ -121,7 +121,7 @@ def test_invited_members_are_on_the_roll_but_not_those_that_left(office):
         db.run(signoffs.add_to_roll, office.staff, round_id=view.id, member_id=left)
 
 
-def test_strict_assurance_and_new_accounts_need_step_up(office):
+def test_sending_or_circulating_at_strict_assurance_needs_step_up(office):
     unproven = replace(office.staff, proof=None)
     with pytest.raises(StepUpRequiredError):
         office.send(act=unproven, strict=True)
@@ -134,10 +134,10 @@ def test_strict_assurance_and_new_accounts_need_step_up(office):
     assert len(office.column("SELECT id FROM member")) == 4
 
 
-def test_an_added_company_is_marked_logged_and_counted(office_on_each_database):
+def test_company_added_to_open_vote_is_timestamped_logged_and_counted(office_on_each_database):
     office = office_on_each_database
     opened = office.send()
-    line = db.run(sending.add_signer, office.staff, round_id=opened.id, signer=LATE)
+    line = db.run(sending.add_signer, office.staff, round_id=opened.id, signer=LATE_SIGNER)
     view, roll = db.read(signoffs.get_round, office.staff, round_id=opened.id), get_roll(office, opened)
     assert [entry.added_at for entry in roll] == [None, None, office.staff.at]
     assert (opened.roll_digest, view.roll_digest) == (digest_roll(roll[:2]), digest_roll(roll))
@@ -147,10 +147,15 @@ def test_an_added_company_is_marked_logged_and_counted(office_on_each_database):
     assert (line, list_mail(office)) == (roll[2], ["signoffs/request"] * 3)
 
 
-def test_a_company_is_added_once_by_staff_before_the_deadline(office):
+def test_adding_company_to_vote_is_rejected_if_duplicate_late_or_unauthorized(office):
     view = office.send()
     with pytest.raises(Conflict, match="already been asked"):
-        db.run(sending.add_signer, office.staff, round_id=view.id, signer=replace(LATE, company="Acme Inc"))
+        db.run(
+            sending.add_signer,
+            office.staff,
+            round_id=view.id,
+            signer=replace(LATE_SIGNER, company="Acme Inc"),
+        )
     arguments = {"round_id": view.id, "member_id": office.members["Delta Ltd"]}
     with pytest.raises(Conflict, match="has ended"):
         db.run(
@@ -160,7 +165,7 @@ def test_a_company_is_added_once_by_staff_before_the_deadline(office):
         db.run(signoffs.add_to_roll, replace(office.staff, roles=frozenset({Role.officer})), **arguments)
 
 
-def test_an_erased_person_leaves_the_stored_list(office):
+def test_erasure_clears_name_and_email_from_planned_signers(office):
     db.run(sending.save_signers, office.staff, letter_id=office.letter.id, signers=parse_signers(LINES)[0])
     db.run(lambda session, _act: erase_planned_signer(session, ["Jane@acme.example"]), office.staff)
     assert db.read(sending.list_signers, office.staff, letter_id=office.letter.id)[0] == Signer(

@@ -25,7 +25,7 @@ JANE = ("Jane Smith", "jane@acme.example")
         ("会社名\t担当者\tメールアドレス\nAcme\tJane Smith\tjane@acme.example", "Acme"),
     ],
 )
-def test_a_line_is_read_in_any_usual_form(text, company):
+def test_signer_line_is_parsed_in_common_formats(text, company):
     signers, errors = parse_signers(text)
     assert (signers, errors) == ((Signer(company, *JANE),), ())
     assert parse_signers(format_signers(signers)) == (signers, ())
@@ -44,12 +44,12 @@ def test_a_line_is_read_in_any_usual_form(text, company):
     ],
     ids=range(7),
 )
-def test_an_unreadable_line_is_reported_with_its_number(line):
+def test_unparsable_signer_line_is_reported_with_line_number(line):
     signers, (error,) = parse_signers(f"Beta, Bo, bo@beta.example\n\n{line}")
     assert (len(signers), str(error.place)) == (1, "Line 3")
 
 
-def test_names_match_regardless_of_case_width_and_legal_form():
+def test_company_names_match_regardless_of_case_width_and_legal_form():
     assert len({get_base_key(name) for name in ("Acme Co., Ltd.", "ＡＣＭＥ", "acme K.K.", "㈱Acme")}) == 1
     assert get_base_key("青空株式会社") == get_base_key("（株）青空") != get_base_key("青空出版")
     assert get_base_key("Limited") != get_base_key("株式会社") != ""
@@ -64,20 +64,20 @@ def test_names_match_regardless_of_case_width_and_legal_form():
         ("Jane Smith, Acme Ltd, jane@acme.example", True),
     ],
 )
-def test_only_a_doubtful_list_needs_a_preview(text, needs_preview):
+def test_only_ambiguous_signer_list_needs_preview(text, needs_preview):
     parsed = read_signer_table(text)
     assert (len(parsed.signers), parsed.needs_preview) == (1, needs_preview)
 
 
-def test_a_column_is_not_joined_to_the_company():
+def test_extra_column_is_not_merged_into_company_name():
     parsed = read_signer_table("Acme, Legal, Jane, jane@acme.example\nBeta, Sales, Bo, bo@beta.example")
     assert (parsed.signers, parsed.report.failed) == ((), 2)
 
 
-def test_two_stray_quotes_do_not_join_people():
+def test_stray_quotes_do_not_merge_signer_lines():
     assert len(parse_signers('Acme\t"Jane\tjane@acme.example\nBeta\tBo"\tbo@beta.example')[0]) == 2
 
 
-def test_a_display_name_may_start_with_the_family_name():
+def test_signer_display_name_may_start_with_family_name():
     (signer,), _ = parse_signers("Acme, Smith, Jane <jane@acme.example>")
     assert (signer.company, signer.name) == ("Acme", "Smith, Jane")

@@ -73,20 +73,20 @@ def test_deadline_that_is_too_close_is_replaced_with_a_notice(site, office):  # 
     assert list_rounds(office)[0].deadline > office.staff.at + timedelta(days=12)
 
 
-def test_open_a_vote_page_starts_from_the_earlier_terms(site, office):  # noqa: F811
+def test_open_vote_page_defaults_to_terms_of_previous_round(site, office):  # noqa: F811
     view = office.send(rule="unanimity", visibility=signoffs.Visibility.counts)
     db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="Too early.")
     fields = sent(site.get(office.staff, f"/drafts/{office.letter.id}/rounds/new"))
     assert (fields["rule.1.at_least"], fields["visibility"]) == (["1"], ["counts"])
 
 
-def test_older_page_does_not_undo_terms_that_were_chosen_since(site, office):  # noqa: F811
+def test_stale_review_page_does_not_revert_terms_chosen_since(site, office):  # noqa: F811
     older = open_review(site)
     press(site, older, 303, send="1", threshold="unanimity", numbered="y", **TERMS)
     office.edit("keep", "never raise")
     shown = html.unescape(sent(older)["shown"][0])
-    refusal = press(site, older, 409, send="1", shown=shown, visibility="counts")
-    press(site, refusal, 303, send="1", note="Stronger.")
+    error_page = press(site, older, 409, send="1", shown=shown, visibility="counts")
+    press(site, error_page, 303, send="1", note="Stronger.")
     second, first = list_rounds(office)
     assert (second.rule, second.frame["presentation"]) == (first.rule, first.frame["presentation"])
     assert second.visibility == "counts"

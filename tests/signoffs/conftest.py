@@ -20,8 +20,8 @@ def stage_of(monkeypatch):
 
         def get_latest(session, campaign_id, member_ids=None):
             ids = stage.submissions if member_ids is None else member_ids
-            found = {id_: works.get_latest_submission(session, campaign_id, id_) for id_ in ids}
-            return {id_: submission for id_, submission in found.items() if submission}
+            latest = {id_: works.get_latest_submission(session, campaign_id, id_) for id_ in ids}
+            return {id_: submission for id_, submission in latest.items() if submission}
 
         monkeypatch.setattr(works, "get_latest_submissions", get_latest)
         monkeypatch.setattr(works, "get_latest_submissions_for", get_latest)

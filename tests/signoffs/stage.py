@@ -154,26 +154,35 @@ def _build_scenario(count, officers, at):
 
     def make(session, act):
         members.set_association(
-            session, act,
+            session,
+            act,
             names={"en": "Fictional Content Association", "ja": "一般社団法人架空コンテンツ協会"},
-            code="FCA", address={"en": ["1 Example Street"], "ja": ["東京都架空区一丁目"]}, contact="office@fca.example",
-        )  # fmt: skip
+            code="FCA",
+            address={"en": ["1 Example Street"], "ja": ["東京都架空区一丁目"]},
+            contact="office@fca.example",
+        )
         staff = person(session, act, "事務 局子")
         members.add_seat(session, act, person_id=staff.id, member_id=None, roles=STAFF)
-        chiefs = []
+        officer_actors = []
         for n in range(officers):
-            chief = person(session, act, f"Officer {n}")
+            officer = person(session, act, f"Officer {n}")
             title = {"en": "President", "ja": "代表理事"}
             members.add_seat(
-                session, act, person_id=chief.id, member_id=None, roles=[Role.officer], title=title
+                session, act, person_id=officer.id, member_id=None, roles=[Role.officer], title=title
             )
-            chiefs.append(make_act(Role.officer, person_id=chief.id, at=at, person_name=chief.name))
+            officer_actors.append(
+                make_act(Role.officer, person_id=officer.id, at=at, person_name=officer.name)
+            )
         ids, signatories = [], {}
         for n in range(count):
             row = members.MemberRow(
-                names={"en": f"Company {n}, Inc.", "ja": f"株式会社第{n}社"}, reading=f"ダイ{'アイウエオカキクケコ'[n % 10]}",
-                category=CATEGORIES[n % 3], slug=f"company-{n}", weight=n % 3 + 1, contact_email=f"legal{n}@example.example",
-            )  # fmt: skip
+                names={"en": f"Company {n}, Inc.", "ja": f"株式会社第{n}社"},
+                reading=f"ダイ{'アイウエオカキクケコ'[n % 10]}",
+                category=CATEGORIES[n % 3],
+                slug=f"company-{n}",
+                weight=n % 3 + 1,
+                contact_email=f"legal{n}@example.example",
+            )
             member = members.create_member(session, act, row=row)
             signatory = person(session, act, f"Signatory {n}")
             members.add_seat(
@@ -188,10 +197,10 @@ def _build_scenario(count, officers, at):
             signatories[member.id] = make_act(
                 Role.signatory, member_id=member.id, person_id=signatory.id, at=at, person_name=signatory.name
             )
-        return make_act(*STAFF, person_id=staff.id, at=at), chiefs, ids, signatories
+        return make_act(*STAFF, person_id=staff.id, at=at), officer_actors, ids, signatories
 
-    staff, chiefs, ids, signatories = db.run(make, system)
-    stage = SignoffScenario(staff, chiefs, ids, signatories)
+    staff, officer_actors, ids, signatories = db.run(make, system)
+    stage = SignoffScenario(staff, officer_actors, ids, signatories)
 
     stage.campaign_id, stage.letter_id = db.run(create_test_campaign, staff, member_ids=ids)
     for member_id in ids:
@@ -206,16 +215,24 @@ def _build_scenario(count, officers, at):
 def create_test_campaign(session, act, *, member_ids, brief=None):
     """Create a campaign that invites *member_ids*, with the brief's exhibits and unpublished letter."""
     campaign = campaigns.create_campaign(
-        session, act, title={"en": "Fable Video 2", "ja": "Fable Video 2"},
+        session,
+        act,
+        title={"en": "Fable Video 2", "ja": "Fable Video 2"},
         addressee={"names": {"en": "Example Motion Labs, Inc.", "ja": "Example Motion Labs, Inc."}},
         summary={"en": "A case.", "ja": "ある案件。"},
-    )  # fmt: skip
+    )
     campaigns.invite_members(session, act, campaign_id=campaign.id, member_ids=member_ids)
     brief = brief or brief_from_toml(EXAMPLE.encode())
     for exhibit in brief.exhibits:
         evidence.add_exhibit(
-            session, act, campaign_id=campaign.id, title=exhibit.title, captured_at=exhibit.captured_at,
-            data=str(exhibit.number).encode(), file_name="clip.txt", files=SimpleNamespace(put=digest_bytes),
-        )  # fmt: skip
+            session,
+            act,
+            campaign_id=campaign.id,
+            title=exhibit.title,
+            captured_at=exhibit.captured_at,
+            data=str(exhibit.number).encode(),
+            file_name="clip.txt",
+            files=SimpleNamespace(put=digest_bytes),
+        )
     letter = drafting.create_letter(session, act, campaign_id=campaign.id, brief=brief)
     return campaign.id, letter.id

@@ -1,4 +1,4 @@
-"""Who may countersign where the association wants officers apart from those who run its campaigns."""
+"""Separation of duties: an association may bar officers who ran a campaign from countersigning its letter."""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -10,18 +10,23 @@ from portal.core.errors import Forbidden
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import separation_of_duties
-from tests.signoffs.offline.test_service import LATER as SAID
-from tests.signoffs.offline.test_service import Kept, enter
+from tests.signoffs.offline.test_service import LATER as RECORDED_AT
+from tests.signoffs.offline.test_service import MemoryFileStore, record_answer
 from tests.signoffs.stage import DUE, LATER, STAFF
 
 
-def keep_apart(stage):
+def enable_separation_of_duties(stage):
     def change(session, act):
-        known = members.find_association(session, act)
+        association = members.find_association(session, act)
         members.set_association(
-            session, act, names=known.names, code=known.code, address=known.address, contact=known.contact,
+            session,
+            act,
+            names=association.names,
+            code=association.code,
+            address=association.address,
+            contact=association.contact,
             choices={"officers_apart": True},
-        )  # fmt: skip
+        )
 
     db.run(change, stage.staff)
 
@@ -39,79 +44,85 @@ def answers(stage):
     return "replied to a member’s reservation"
 
 
-@pytest.mark.parametrize("part", [publishes, opens, answers])
-def test_who_ran_the_campaign_does_not_countersign_it(lite, part):
-    keep_apart(lite)
-    secretary, chief = lite.staff, lite.officers[0]
-    both = replace(chief, roles=chief.roles | frozenset(STAFF))
-    lite.staff = both if part is publishes else secretary
-    said = part(lite)
-    lite.staff = both if part is opens else secretary
+@pytest.mark.parametrize("action", [publishes, opens, answers])
+def test_officer_who_published_opened_or_replied_cannot_countersign(lite, action):
+    enable_separation_of_duties(lite)
+    secretary, officer = lite.staff, lite.officers[0]
+    staff_officer = replace(officer, roles=officer.roles | frozenset(STAFF))
+    lite.staff = staff_officer if action is publishes else secretary
+    message = action(lite)
+    lite.staff = staff_officer if action is opens else secretary
     lite.open("2/3")
     lite.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
-    one = db.read(lambda session, act: signoffs.current_signoffs(session, lite.round.id, act.at), lite.staff)
-    (reserved,) = one.values()
+    current = db.read(
+        lambda session, act: signoffs.current_signoffs(session, lite.round.id, act.at), lite.staff
+    )
+    (reserved,) = current.values()
     db.run(
         signoffs.answer_reservation,
-        both if part is answers else secretary,
+        staff_officer if action is answers else secretary,
         reservation_id=reserved.reservation.id,
         answer="It is soft.",
     )
     lite.carry(1, 2)
-    with pytest.raises(Forbidden, match=said):
+    with pytest.raises(Forbidden, match=message):
         lite.countersign(0)
-    signing = db.read(signoffs.preview_countersignature, chief, round_id=lite.round.id)
-    assert said in signing.objection.render("en")
+    signing = db.read(signoffs.preview_countersignature, officer, round_id=lite.round.id)
+    assert message in signing.objection.render("en")
     assert (
         db.read(signoffs.preview_countersignature, lite.officers[1], round_id=lite.round.id).objection is None
     )
     assert lite.countersign(1).state == "complete"
 
 
-def extends(stage, both):
+def extends(stage, staff_officer):
     deadline = stage.now().deadline
     db.run(
-        signoffs.extend_round, both, round_id=stage.round.id, deadline=deadline + timedelta(days=1),
-        reason="A holiday.", shown=deadline,
-    )  # fmt: skip
+        signoffs.extend_round,
+        staff_officer,
+        round_id=stage.round.id,
+        deadline=deadline + timedelta(days=1),
+        reason="A holiday.",
+        shown=deadline,
+    )
     return "extended the deadline"
 
 
-def records(stage, both):
-    stage.files = Kept()
-    enter(stage, 0, act=replace(both, at=SAID, person_name="First"))
+def records(stage, staff_officer):
+    stage.files = MemoryFileStore()
+    record_answer(stage, 0, act=replace(staff_officer, at=RECORDED_AT, person_name="First"))
     return "recorded a member’s answer"
 
 
-def closes(stage, both):
-    stage.staff = both
+def closes(stage, staff_officer):
+    stage.staff = staff_officer
     return "closed this vote"
 
 
-@pytest.mark.parametrize("deed", [extends, records, closes])
-def test_nor_does_who_ran_the_vote(lite, deed):
-    keep_apart(lite)
+@pytest.mark.parametrize("action", [extends, records, closes])
+def test_officer_who_extended_recorded_or_closed_cannot_countersign(lite, action):
+    enable_separation_of_duties(lite)
     lite.open("2/3")
-    chief = lite.officers[0]
-    said = deed(lite, replace(chief, roles=chief.roles | frozenset(STAFF)))
+    officer = lite.officers[0]
+    message = action(lite, replace(officer, roles=officer.roles | frozenset(STAFF)))
     lite.carry(1, 2)
-    with pytest.raises(Forbidden, match=said):
+    with pytest.raises(Forbidden, match=message):
         lite.countersign(0)
     assert lite.countersign(1).state == "complete"
 
 
-def test_elsewhere_anybody_of_the_officers_does(lite):
-    chief = lite.officers[0]
-    lite.staff = replace(chief, roles=chief.roles | frozenset(STAFF))
+def test_officer_who_ran_vote_can_countersign_without_separation_of_duties(lite):
+    officer = lite.officers[0]
+    lite.staff = replace(officer, roles=officer.roles | frozenset(STAFF))
     lite.open("2/3")
     lite.carry(0, 1)
     assert lite.countersign(0).state == "complete"
 
 
-def test_without_the_guard_the_one_who_opened_the_vote_would_sign(lite, monkeypatch):
-    keep_apart(lite)
-    chief = lite.officers[0]
-    lite.staff = replace(chief, roles=chief.roles | frozenset(STAFF))
+def test_officer_who_ran_vote_can_countersign_if_duty_check_is_removed(lite, monkeypatch):
+    enable_separation_of_duties(lite)
+    officer = lite.officers[0]
+    lite.staff = replace(officer, roles=officer.roles | frozenset(STAFF))
     lite.open("2/3")
     lite.carry(0, 1)
     monkeypatch.setattr(separation_of_duties, "find_duty_conflict", lambda *_: None)

@@ -1,6 +1,5 @@
-"""Every message of this room can be written, in both languages, to everybody it is for."""
+"""Sign-off emails render in both languages and reach the right recipients."""
 
-import contextlib
 from types import SimpleNamespace
 
 import pytest
@@ -8,17 +7,17 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
-from portal.core.errors import PortalError
+from portal.core.errors import ValidationError
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.notifications import delivery
 from portal.signoffs import service as signoffs
-from tests.signoffs.corrections.test_service import amend, objects
+from tests.signoffs.corrections.test_service import amend, submit_objection
 from tests.signoffs.stage import DEADLINE
 
 MAIL = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
-ALL = {
+TEMPLATES = {
     "opened", "receipt", "reserved", "answered", "carried", "countersign", "complete", "quorum_lost", "cancelled",
     "lapsed", "lapsed_staff", "refused", "sent_back", "correction", "corrected", "objected",
 }  # fmt: skip
@@ -31,21 +30,21 @@ def add_administrator(session, act):
     members.add_seat(session, act, person_id=person.id, member_id=None, roles=[Role.administrator])
 
 
-def play_everything(stage):
-    """One campaign in which everything happens once."""
+def trigger_all_emails(stage):
+    """Run a campaign that triggers each email in `TEMPLATES`."""
     stage.open("2/3")
-    one = stage.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
+    receipt = stage.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     stage.sign(1, "decline", reason="No.")
     stage.sign(1, "abstain")
     db.run(
         signoffs.answer_reservation,
         stage.staff,
-        reservation_id=one.signoff.reservation.id,
+        reservation_id=receipt.signoff.reservation.id,
         answer="It is soft.",
     )
     db.run(add_administrator, system_actor(stage.staff.at))  # Only a colleague is asked to confirm.
     amend(stage)
-    objects(stage, 0)
+    submit_objection(stage, 0)
     stage.sign(0)
     stage.carry(1)
     stage.countersign()
@@ -61,14 +60,14 @@ def play_everything(stage):
     )
 
 
-def test_every_message_can_be_written(lite):
-    play_everything(lite)
+def test_signoff_emails_render_in_both_languages(lite):
+    trigger_all_emails(lite)
     with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         rows = session.execute(sa.select(table.c.template, table.c.context, table.c.recipient)).all()
     assert {
         template.removeprefix("signoffs/") for template, _, _ in rows if template.startswith("signoffs/")
-    } == ALL
+    } == TEMPLATES
     for template, context, _ in rows:
         if not template.startswith("signoffs/"):
             continue
@@ -81,8 +80,8 @@ def test_every_message_can_be_written(lite):
                 assert "https://portal.association.example/" in text
 
 
-def test_a_members_mail_names_no_other_member(lite):
-    play_everything(lite)
+def test_signoff_emails_name_no_other_member(lite):
+    trigger_all_emails(lite)
     with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         rows = session.execute(sa.select(table.c.template, table.c.context)).all()
@@ -93,10 +92,10 @@ def test_a_members_mail_names_no_other_member(lite):
         named = [n for n in range(3) if f"株式会社第{n}社" in text]
         assert len(named) <= 1
         if "member" not in context:
-            assert not named  # nor does staff's mail say who: it goes through mailboxes of others
+            assert not named  # Staff emails name no member, because they pass through third-party mailboxes.
 
 
-def test_a_refused_act_sends_nothing(lite):
+def test_rejected_signoff_queues_no_email(lite):
     lite.open()
 
     def count():
@@ -104,16 +103,16 @@ def test_a_refused_act_sends_nothing(lite):
             return session.scalar(sa.select(sa.func.count()).select_from(db.Base.metadata.tables["message"]))
 
     before = count()
-    with contextlib.suppress(PortalError):
+    with pytest.raises(ValidationError):
         lite.sign(0, "decline")
     assert count() == before
 
 
 @pytest.mark.parametrize(
-    ("by", "why"),
+    ("by", "expected"),
     [("officer", "did not countersign the approved letter"), ("member", "quorum is no longer met")],
 )
-def test_everybody_on_the_roll_learns_that_a_carried_letter_went_back(lite, by, why):
+def test_whole_roll_is_emailed_when_carried_letter_returns_to_drafting(lite, by, expected):
     lite.open("2/3")
     lite.carry(0, 1)
     if by == "officer":
@@ -128,8 +127,8 @@ def test_everybody_on_the_roll_learns_that_a_carried_letter_went_back(lite, by, 
     with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         query = sa.select(table.c.context).where(table.c.template == "signoffs/sent_back")
-        told = session.scalars(query).all()
-    assert {one["member"]["en"] for one in told} == {f"Company {n}, Inc." for n in range(3)}
-    _, text = delivery.render_email("signoffs/sent_back", "en", told[2], MAIL)
-    assert why in " ".join(text.split())
-    assert "in trouble" not in str(told) + text
+        contexts = session.scalars(query).all()
+    assert {context["member"]["en"] for context in contexts} == {f"Company {n}, Inc." for n in range(3)}
+    _, text = delivery.render_email("signoffs/sent_back", "en", contexts[2], MAIL)
+    assert expected in " ".join(text.split())
+    assert "in trouble" not in str(contexts) + text

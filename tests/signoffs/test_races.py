@@ -1,4 +1,4 @@
-"""Many at once: barriers make the race certain, and the counts stay exact."""
+"""Concurrent sign-offs, closing and countersigning. Barriers force the races, and the counts must stay exact."""
 
 import threading
 import time
@@ -28,15 +28,15 @@ from tests.support.tiers import SOAK
 
 
 def at_once(*jobs):
-    """Run the jobs in threads that start together; what each gave or raised."""
+    """Start the jobs together in threads. Return each one's result, or the `PortalError` that it raised."""
     barrier, results = threading.Barrier(len(jobs)), [None] * len(jobs)
 
-    def work(place, job):
+    def work(index, job):
         barrier.wait(20)
         try:
-            results[place] = job()
+            results[index] = job()
         except PortalError as error:
-            results[place] = error
+            results[index] = error
 
     threads = [threading.Thread(target=work, args=pair) for pair in enumerate(jobs)]
     for thread in threads:
@@ -52,16 +52,16 @@ def stage(database, stage_of):
     return stage_of(9)
 
 
-def test_two_people_of_one_company_act_at_once(stage):
+def test_concurrent_answers_from_one_company_are_sequenced_and_one_counts(stage):
     stage.open()
     results = at_once(
         *(lambda d=d: stage.sign(0, d, reason="x") for d in ["approve", "decline", "abstain"] * 4)
     )
-    assert not any(isinstance(one, Exception) for one in results)
+    assert not any(isinstance(result, Exception) for result in results)
     history = db.read(
         lambda session, _act: signoffs.list_signoff_history(session, stage.round.id), stage.staff
     )
-    assert [one.sequence for one in history] == list(range(1, 13))
+    assert [signoff.sequence for signoff in history] == list(range(1, 13))
     assert (
         len(
             db.read(
@@ -72,10 +72,10 @@ def test_two_people_of_one_company_act_at_once(stage):
     )
 
 
-def test_the_same_form_sent_many_times_at_once_is_one_act(stage):
+def test_concurrent_submissions_of_same_form_create_one_signoff(stage):
     stage.open()
     results = at_once(*(lambda: stage.sign(0, key="one-and-the-same") for _ in range(12)))
-    assert len({one.digest for one in results}) == 1
+    assert len({result.digest for result in results}) == 1
     with db.get_database().readers() as session:
         assert session.scalar(sa.select(sa.func.count()).select_from(Signoff)) == 1
         assert (
@@ -84,7 +84,7 @@ def test_the_same_form_sent_many_times_at_once_is_one_act(stage):
         )
 
 
-def test_many_sign_while_staff_closes(stage):
+def test_closing_during_concurrent_answers_keeps_every_acknowledged_signoff(stage):
     stage.open("2/3")
     jobs = [lambda n=n: stage.sign(n) for n in range(9)]
     jobs += [lambda: db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)] * 4
@@ -92,159 +92,160 @@ def test_many_sign_while_staff_closes(stage):
     results = at_once(*jobs)
     view = stage.now()
     verdict = db.read(lambda session, act: signoffs.get_verdict(session, stage.round.id, act.at), stage.staff)
-    acknowledged = {one.signoff.id for one in results if isinstance(one, signoffs.ReceiptView)}
-    kept = {
-        one.id for one in db.read(lambda s, _a: signoffs.list_signoff_history(s, stage.round.id), stage.staff)
+    acknowledged = {result.signoff.id for result in results if isinstance(result, signoffs.ReceiptView)}
+    stored = {
+        result.id
+        for result in db.read(lambda s, _a: signoffs.list_signoff_history(s, stage.round.id), stage.staff)
     }
-    assert acknowledged == kept
+    assert acknowledged == stored
     if view.state == "carried":
-        part = view.countersigning
-        assert verdict.reached or (part.state == "refused" and part.quorum_lost)
+        countersigning = view.countersigning
+        assert verdict.reached or (countersigning.state == "refused" and countersigning.quorum_lost)
     else:
         assert view.state == "open"
 
 
-def test_freeze_and_withdraw_at_once(stage):
+def test_concurrent_freeze_and_withdrawal_are_serialized(stage):
     stage.open({"kind": "count", "at_least": 9})
     stage.carry()
     stage.countersign()
     results = at_once(stage.freeze, *(lambda n=n: stage.withdraw(n) for n in range(3)), stage.freeze)
-    frozen = [one for one in results if isinstance(one, signoffs.IssuanceSnapshot)]
-    withdrawn = [one.signoff for one in results if isinstance(one, signoffs.ReceiptView)]
-    in_time = [one for one in withdrawn if not one.after_number]
+    frozen = [result for result in results if isinstance(result, signoffs.IssuanceSnapshot)]
+    withdrawn = [result.signoff for result in results if isinstance(result, signoffs.ReceiptView)]
+    in_time = [result for result in withdrawn if not result.after_number]
     assert bool(frozen) != bool(in_time)  # either the letter was reserved, or somebody withdrew before
     if frozen:
         assert frozen[0] == frozen[-1]
         assert frozen[0].tally.approved == 9
 
 
-def test_only_one_round_is_opened(stage):
+def test_concurrent_opens_create_one_round(stage):
     results = at_once(*([stage.open] * 8))
-    assert Counter(type(one).__name__ for one in results)["RoundView"] == 1
-    assert all(isinstance(one, Conflict | signoffs.RoundView) for one in results)
+    assert Counter(type(result).__name__ for result in results)["RoundView"] == 1
+    assert all(isinstance(result, Conflict | signoffs.RoundView) for result in results)
     with db.get_database().readers() as session:
         assert session.scalar(sa.select(sa.func.count()).select_from(Round)) == 1
 
 
-# --- side by side, on PostgreSQL --------------------------------------------------------------------
+# --- Parallel sign-offs on PostgreSQL ---
 
 
 class Paused:
-    """The first member is in the middle of its sign-off, and stays there."""
+    """Holds the first member's sign-off in the middle of its transaction."""
 
     def __init__(self, stage, pool):
         self.stage, self.pool = stage, pool
-        self.inside, self.go_on = threading.Event(), threading.Event()
+        self.inside, self.resume = threading.Event(), threading.Event()
 
-    def held_up(self, job):
-        """Begin *job*: what comes of it if it waits for a lock, None if it ends without."""
-        before, begun = self._waiting(), self.pool.submit(job)
-        wait_until("its end or its waiting", lambda: begun.done() or self._waiting() > before)
-        if not begun.done():
-            return begun
-        begun.result()
+    def start_blocking_job(self, job):
+        """Start *job*. Return its future if it blocks on a lock, or None if it finishes."""
+        before, future = self._waiting(), self.pool.submit(job)
+        wait_until("the job to finish or block", lambda: future.done() or self._waiting() > before)
+        if not future.done():
+            return future
+        future.result()
         return None
 
     def _waiting(self):
-        ask = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
-        return db.read(lambda session, _act: session.scalar(sa.text(ask)), self.stage.staff)
+        query = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
+        return db.read(lambda session, _act: session.scalar(sa.text(query)), self.stage.staff)
 
 
 @pytest.fixture
 def paused(stage, monkeypatch):
     stage.open()
-    real = answers.insert_signoff
+    insert_signoff = answers.insert_signoff
 
     def place(*args, **kw):
-        if not made.inside.is_set():
-            made.inside.set()
-            made.go_on.wait(60)
-        return real(*args, **kw)
+        if not pause.inside.is_set():
+            pause.inside.set()
+            pause.resume.wait(60)
+        return insert_signoff(*args, **kw)
 
     monkeypatch.setattr(answers, "insert_signoff", place)
     with ThreadPoolExecutor(3) as pool:
-        made = Paused(stage, pool)
+        pause = Paused(stage, pool)
         first = pool.submit(stage.sign, 0)
-        assert made.inside.wait(20)
-        yield made
-        made.go_on.set()
+        assert pause.inside.wait(20)
+        yield pause
+        pause.resume.set()
         first.result()
 
 
 @ON_POSTGRES
-def test_members_sign_side_by_side_and_each_one_thing_at_a_time(stage, paused, monkeypatch):
+def test_signoffs_run_in_parallel_across_members_and_serially_within_one(stage, paused, monkeypatch):
     monkeypatch.setattr(
         answers, "require_live_seat", lambda *_: None
-    )  # as colleagues, whose seats are others
-    assert not paused.held_up(lambda: stage.sign(1))
-    colleague = paused.held_up(lambda: stage.sign(0, "abstain"))
-    paused.go_on.set()
+    )  # Simulate colleagues, who lock different seats.
+    assert not paused.start_blocking_job(lambda: stage.sign(1))
+    colleague = paused.start_blocking_job(lambda: stage.sign(0, "abstain"))
+    paused.resume.set()
     assert colleague.result().signoff.sequence == 2
 
 
 @ON_POSTGRES
-def test_later_sign_offs_do_not_pass_whoever_waits_to_end_the_vote(stage, paused):
-    assert paused.held_up(
+def test_later_signoff_does_not_overtake_waiting_cancellation(stage, paused):
+    assert paused.start_blocking_job(
         lambda: db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="No.")
     )
-    late = paused.held_up(lambda: stage.sign(1))
-    paused.go_on.set()
+    late = paused.start_blocking_job(lambda: stage.sign(1))
+    paused.resume.set()
     with pytest.raises(Conflict, match="no longer accepting answers"):
         late.result()
 
 
 @ON_POSTGRES
-def test_a_node_of_the_version_before_waits_too(stage, paused):
-    def only_the_row(session, _act):
+def test_previous_versions_round_row_lock_waits_for_signoff(stage, paused):
+    def lock_round_row(session, _act):
         session.get(Round, stage.round.id, with_for_update=True)
 
-    assert paused.held_up(lambda: db.run(only_the_row, stage.staff))
+    assert paused.start_blocking_job(lambda: db.run(lock_round_row, stage.staff))
 
 
-def test_officers_at_once(stage_of, database):
+def test_concurrent_countersignatures_stop_at_required_number(stage_of, database):
     stage = stage_of(3, officers=4)
     stage.open(officers_needed=2)
     stage.carry()
     at_once(*(lambda n=n: stage.countersign(n) for n in (0, 1, 2, 3, 0, 1, 2, 3)))
-    part = stage.now().countersigning
-    assert part.state == "complete"
-    assert len(part.signatures) == 2
-    assert len({one.person_id for one in part.signatures}) == 2
+    countersigning = stage.now().countersigning
+    assert countersigning.state == "complete"
+    assert len(countersigning.signatures) == 2
+    assert len({signature.person_id for signature in countersigning.signatures}) == 2
 
 
-# --- the last second ------------------------------------------------------------------------------
+# --- The last second ---
 
 SECOND = timedelta(seconds=1)
 NEEDED = Fraction(3, 5)
-AT_THE_DOOR = 40
-"""Requests that a portal carries out at once; the others wait at its door, as they do at a web server's."""
+MAX_CONCURRENT_REQUESTS = 40
+"""The number of requests served concurrently. The others queue, as they would at a web server."""
 
 
 class LastSecond:
-    """Every member answers in the second before the deadline, while staff closes and officers countersign.
+    """Every member answers in the second before the deadline, while staff close and officers countersign.
 
-    Of ten members one sends its form twice, in one two people answer at once, and one withdraws again.
+    Of every ten members, one submits its form twice, one has two users answer concurrently, and one withdraws.
     """
 
     def __init__(self, stage):
         self.stage, self.members = stage, len(stage.member_ids)
-        self.door, self.over, self.lock = (
-            threading.Semaphore(AT_THE_DOOR),
+        self.slots, self.over, self.lock = (
+            threading.Semaphore(MAX_CONCURRENT_REQUESTS),
             threading.Event(),
             threading.Lock(),
         )
-        self.receipts, self.refused, self.broken, self.closed, self.signed = [], [], [], [], []
-        self.mine, self.has_read, self.carried = threading.local(), threading.Event(), threading.Event()
+        self.receipts, self.rejections, self.errors, self.closed, self.signed = [], [], [], [], []
+        self.local, self.has_read, self.carried = threading.local(), threading.Event(), threading.Event()
         self.has_read.set()
 
-    def dawdle(self, monkeypatch, patience):
-        """One member of ten reads that the vote is open, and acts on it when it is carried, if that can be."""
+    def add_slow_members(self, monkeypatch, patience):
+        """Make one member in ten pause after reading that the vote is open, until it is carried or time runs out."""
         real = tally.build_round_view
         self.has_read.clear()
 
         def round_view(session, row, **kw):
             view = real(session, row, **kw)
-            if getattr(self.mine, "member", 0) % 10 == 9:
+            if getattr(self.local, "member", 0) % 10 == 9:
                 self.has_read.set()
                 self.carried.wait(patience)
             return view
@@ -253,41 +254,41 @@ class LastSecond:
         return self
 
     def answer(self, member, what, **kw):
-        """One request of a member; whether it was acknowledged."""
-        at, self.mine.member = DEADLINE - SECOND + SECOND * member / self.members, member
-        with self.door:
+        """Make one request for a member. Return True if it was acknowledged."""
+        at, self.local.member = DEADLINE - SECOND + SECOND * member / self.members, member
+        with self.slots:
             try:
                 receipt = what(member, at=at, **kw)
-            except PortalError as refused:
-                found, given = self.refused, refused
-            except Exception as error:  # looked at when all is over
-                found, given = self.broken, error
+            except PortalError as rejection:
+                outcomes, outcome = self.rejections, rejection
+            except Exception as error:  # Checked at the end.
+                outcomes, outcome = self.errors, error
             else:
-                found, given = self.receipts, receipt
+                outcomes, outcome = self.receipts, receipt
         with self.lock:
-            found.append(given)
-        return found is self.receipts
+            outcomes.append(outcome)
+        return outcomes is self.receipts
 
-    def withdraws_again(self, member):
+    def sign_and_withdraw(self, member):
         if self.answer(member, self.stage.sign):
             self.answer(member, self.stage.withdraw)
 
-    def presses(self, button, done, until):
-        """Staff or an officer, who presses until it is done, or until there is nothing to press for."""
+    def retry(self, button, done, until):
+        """Retry a staff or officer action until it succeeds or *until* is set."""
         while not until.is_set():
             try:
-                with self.door:
+                with self.slots:
                     done.append(button())
             except PortalError:
                 time.sleep(0.002)
             except Exception as error:
-                self.broken.append(error)
+                self.errors.append(error)
                 return
             else:
                 return
 
     def jobs(self):
-        stage, early = self.stage, at_last(self.stage.staff)
+        stage, early = self.stage, actor_at_last_moment(self.stage.staff)
         for member in range(self.members):
             kind = member % 10
             if kind == 0:
@@ -296,7 +297,7 @@ class LastSecond:
                 yield lambda m=member: self.answer(m, stage.sign)
                 yield lambda m=member: self.answer(m, stage.sign, decision="decline", reason="No.")
             elif kind == 2:
-                yield lambda m=member: self.withdraws_again(m)
+                yield lambda m=member: self.sign_and_withdraw(m)
             else:
                 yield lambda m=member: self.answer(m, stage.sign)
 
@@ -306,12 +307,12 @@ class LastSecond:
             self.carried.set()
             return view
 
-        yield from [lambda: self.presses(close, self.closed, self.over)] * 3
+        yield from [lambda: self.retry(close, self.closed, self.over)] * 3
         for officer in range(2):
-            yield lambda n=officer: self.presses(lambda: stage.countersign(n), self.signed, self.over)
+            yield lambda n=officer: self.retry(lambda: stage.countersign(n), self.signed, self.over)
 
-    def happens(self):
-        """All of it at once; afterwards the deadline does what is left to do."""
+    def run(self):
+        """Run all jobs concurrently, then close the round at its deadline if it is still open."""
         jobs = list(self.jobs())
         start = threading.Barrier(len(jobs))
 
@@ -330,35 +331,41 @@ class LastSecond:
             thread.join(600)
         assert not any(thread.is_alive() for thread in threads)
         try:
-            db.run(signoffs.close_round_if_due, at_last(self.stage.staff, DEADLINE), self.stage.round.id)
+            db.run(
+                signoffs.close_round_if_due,
+                actor_at_last_moment(self.stage.staff, DEADLINE),
+                self.stage.round.id,
+            )
         except Exception as error:
-            self.broken.append(error)
+            self.errors.append(error)
         return self
 
-    def holds(self):
-        """What must be true afterwards, told from the log: its entries stand in the order of the commits."""
-        assert not self.broken, self.broken[:3]
+    def check_outcome(self):
+        """Check the outcome against the audit log, whose entries are in commit order."""
+        assert not self.errors, self.errors[:3]
         round_id = self.stage.round.id
-        kept = {
-            one.id: one
-            for one in db.read(lambda s, _a: signoffs.list_signoff_history(s, round_id), self.stage.staff)
+        stored = {
+            item.id: item
+            for item in db.read(lambda s, _a: signoffs.list_signoff_history(s, round_id), self.stage.staff)
         }
-        assert {one.signoff.id for one in self.receipts} == set(kept)  # what was acknowledged, and only that
-        for one in self.refused:  # nobody is turned away but because the vote is over
-            assert "no longer accepting answers" in str(one), one
+        assert {item.signoff.id for item in self.receipts} == set(
+            stored
+        )  # what was acknowledged, and only that
+        for item in self.rejections:  # The only valid reason is that the vote has ended.
+            assert "no longer accepting answers" in str(item), item
         with db.get_database().readers() as session:
             entries = session.execute(
                 sa.select(LogEntry.kind, LogEntry.subject).order_by(LogEntry.position)
             ).all()
-        voices, carried, verdicts = {}, None, 0
+        decisions, carried, verdicts = {}, None, 0
         for kind, subject in entries:
-            enough = Counter(voices.values())["approve"] >= NEEDED * self.members
+            enough = Counter(decisions.values())["approve"] >= NEEDED * self.members
             if kind == "signoffs:signoff:placed":
-                act = kept[subject]
+                act = stored[subject]
                 assert carried is None or act.decision == "withdraw"  # nobody answers after the vote
-                voices[act.member_id] = act.decision
+                decisions[act.member_id] = act.decision
             elif kind in {"signoffs:round:carried", "signoffs:round:lapsed"}:
-                verdicts, carried = verdicts + 1, dict(voices)
+                verdicts, carried = verdicts + 1, dict(decisions)
                 assert enough == (kind == "signoffs:round:carried")
             elif kind == "signoffs:countersignature:placed":
                 assert carried is not None
@@ -367,61 +374,61 @@ class LastSecond:
                 assert not enough
         assert verdicts == 1
         counted = db.read(lambda s, a: signoffs.get_tally(s, round_id, a.at), self.stage.staff)
-        stand = Counter(voices.values())
-        assert (counted.approved, counted.declined) == (stand["approve"], stand["decline"])
-        return Counter(one.decision.value for one in kept.values())
+        totals = Counter(decisions.values())
+        assert (counted.approved, counted.declined) == (totals["approve"], totals["decline"])
+        return Counter(item.decision.value for item in stored.values())
 
 
-def at_last(act, at=DEADLINE - SECOND / 1000):
+def actor_at_last_moment(act, at=DEADLINE - SECOND / 1000):
     return replace(act, at=at, proof=StepUpProof(None, "", at))
 
 
-def the_last_second(stage):
-    stage.officers = [at_last(one) for one in stage.officers]
+def prepare_last_second(stage):
+    stage.officers = [actor_at_last_moment(officer) for officer in stage.officers]
     stage.open({"kind": "count", "at_least": int(NEEDED * len(stage.member_ids))}, officers_needed=2)
     return LastSecond(stage)
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-def test_everybody_signs_in_the_last_second(database, stage_of):
+def test_tally_matches_log_when_all_members_sign_in_last_second(database, stage_of):
     """30 members; 200 in the soak."""
     members = 200 if SOAK else 30
-    began = time.monotonic()
+    started = time.monotonic()
     stage = stage_of(members)
     ready = time.monotonic()
-    race = the_last_second(stage).happens()
+    race = prepare_last_second(stage).run()
     took = time.monotonic() - ready
-    acts = race.holds()
+    acts = race.check_outcome()
     print(
         f"{members} members on {'SQLite' if database.is_sqlite else 'PostgreSQL'}: {dict(acts)} kept, "
-        f"{len(race.receipts)} acknowledged, {len(race.refused)} too late, {len(race.signed)} countersigned; "
-        f"{took:.1f} s after {ready - began:.1f} s of preparation"
+        f"{len(race.receipts)} acknowledged, {len(race.rejections)} too late, {len(race.signed)} countersigned; "
+        f"{took:.1f} s after {ready - started:.1f} s of preparation"
     )
 
 
 @pytest.mark.parametrize("locked", [True, False])
-def test_the_last_second_needs_the_lock(database, stage_of, monkeypatch, locked):
-    """A member dawdles between reading and deciding. With the lock that harms nothing, without it always."""
-    race = the_last_second(stage_of(10)).dawdle(monkeypatch, 0.2 if locked else 60)
+def test_last_second_race_is_consistent_only_with_round_lock(database, stage_of, monkeypatch, locked):
+    """A member pauses between reading the round and answering. This is safe only with the lock."""
+    race = prepare_last_second(stage_of(10)).add_slow_members(monkeypatch, 0.2 if locked else 60)
     if locked:
-        race.happens().holds()
+        race.run().check_outcome()
         return
-    if database.is_sqlite:  # there it is the write transaction that keeps others out
+    if database.is_sqlite:  # The write transaction is the lock.
         monkeypatch.setattr(database, "begin_write", "SELECT 1")
     else:
         monkeypatch.setattr(db, "lock_row_shared", db.get_row)
-    race.happens()
+    race.run()
     with pytest.raises(AssertionError):
-        race.holds()
+        race.check_outcome()
 
 
-# --- each guard, taken out, is missed ---------------------------------------------------------------
+# --- Each guard is necessary ---
 
 
 @pytest.mark.integration
-def test_without_the_lock_a_withdrawal_slips_past_the_freeze(stage_of, request, monkeypatch):
-    """On PostgreSQL the row's lock keeps the count true until the commit; without it both go through."""
+def test_withdrawal_and_freeze_both_succeed_if_lock_is_removed(stage_of, request, monkeypatch):
+    """Show that the lock is needed: on PostgreSQL, it keeps the tally valid until the commit."""
     request.getfixturevalue("postgres_cluster")
     database = _postgres_database(request)
     try:
@@ -429,13 +436,13 @@ def test_without_the_lock_a_withdrawal_slips_past_the_freeze(stage_of, request, 
         stage.open("unanimity")
         stage.carry()
         stage.countersign()
-        met = threading.Barrier(2)
-        counted = tally.get_verdict
+        barrier = threading.Barrier(2)
+        get_verdict = tally.get_verdict
 
         def verdict(session, round_id, at):
-            found = counted(session, round_id, at)
-            met.wait(10)  # both have counted (and read) before either writes
-            return found
+            outcome = get_verdict(session, round_id, at)
+            barrier.wait(10)  # both have counted (and read) before either writes
+            return outcome
 
         def unlocked(session, model, key):
             return session.get(model, key, populate_existing=True)
@@ -444,7 +451,7 @@ def test_without_the_lock_a_withdrawal_slips_past_the_freeze(stage_of, request, 
         for module in (closing, answers):
             monkeypatch.setattr(module.db, "lock_row", unlocked)
         results = at_once(stage.freeze, lambda: stage.withdraw(0, key=new_id()))
-        assert not any(isinstance(one, Exception) for one in results), results
+        assert not any(isinstance(result, Exception) for result in results), results
     finally:
         db.set_database(None)
         database.dispose()
@@ -458,8 +465,10 @@ def _postgres_database(request):
     return database
 
 
-def test_without_the_sequence_one_company_would_have_two_voices(database):
-    """The unique constraint is what stops two acts of the same sequence, whatever the code above does."""
-    constraints = {tuple(column.name for column in one.columns) for one in Signoff.__table__.constraints}
+def test_signoff_sequence_and_key_are_unique_per_round_and_member(database):
+    """The constraint prevents two sign-offs with the same sequence number, whatever the service code does."""
+    constraints = {
+        tuple(column.name for column in constraint.columns) for constraint in Signoff.__table__.constraints
+    }
     assert ("round_id", "member_id", "sequence") in constraints
     assert ("round_id", "member_id", "key") in constraints

@@ -31,8 +31,8 @@ def lite(database, stage_of):
     return stage_of()
 
 
-def draw(paper="white", ink="navy", size=(1600, 900)):
-    image, out = Image.new("RGBA", size, paper), io.BytesIO()
+def draw(background="white", ink="navy", size=(1600, 900)):
+    image, out = Image.new("RGBA", size, background), io.BytesIO()
     ImageDraw.Draw(image).line([(200, 500), (500, 300), (700, 550), (1400, 350)], ink, 12)
     image.save(out, "PNG")
     return out.getvalue()
@@ -48,21 +48,21 @@ def load_all(act, column):
     return db.read(lambda session, _act: session.scalars(sa.select(column)).all(), act)
 
 
-@pytest.mark.parametrize("paper", ["white", (196, 188, 170), (0, 0, 0, 0)])
-def test_an_image_is_cropped_and_its_paper_whitened(paper):
-    image = Image.open(io.BytesIO(signatures.prepare_signature_image(draw(paper))))
+@pytest.mark.parametrize("background", ["white", (196, 188, 170), (0, 0, 0, 0)])
+def test_signature_image_is_cropped_and_background_whitened(background):
+    image = Image.open(io.BytesIO(signatures.prepare_signature_image(draw(background))))
     assert image.width == 900
     assert image.height < 220
     assert image.getpixel((5, 5)) == (255, 255, 255)
 
 
 @pytest.mark.parametrize("data", [b"", b"<svg/>", draw(ink="white"), draw("black", "black")], ids=len)
-def test_a_blank_or_broken_image_is_rejected(data):
+def test_blank_or_broken_signature_image_is_rejected(data):
     with pytest.raises(ValidationError):
         signatures.prepare_signature_image(data)
 
 
-def test_only_an_officer_sets_a_signature_and_only_their_own(lite, house):
+def test_only_officer_can_set_own_signature_and_others_cannot_read_it(lite, house):
     first, second = lite.officers[:2]
     for other in (lite.staff, system_actor(first.at), replace(first, person_id=lite.staff.person_id)):
         with pytest.raises(Forbidden):
@@ -76,7 +76,7 @@ def test_only_an_officer_sets_a_signature_and_only_their_own(lite, house):
         db.read(signatures.load_own_signature_image, second, files=house.files)
 
 
-def test_a_countersignature_keeps_the_signature_it_was_made_with(lite, house):
+def test_countersignature_keeps_signature_image_after_officer_removes_it(lite, house):
     first, second = lite.officers[:2]
     lite.open(officers_needed=2)
     lite.carry()

@@ -1,4 +1,4 @@
-"""What was on the screen is what is signed: the frame of the letter, the answer, the seat, the names."""
+"""A sign-off is bound to what was displayed: the letter's frozen cover data (the frame), the reply and the seat."""
 
 import re
 from dataclasses import replace
@@ -28,11 +28,11 @@ from tests.signoffs.test_emails import MAIL
 from tests.signoffs.views.test_voting import SIGN, open_vote, site  # noqa: F401 - the fixture
 from tests.support.sessions import restore_step_up
 
-ELSEWHERE = "Somebody Else Entirely, Inc."
+OTHER_ADDRESSEE = "Somebody Else Entirely, Inc."
 
 
-def move_the_campaign(stage):
-    """Another addressee, another order, another exhibit, another name of the association."""
+def edit_campaign(stage):
+    """Change the campaign's addressee and signatory order."""
     campaign = db.read(campaigns.get_campaign, stage.staff, stage.campaign_id)
     db.run(
         campaigns.update_campaign,
@@ -40,7 +40,7 @@ def move_the_campaign(stage):
         campaign_id=stage.campaign_id,
         title=campaign.title,
         summary=campaign.summary,
-        addressee={"names": {"en": ELSEWHERE, "ja": ELSEWHERE}},
+        addressee={"names": {"en": OTHER_ADDRESSEE, "ja": OTHER_ADDRESSEE}},
         order_rule="alphabetical",
     )
 
@@ -59,35 +59,35 @@ def add_exhibit(stage, folder, title, **details):
     )
 
 
-# --- the frame ------------------------------------------------------------------------------------
+# --- The frame ---
 
 
-def test_the_letter_is_issued_as_it_was_signed(stage, tmp_path, monkeypatch):
-    monkeypatch.setattr(snapshot, "_collect_works", lambda *_: [])  # the works room is the test's here
+def test_issued_record_ignores_campaign_changes_made_after_vote_opened(stage, tmp_path, monkeypatch):
+    monkeypatch.setattr(snapshot, "_collect_works", lambda *_: [])  # Works are stubbed.
     add_exhibit(stage, tmp_path, "First", prompt="a witch", product="Reel 2", work="Cloud Story")
     opened = stage.open()
-    move_the_campaign(stage)
+    edit_campaign(stage)
     add_exhibit(stage, tmp_path, "Second")
     assert stage.now().frame == opened.frame
     stage.carry()
     stage.countersign()
-    house = open_test_installation(tmp_path / "house")
+    installation = open_test_installation(tmp_path / "house")
     frozen = stage.freeze()
     assert frozen.frame_digest == digest_frame(frozen.frame) == opened.frame_digest
-    full, _ = db.read(
-        lambda session, act: snapshot.build_round_record(session, act, frozen, "FCA-2026-0001", house),
+    record, _ = db.read(
+        lambda session, act: snapshot.build_round_record(session, act, frozen, "FCA-2026-0001", installation),
         stage.staff,
     )
-    assert full["addressee"]["names"]["en"] == "Example Motion Labs, Inc."
-    assert full["order"]["rule"] == "gojuon"
-    titles = [one["title"]["en"] for one in full["exhibits"]]
+    assert record["addressee"]["names"]["en"] == "Example Motion Labs, Inc."
+    assert record["order"]["rule"] == "gojuon"
+    titles = [exhibit["title"]["en"] for exhibit in record["exhibits"]]
     assert (titles[-1], "Second" in titles) == ("First", False)
-    details = [full["exhibits"][-1][key] for key in ("prompt", "product_version", "work")]
+    details = [record["exhibits"][-1][key] for key in ("prompt", "product_version", "work")]
     assert details == ["a witch", "Reel 2", "Cloud Story"]
-    assert ELSEWHERE not in str(full)
+    assert OTHER_ADDRESSEE not in str(record)
 
 
-def test_the_act_says_which_frame_was_shown(lite):
+def test_signoff_and_countersignature_record_displayed_frame_digest(lite):
     lite.open()
     document = lite.sign(0).document
     assert document["act"]["shown"]["frame"] == lite.round.frame_digest
@@ -101,7 +101,7 @@ def test_the_act_says_which_frame_was_shown(lite):
     assert act["shown"] == {"revision": lite.round.revision_digest, "frame": lite.round.frame_digest}
 
 
-def test_another_frame_than_the_rounds_is_refused(lite):
+def test_signing_or_countersigning_with_wrong_frame_digest_is_rejected(lite):
     lite.open()
     with pytest.raises(StaleDataError, match="the exhibits or the order of signatories"):
         lite.sign(0, shown=replace(lite.shown(lite.member_ids[0]), frame="sha256:" + "0" * 64))
@@ -116,10 +116,10 @@ def test_another_frame_than_the_rounds_is_refused(lite):
         )
 
 
-# --- who may not any more -------------------------------------------------------------------------
+# --- Lost permissions ---
 
 
-def test_a_seat_that_ended_meanwhile_binds_nobody(stage):
+def test_user_whose_seat_ended_cannot_sign_withdraw_or_countersign(stage):
     stage.open()
     member_id = stage.member_ids[0]
     stage.sign(0)
@@ -132,50 +132,54 @@ def test_a_seat_that_ended_meanwhile_binds_nobody(stage):
     stage.carry(1, 2)
     (seat, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), stage.staff)
     db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
-    chief = next(n for n, one in enumerate(stage.officers) if one.person_id == seat.person_id)
+    ended_index = next(n for n, officer in enumerate(stage.officers) if officer.person_id == seat.person_id)
     with pytest.raises(Forbidden, match="no longer have permission"):
-        stage.countersign(chief)
-    assert stage.countersign(1 - chief).state == "complete"
+        stage.countersign(ended_index)
+    assert stage.countersign(1 - ended_index).state == "complete"
 
 
 @pytest.mark.undisturbed
-def test_leaving_and_opening_hold_the_same_row(stage, monkeypatch):
-    held = []
-    real = campaigns.lock_campaign
-    monkeypatch.setattr(campaigns, "lock_campaign", lambda s, one: (held.append(one), real(s, one)))
+def test_leaving_campaign_and_opening_round_lock_same_campaign_row(stage, monkeypatch):
+    locked_ids = []
+    lock_campaign = campaigns.lock_campaign
+    monkeypatch.setattr(
+        campaigns,
+        "lock_campaign",
+        lambda s, campaign_id: (locked_ids.append(campaign_id), lock_campaign(s, campaign_id)),
+    )
     stage.open()
     db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Done.")
     me = replace(stage.signatories[stage.member_ids[0]], roles=frozenset({Role.signatory, Role.manager}))
     db.run(signoffs.leave_campaign, me, campaign_id=stage.campaign_id)
-    assert held == [stage.campaign_id] * 2
+    assert locked_ids == [stage.campaign_id] * 2
 
 
-# --- reservations ---------------------------------------------------------------------------------
+# --- Reservations ---
 
 
-def test_a_reservation_is_lifted_for_the_answer_that_was_read(stage):
+def test_lifting_reservation_requires_digest_of_latest_reply(stage):
     stage.open()
-    one = stage.sign(
+    reservation = stage.sign(
         0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."}
     ).signoff.reservation
-    mine = stage.signatories[stage.member_ids[0]]
+    signatory = stage.signatories[stage.member_ids[0]]
 
     def answer(text):
-        return db.run(signoffs.answer_reservation, stage.staff, reservation_id=one.id, answer=text)
+        return db.run(signoffs.answer_reservation, stage.staff, reservation_id=reservation.id, answer=text)
 
     first = answer("We make it softer.")
     second = answer("We leave it as it is.")
-    for shown in (one.digest, first.digest, ""):
+    for shown in (reservation.digest, first.digest, ""):
         with pytest.raises(StaleDataError, match="reply has changed"):
-            db.run(signoffs.lift_reservation, mine, reservation_id=one.id, shown=shown)
-    lifted = db.run(signoffs.lift_reservation, mine, reservation_id=one.id, shown=second.digest)
+            db.run(signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=shown)
+    lifted = db.run(signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=second.digest)
     assert lifted.state == "lifted"
 
 
-# --- giving up, and why a vote ended --------------------------------------------------------------
+# --- Abandoning and cancellation reasons ---
 
 
-def test_what_has_its_number_is_not_given_up(stage):
+def test_numbered_letter_cannot_be_abandoned(stage):
     stage.open()
     stage.carry()
     stage.countersign()
@@ -188,7 +192,7 @@ def test_what_has_its_number_is_not_given_up(stage):
         db.run(signoffs.abandon_letter, stage.officers[0], letter_id=stage.letter_id)
 
 
-def test_giving_up_ends_the_open_vote(stage):
+def test_abandoning_letter_cancels_open_vote(stage):
     stage.open()
     db.run(signoffs.abandon_letter, stage.staff, letter_id=stage.letter_id)
     view = stage.now()
@@ -196,40 +200,40 @@ def test_giving_up_ends_the_open_vote(stage):
 
 
 @pytest.mark.parametrize(
-    ("why", "words"),
+    ("close_code", "expected"),
     [("superseded", "A newer revision"), ("abandoned", "decided not to send this letter")],
 )
-def test_a_vote_the_portal_ended_says_why_in_the_readers_language(lite, why, words):
+def test_automatic_cancellation_records_reason_and_explains_it_in_email(lite, close_code, expected):
     lite.open()
-    if why == "superseded":
+    if close_code == "superseded":
         lite.publish(change=lambda _code, text: text.replace(DUE, LATER))
     else:
         db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
-    assert db.run(close_round_if_due, system_actor(AT), lite.round.id).close_code == why
+    assert db.run(close_round_if_due, system_actor(AT), lite.round.id).close_code == close_code
     with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         query = sa.select(table.c.context).where(table.c.template == "signoffs/cancelled")
         contexts = session.scalars(query).all()
     assert len(contexts) == 3
-    assert words in delivery.render_email("signoffs/cancelled", "en", contexts[0], MAIL)[1]
+    assert expected in delivery.render_email("signoffs/cancelled", "en", contexts[0], MAIL)[1]
     assert "None" not in delivery.render_email("signoffs/cancelled", "ja", contexts[0], MAIL)[1]
 
 
-# --- names in the rule ----------------------------------------------------------------------------
+# --- Names in the rule ---
 
 
-def test_the_rule_names_no_other_member_to_a_member(lite):
+def test_rule_description_hides_other_members_names_from_member(lite):
     ids = lite.member_ids
     lite.open({"kind": "must_include", "members": [ids[0], ids[1]]})
-    here = {"round_id": lite.round.id}
+    arguments = {"round_id": lite.round.id}
     for n, expected in (
         (0, "Company 0, Inc. and a member specified"),
         (2, "2 members specified by the association"),
     ):
         act = lite.signatories[ids[n]]
         views = [
-            db.read(signoffs.get_round, act, **here),
-            db.read(signoffs.get_ballot, act, **here).round,
+            db.read(signoffs.get_round, act, **arguments),
+            db.read(signoffs.get_ballot, act, **arguments).round,
             *db.read(signoffs.list_campaign_rounds, act, campaign_id=lite.campaign_id),
             *db.read(lambda s, _a, own=ids[n]: signoffs.list_open_rounds(s, own), act),
         ]
@@ -238,23 +242,25 @@ def test_the_rule_names_no_other_member_to_a_member(lite):
             text = str(view.rule_sentence)
             assert expected in text
             assert [m for m in range(3) if m != n and f"Company {m}" in text] == []
-            assert not any(one in text for one in ids)
-    staff = str(db.read(signoffs.get_round, lite.staff, **here).rule_sentence)
+            assert not any(member_id in text for member_id in ids)
+    staff = str(db.read(signoffs.get_round, lite.staff, **arguments).rule_sentence)
     assert "Company 0, Inc. and Company 1, Inc." in staff
 
 
-# --- on the pages ---------------------------------------------------------------------------------
+# --- Pages ---
 
 
-def test_a_wrong_password_does_not_hide_what_moved(site):  # noqa: F811
+def test_changed_works_list_is_reported_despite_wrong_password(site):  # noqa: F811
     from tests.signoffs.stage import make_submission
 
     round_id = open_vote(site)
     path, member = f"/rounds/{round_id}/sign", site.member(0)
     old = re.search(r'name="submission"[^>]*value="([^"]*)"', site.get(member, path)).group(1)
     restore_step_up(site.app)
-    kept = site.post(member, path, 422, **SIGN, password="wrong password").get_data(as_text=True)
-    assert re.search(r'<input checked[^>]*name="naming"', kept)  # nothing moved: nothing is lost
+    redisplayed = site.post(member, path, 422, **SIGN, password="wrong password").get_data(as_text=True)
+    assert re.search(
+        r'<input checked[^>]*name="naming"', redisplayed
+    )  # Nothing changed, so the input is kept.
     site.stage.submissions[member.member_id] = make_submission(9, 2)
     page = site.post(member, path, 422, **SIGN, submission=old, password="wrong").get_data(as_text=True)
     assert "Your works list has changed. Check it before answering." in page
@@ -263,45 +269,45 @@ def test_a_wrong_password_does_not_hide_what_moved(site):  # noqa: F811
     )
 
 
-def test_the_pages_show_what_is_printed_around_the_text(site, tmp_path):  # noqa: F811
+def test_vote_pages_show_frozen_addressee_exhibits_and_signatory_order(site, tmp_path):  # noqa: F811
     add_exhibit(site.stage, tmp_path, "A captured prompt", prompt="a young witch")
     round_id = open_vote(site)
     path = f"/rounds/{round_id}"
-    move_the_campaign(site.stage)
+    edit_campaign(site.stage)
     for n in range(3):
         site.post(site.member(n), f"{path}/sign", **SIGN)
     site.post(site.stage.staff, f"{path}/close", page=path)
-    for act, address in (
+    for act, url in (
         (site.member(0), f"{path}/sign"),
         (site.stage.officers[0], f"{path}/countersign"),
         (site.stage.staff, path),
     ):
-        page = site.get(act, address)
-        for shown in ("Example Motion Labs, Inc.", "A captured prompt", "in Japanese kana order"):
-            assert shown in page, (address, shown)
+        page = site.get(act, url)
+        for expected in ("Example Motion Labs, Inc.", "A captured prompt", "in Japanese kana order"):
+            assert expected in page, (url, expected)
         assert "Prompt: a young witch" in page
-        assert ELSEWHERE not in page
+        assert OTHER_ADDRESSEE not in page
     site.post(site.stage.officers[0], f"{path}/countersign", 422, frame="sha256:" + "0" * 64)
     site.post(site.stage.officers[0], f"{path}/countersign")
 
 
-def test_an_answer_that_changed_is_read_before_the_reservation_is_lifted(site):  # noqa: F811
+def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):  # noqa: F811
     round_id, staff, member = open_vote(site), site.stage.staff, site.member(0)
     sign = f"/rounds/{round_id}/sign"
     choice = {**SIGN, "decision": "approve_with_reservation", "section": "law", "reservation": "Softer."}
     site.post(member, sign, **choice)
-    stand = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), staff)
-    one = stand[member.member_id].reservation
-    path = f"/rounds/{round_id}/reservations/{one.id}/lift"
+    current = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), staff)
+    reservation = current[member.member_id].reservation
+    path = f"/rounds/{round_id}/reservations/{reservation.id}/lift"
     old = re.search(r'name="shown"[^>]*value="([^"]*)"', site.get(member, path)).group(1)
-    db.run(signoffs.answer_reservation, staff, reservation_id=one.id, answer="We leave it.")
+    db.run(signoffs.answer_reservation, staff, reservation_id=reservation.id, answer="We leave it.")
     page = site.post(member, path, 422, shown=old).get_data(as_text=True)
     assert page.count("reply has changed. Read the updated reply.") == 1
     assert "We leave it." in page
     site.post(member, path)
 
 
-def test_the_button_that_gives_up_asks_the_room_that_knows(site):  # noqa: F811
+def test_abandon_button_discards_letter_with_open_vote(site):  # noqa: F811
     stage = site.stage
     page = f"/drafts/{stage.letter_id}"
     open_vote(site)

@@ -1,4 +1,4 @@
-"""An answer is prepared by one person and signed by another; where the association wants that, not otherwise."""
+"""Prepared answers, and the optional rule that one person prepares an answer and another signs it."""
 
 from dataclasses import replace
 
@@ -22,15 +22,20 @@ def voting(stage):
     return stage
 
 
-def want_two(stage, wanted=True):
-    one = db.read(lambda s, _a: members.get_association(s), stage.staff)
+def set_two_person_rule(stage, enabled=True):
+    association = db.read(lambda s, _a: members.get_association(s), stage.staff)
     db.run(
-        members.set_association, system_actor(AT), names=one.names, code=one.code, address=one.address, contact=one.contact,
-        choices={"two_people": wanted},
-    )  # fmt: skip
+        members.set_association,
+        system_actor(AT),
+        names=association.names,
+        code=association.code,
+        address=association.address,
+        contact=association.contact,
+        choices={"two_people": enabled},
+    )
 
 
-def colleague(stage, *roles, member=0, name="Clerk"):
+def add_colleague(stage, *roles, member=0, name="Clerk"):
     person = make_person(f"{new_id()}@example.example", name)
     member_id = stage.member_ids[member]
     db.run(members.add_seat, system_actor(AT), person_id=person.id, member_id=member_id, roles=roles)
@@ -42,22 +47,22 @@ def prepare(stage, act, decision="approve", **more):
     return db.run(signoffs.prepare_answer, act, round_id=stage.round.id, decision=decision, **values)
 
 
-def latest(stage, member=0):
+def get_latest_prepared(stage, member=0):
     return db.read(
         lambda s, _a: signoffs.get_latest_prepared_answer(s, stage.round.id, stage.member_ids[member]),
         stage.staff,
     )
 
 
-def test_what_is_prepared_waits_and_commits_nobody(voting):
-    clerk = colleague(voting, Role.contributor)
+def test_prepared_answer_is_stored_but_not_counted(voting):
+    clerk = add_colleague(voting, Role.contributor)
     prepared = prepare(voting, clerk)
-    assert latest(voting) == prepared
+    assert get_latest_prepared(voting) == prepared
     assert prepared.person_name == "Clerk"
     assert db.read(lambda s, act: signoffs.current_signoffs(s, voting.round.id, act.at), voting.staff) == {}
-    assert latest(voting, 1) is None
+    assert get_latest_prepared(voting, 1) is None
     again = prepare(voting, clerk, "decline", reason="Not  ours.")
-    assert latest(voting) == again
+    assert get_latest_prepared(voting) == again
     assert again.content == {
         "decision": "decline",
         "consents": None,
@@ -66,54 +71,54 @@ def test_what_is_prepared_waits_and_commits_nobody(voting):
     }
 
 
-def test_the_evidence_says_who_prepared_it(voting):
-    clerk = colleague(voting, Role.contributor)
+def test_evidence_names_preparer_only_if_prepared_answer_was_signed(voting):
+    clerk = add_colleague(voting, Role.contributor)
     prepared = prepare(voting, clerk)
     act = voting.sign(0).document["act"]
     assert act["prepared"]["person"] == {"id": clerk.person_id, "name": "Clerk"}
     assert act["prepared"]["id"] == prepared.id
     assert voting.sign(1).document["act"]["prepared"] is None
-    # something else than what was prepared is the signatory's own
+    # An answer that differs from the prepared one is attributed to the signatory alone.
     assert voting.sign(0, "abstain").document["act"]["prepared"] is None
 
 
-def test_without_the_setting_one_person_may_do_both(voting):
+def test_signatory_may_sign_own_prepared_answer_without_two_person_rule(voting):
     prepare(voting, voting.signatories[voting.member_ids[0]])
     assert voting.sign(0).signoff.approves
 
 
-def test_two_people_are_two_people(voting):
-    want_two(voting)
+def test_two_person_rule_requires_unchanged_answer_prepared_by_colleague(voting):
+    set_two_person_rule(voting)
     with pytest.raises(Conflict, match="A colleague must prepare"):
         voting.sign(0)
-    me = voting.signatories[voting.member_ids[0]]
-    prepare(voting, me)
+    signatory = voting.signatories[voting.member_ids[0]]
+    prepare(voting, signatory)
     with pytest.raises(Conflict, match="an answer that you prepared"):
         voting.sign(0)
-    clerk = colleague(voting, Role.contributor)
+    clerk = add_colleague(voting, Role.contributor)
     prepare(voting, clerk)
     with pytest.raises(Conflict, match="prepared by Clerk without changing it"):
         voting.sign(0, consents={**CONSENTS, "naming": "unnamed"})
     with pytest.raises(Conflict, match="prepared by Clerk without changing it"):
         voting.sign(0, "decline", reason="x")
     assert voting.sign(0).signoff.approves
-    # taking it back needs no preparation: silence is not signed
+    # A withdrawal needs no preparation.
     assert voting.withdraw(0)
 
 
-def test_one_with_two_accounts_is_not_two_people(voting):
-    want_two(voting)
-    me = voting.signatories[voting.member_ids[0]]
-    prepare(voting, colleague(voting, Role.contributor, name=f" {me.person_name.upper()}"))
+def test_two_person_rule_treats_accounts_with_same_name_as_one_person(voting):
+    set_two_person_rule(voting)
+    signatory = voting.signatories[voting.member_ids[0]]
+    prepare(voting, add_colleague(voting, Role.contributor, name=f" {signatory.person_name.upper()}"))
     with pytest.raises(Conflict, match="an answer that you prepared"):
         voting.sign(0)
-    want_two(voting, wanted=False)
+    set_two_person_rule(voting, enabled=False)
     assert voting.sign(0).document["act"]["prepared"] is None
 
 
-def test_what_was_prepared_for_another_text_is_not_signed_for_this_one(voting):
-    want_two(voting)
-    clerk = colleague(voting, Role.manager)
+def test_prepared_answer_cannot_be_signed_after_works_list_changes(voting):
+    set_two_person_rule(voting)
+    clerk = add_colleague(voting, Role.manager)
     prepare(voting, clerk)
     from tests.signoffs.stage import make_submission
 
@@ -124,10 +129,10 @@ def test_what_was_prepared_for_another_text_is_not_signed_for_this_one(voting):
     assert voting.sign(0)
 
 
-def test_a_preparation_by_oneself_replaces_a_colleagues(voting):
-    """Else a signatory could change the answer after the colleague, and sign the older one's name under it."""
-    want_two(voting)
-    prepare(voting, colleague(voting, Role.contributor))
+def test_signatorys_own_preparation_supersedes_colleagues(voting):
+    """Otherwise a signatory could change the answer and sign it as prepared by the colleague."""
+    set_two_person_rule(voting)
+    prepare(voting, add_colleague(voting, Role.contributor))
     prepare(voting, voting.signatories[voting.member_ids[0]], consents={**CONSENTS, "naming": "unnamed"})
     with pytest.raises(Conflict):
         voting.sign(0, consents={**CONSENTS, "naming": "unnamed"})
@@ -135,8 +140,8 @@ def test_a_preparation_by_oneself_replaces_a_colleagues(voting):
         voting.sign(0)
 
 
-def test_what_is_refused(voting):
-    clerk = colleague(voting, Role.contributor)
+def test_preparing_answer_is_rejected_if_invalid_stale_unauthorized_or_late(voting):
+    clerk = add_colleague(voting, Role.contributor)
     with pytest.raises(ValidationError):
         prepare(voting, clerk, consents={**CONSENTS, "mandate": False})
     with pytest.raises(ValidationError):
@@ -144,7 +149,7 @@ def test_what_is_refused(voting):
     with pytest.raises(StaleDataError):
         prepare(voting, clerk, shown=replace(voting.shown(clerk.member_id), revision="sha256:" + "0" * 64))
     with pytest.raises(Forbidden):
-        prepare(voting, colleague(voting, Role.viewer))
+        prepare(voting, add_colleague(voting, Role.viewer))
     with pytest.raises(Forbidden):
         prepare(voting, replace(voting.staff, member_id=None), shown=voting.shown(clerk.member_id))
     with pytest.raises(NotFound):

@@ -1,4 +1,4 @@
-"""Acts of members that come twice, too late, or after the person thought again."""
+"""Repeated, changed and late answers, and replies to reservations."""
 
 from datetime import timedelta
 
@@ -12,70 +12,71 @@ from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
 from tests.signoffs.stage import DEADLINE
 
-HOLDS = {"condition": {"kind": "share", "at_least": "2/3"}, "reservations": "hold"}
-SOFTER = {"section_id": "law", "text": "Softer, please."}
+HOLD_RULE = {"condition": {"kind": "share", "at_least": "2/3"}, "reservations": "hold"}
+RESERVATION = {"section_id": "law", "text": "Softer, please."}
 LATE = DEADLINE + timedelta(seconds=5)
 
 
 def reserve(stage, member, **kw):
-    """The member approves with a reservation; the reservation."""
-    return stage.sign(member, "approve_with_reservation", reservation=SOFTER, **kw).signoff.reservation
+    """Approve with a reservation and return the reservation."""
+    return stage.sign(member, "approve_with_reservation", reservation=RESERVATION, **kw).signoff.reservation
 
 
-def answer(stage, one, text="It is soft already."):
-    return db.run(signoffs.answer_reservation, stage.staff, reservation_id=one.id, answer=text)
+def reply(stage, reservation, text="It is soft already."):
+    return db.run(signoffs.answer_reservation, stage.staff, reservation_id=reservation.id, answer=text)
 
 
-def lift(stage, member, one, at=None):
+def lift(stage, member, reservation, at=None):
     act = stage.at(stage.signatories[stage.member_ids[member]], at)
-    return db.run(signoffs.lift_reservation, act, reservation_id=one.id, shown=one.digest)
+    return db.run(signoffs.lift_reservation, act, reservation_id=reservation.id, shown=reservation.digest)
 
 
-def messages(template):
+def count_emails(template):
     table = db.Base.metadata.tables["message"]
     with db.get_database().readers() as session:
         return session.scalar(sa.select(sa.func.count()).where(table.c.template == template))
 
 
-# --- twice ------------------------------------------------------------------------------------------
+# --- Repeated submissions ---
 
 
-def test_the_same_form_with_another_answer_is_not_taken_for_the_first(lite):
-    """The page was slow, the person stopped it and decided otherwise: told that all is well, it is not."""
+def test_reusing_idempotency_key_with_different_answer_is_rejected(lite):
+    """A user who stops a slow request and changes the answer must not get the first answer's receipt."""
     lite.open()
     key = new_id()
     first = lite.sign(0, key=key)
     assert lite.sign(0, key=key) == first
     for other, more in (
-        ("decline", {"reason": "No."}), ("approve_with_reservation", {"reservation": SOFTER}),
+        ("decline", {"reason": "No."}),
+        ("approve_with_reservation", {"reservation": RESERVATION}),
         ("approve", {"consents": {**first.signoff.consents.as_json(), "naming": "unnamed"}}),
-    ):  # fmt: skip
+    ):
         with pytest.raises(StaleDataError, match="already been submitted with a different answer"):
             lite.sign(0, other, key=key, **more)
     key = new_id()
-    reserved = lite.sign(1, "approve_with_reservation", key=key, reservation=SOFTER)
-    assert lite.sign(1, "approve_with_reservation", key=key, reservation=SOFTER) == reserved
+    reserved = lite.sign(1, "approve_with_reservation", key=key, reservation=RESERVATION)
+    assert lite.sign(1, "approve_with_reservation", key=key, reservation=RESERVATION) == reserved
 
 
-def test_every_answer_to_a_reservation_is_mailed(lite):
+def test_each_distinct_reply_to_reservation_is_emailed(lite):
     lite.open()
-    one = reserve(lite, 0)
+    reservation = reserve(lite, 0)
     for text in ("It is soft already.", "We made it softer.", "We made it softer."):
-        answer(lite, one, text)
-    answer(lite, reserve(lite, 0))  # the member answered anew, with a new reservation
-    assert messages("signoffs/answered") == 3
+        reply(lite, reservation, text)
+    reply(lite, reserve(lite, 0))  # The member answers again with a new reservation.
+    assert count_emails("signoffs/answered") == 3
 
 
-# --- thought again ----------------------------------------------------------------------------------
+# --- Reasons ---
 
 
-def test_a_reason_for_declining_is_no_part_of_an_approval(lite):
+def test_approval_receipt_omits_decline_reason(lite):
     lite.open()
     receipt = lite.sign(0, "approve", reason="Our chairman hates it.")
     assert "chairman" not in str(receipt.document)
 
 
-def test_a_reason_for_withdrawing_is_read_by_people(lite):
+def test_withdrawal_reason_with_bidi_override_is_rejected(lite):
     lite.open()
     lite.sign(0)
     act = lite.signatories[lite.member_ids[0]]
@@ -83,19 +84,19 @@ def test_a_reason_for_withdrawing_is_read_by_people(lite):
         db.run(signoffs.withdraw_signoff, act, round_id=lite.round.id, key=new_id(), reason="gpj.\u202eexe")
 
 
-# --- too late: the deadline is the deadline, also while the worker is on its way --------------------
+# --- The deadline applies even before the worker closes the round ---
 
 
-def test_a_reservation_lifted_after_the_deadline_changes_nothing(lite):
-    lite.open(HOLDS)
+def test_reservation_cannot_be_lifted_after_deadline(lite):
+    lite.open(HOLD_RULE)
     lite.sign(0)
-    one = answer(lite, reserve(lite, 1))
+    reservation = reply(lite, reserve(lite, 1))
     with pytest.raises(Conflict, match="vote has ended"):
-        lift(lite, 1, one, LATE)
+        lift(lite, 1, reservation, LATE)
     assert db.run(signoffs.close_round_if_due, lite.at(lite.staff, LATE), lite.round.id).state == "lapsed"
 
 
-def test_a_withdrawal_after_the_deadline_is_one_from_a_carried_letter(lite):
+def test_withdrawal_after_deadline_applies_to_carried_round(lite):
     lite.open()
     lite.sign(0)
     lite.sign(1)
@@ -104,34 +105,34 @@ def test_a_withdrawal_after_the_deadline_is_one_from_a_carried_letter(lite):
     assert lite.round.countersigning.quorum_lost
 
 
-def test_what_an_officer_signed_stays_as_it_was(lite):
-    """The letter would go out with a company that the officer never saw on it."""
-    lite.open(HOLDS)
+def test_reservation_cannot_be_lifted_or_answered_after_countersigning(lite):
+    """Otherwise the letter could name a company that the officer never saw on it."""
+    lite.open(HOLD_RULE)
     for member in (0, 1):
         lite.sign(member)
-    one = answer(lite, reserve(lite, 2))
+    reservation = reply(lite, reserve(lite, 2))
     lite.round = db.run(signoffs.close_round, lite.staff, round_id=lite.round.id)
     assert lite.now().settles
     lite.countersign()
-    for act in (lambda: lift(lite, 2, one), lambda: answer(lite, one, "Again.")):
+    for act in (lambda: lift(lite, 2, reservation), lambda: reply(lite, reservation, "Again.")):
         with pytest.raises(Conflict, match="vote has ended"):
             act()
 
 
-def test_nobody_answers_a_reservation_of_a_vote_that_is_over(lite):
-    """The member would be told to lift it, and could not."""
+def test_reservation_cannot_be_answered_after_vote_lapses(lite):
+    """Otherwise the member would be asked to lift a reservation that can no longer be lifted."""
     lite.open()
-    one = reserve(lite, 0)
+    reservation = reserve(lite, 0)
     assert db.run(signoffs.close_round_if_due, lite.at(lite.staff, LATE), lite.round.id).state == "lapsed"
     with pytest.raises(Conflict, match="vote has ended"):
-        answer(lite, one)
+        reply(lite, reservation)
 
 
-# --- who is behind the letter ------------------------------------------------------------------------
+# --- Signatories ---
 
 
-def test_an_open_reservation_that_holds_an_approval_back_is_not_counted_before_the_issue(lite):
-    lite.open(HOLDS)
+def test_approval_held_by_reservation_is_excluded_from_issue(lite):
+    lite.open(HOLD_RULE)
     for member in (0, 1):
         lite.sign(member)
     reserve(lite, 2)

@@ -1,4 +1,4 @@
-"""No word that carries meaning passes as a slip of the pen: by tables, and anywhere in the example letters."""
+"""A change of meaning is never classified as a typo fix. Tested with tables and by mutating the example letters."""
 
 import re
 import unicodedata
@@ -27,8 +27,8 @@ LETTERS = [
 ]
 
 
-def letter(en="A letter.", ja="書簡。", kind=BlockKind.paragraph, number=None, deadline=None):
-    """A letter of one passage in each language."""
+def make_letter(en="A letter.", ja="書簡。", kind=BlockKind.paragraph, number=None, deadline=None):
+    """Return a letter with one passage in each language."""
     return Document(
         ("en", "ja"),
         "en",
@@ -40,10 +40,12 @@ def letter(en="A letter.", ja="書簡。", kind=BlockKind.paragraph, number=None
     )
 
 
-def found(language, old, new, **kw):
-    """What is found in the change of one passage: ``!`` behind what refuses it."""
-    result = find_flagged_changes(letter(**{language: old}, **kw), letter(**{language: new}, **kw), NAMES)
-    return [f"{one.carries}{'!' if one.refused else ''}" for one in result]
+def classify(language, old, new, **kw):
+    """Return the categories flagged in a change to one passage, with ``!`` appended to those that reject it."""
+    result = find_flagged_changes(
+        make_letter(**{language: old}, **kw), make_letter(**{language: new}, **kw), NAMES
+    )
+    return [f"{change.carries}{'!' if change.refused else ''}" for change in result]
 
 
 @pytest.mark.parametrize(
@@ -70,9 +72,9 @@ def found(language, old, new, **kw):
         ("ja", "差し止めを「求める」", "差し止めを求める"),
     ],
 )
-def test_slips_pass_in_silence(language, old, new):
-    assert found(language, old, new) == []
-    assert count_typo_fixes(letter(**{language: old}), letter(**{language: new})) == 1
+def test_typo_fixes_are_not_flagged(language, old, new):
+    assert classify(language, old, new) == []
+    assert count_typo_fixes(make_letter(**{language: old}), make_letter(**{language: new})) == 1
 
 
 @pytest.mark.parametrize(
@@ -113,11 +115,11 @@ def test_slips_pass_in_silence(language, old, new):
         ("ja", "株式会社架空動画", "株式会社仮空動画", "name"),
         ("ja", "損害の補償", "損害の保証", "wording"),
     ],
-)  # fmt: skip
-def test_what_carries_meaning_does_not(language, old, new, expected):
-    assert expected in found(language, old, new)
-    assert find_flagged_changes(letter(**{language: new}), letter(**{language: old}), NAMES), (
-        "nor the way back"
+)
+def test_meaning_changes_are_flagged_in_both_directions(language, old, new, expected):
+    assert expected in classify(language, old, new)
+    assert find_flagged_changes(make_letter(**{language: new}), make_letter(**{language: old}), NAMES), (
+        "the reverse change must be flagged too"
     )
 
 
@@ -135,10 +137,10 @@ def test_what_carries_meaning_does_not(language, old, new, expected):
         ("ja", "作品を。必ず返す", "作品を必ず。返す"),
     ],
 )
-def test_punctuation_that_can_turn_a_sentence_round_is_looked_at(language, old, new):
-    for one, other in ((old, new), (new, old)):
-        assert found(language, one, other) == ["marks"]
-        assert count_typo_fixes(letter(**{language: one}), letter(**{language: other})) == 0
+def test_punctuation_that_can_change_meaning_is_flagged(language, old, new):
+    for before, after in ((old, new), (new, old)):
+        assert classify(language, before, after) == ["marks"]
+        assert count_typo_fixes(make_letter(**{language: before}), make_letter(**{language: after})) == 0
 
 
 @pytest.mark.parametrize(
@@ -152,40 +154,42 @@ def test_punctuation_that_can_turn_a_sentence_round_is_looked_at(language, old, 
         ("ja", "回答しない，まだ．", "回答しない、まだ。"),
     ],
 )
-def test_a_mere_comma_elsewhere_is_a_slip(language, old, new):
-    assert found(language, old, new) == []
+def test_harmless_punctuation_change_is_not_flagged(language, old, new):
+    assert classify(language, old, new) == []
 
 
-def test_what_a_finding_of_punctuation_shows_is_short_and_has_the_mark():
+def test_punctuation_finding_quotes_short_excerpt_around_mark():
     text = "We have seen it. " + "You may see this film again and again " * 9 + "but not now, sirs. Farewell."
-    (one,) = find_flagged_changes(letter(text), letter(text.replace("now,", "now")))
-    assert (one.before, one.after) == ("again but not now, sirs.", "again but not now sirs.")
+    (change,) = find_flagged_changes(make_letter(text), make_letter(text.replace("now,", "now")))
+    assert (change.before, change.after) == ("again but not now, sirs.", "again but not now sirs.")
 
 
-def test_another_word_does_not_hide_other_punctuation():
+def test_wording_and_punctuation_changes_in_one_passage_are_both_flagged():
     old, new = "A mode is shown. No, licences are granted.", "A model is shown. No licences are granted."
-    assert found("en", old, new) == ["wording", "marks"]
+    assert classify("en", old, new) == ["wording", "marks"]
 
 
-def test_in_a_demand_even_a_comma_is_looked_at():
+def test_comma_typo_and_wording_changes_in_demand_are_flagged():
     demand = {"kind": BlockKind.demand, "number": 1}
-    assert found("en", "That it stops, now.", "That it stops now.", **demand) == ["demand"]
-    assert found("en", "That it recieve it, receive it.", "That it receive it, receive it.", **demand) == [
+    assert classify("en", "That it stops, now.", "That it stops now.", **demand) == ["demand"]
+    assert classify("en", "That it recieve it, receive it.", "That it receive it, receive it.", **demand) == [
         "demand"
     ]
-    assert found("en", "That it stops using works.", "That it stops selling works.", **demand) == ["demand!"]
+    assert classify("en", "That it stops using works.", "That it stops selling works.", **demand) == [
+        "demand!"
+    ]
 
 
-def test_a_heading_in_other_words_is_looked_at():
-    old = letter()
+def test_reworded_subject_is_flagged_but_not_rejected():
+    old = make_letter()
     new = replace(old, subject={**old.subject, "en": "Notice"})
-    assert [(one.carries, one.refused, one.alone) for one in find_flagged_changes(old, new)] == [
+    assert [(change.carries, change.refused, change.alone) for change in find_flagged_changes(old, new)] == [
         (ChangeCategory.heading, False, True)
     ]
 
 
-def test_structure_and_the_language_that_prevails_are_no_slips():
-    old = letter()
+def test_structure_deadline_and_prevailing_language_changes_are_rejected():
+    old = make_letter()
     section = old.sections["en"][0]
     more = {
         code: (replace(section, blocks=(*section.blocks, Block("p2", BlockKind.paragraph, "More."))),)
@@ -194,16 +198,19 @@ def test_structure_and_the_language_that_prevails_are_no_slips():
     for new in (
         replace(old, prevails="ja"),
         replace(old, sections=more),
-        letter(kind=BlockKind.demand, number=1),
+        make_letter(kind=BlockKind.demand, number=1),
     ):
         assert any(
-            one.refused and one.carries is ChangeCategory.structure for one in find_flagged_changes(old, new)
+            change.refused and change.carries is ChangeCategory.structure
+            for change in find_flagged_changes(old, new)
         )
-    dated = letter(kind=BlockKind.demand, number=1, deadline=date(2026, 12, 18))
-    assert any(one.refused for one in find_flagged_changes(dated, letter(kind=BlockKind.demand, number=1)))
+    dated = make_letter(kind=BlockKind.demand, number=1, deadline=date(2026, 12, 18))
+    assert any(
+        change.refused for change in find_flagged_changes(dated, make_letter(kind=BlockKind.demand, number=1))
+    )
 
 
-# --- anywhere in the example letters --------------------------------------------------------------
+# --- Anywhere in the example letters ---
 
 PASSAGES = [
     (document, language, section.id, block)
@@ -214,89 +221,95 @@ PASSAGES = [
 ]
 
 
-def changed(document, language, section_id, block, text):
-    """The letter with other words in this block."""
+def replace_block_text(document, language, section_id, block, text):
+    """Return the letter with this block's text replaced."""
     sections = tuple(
         replace(
-            one,
-            blocks=tuple(replace(b, text=text) if b.id == block.id else b for b in one.blocks),
+            section,
+            blocks=tuple(replace(b, text=text) if b.id == block.id else b for b in section.blocks),
         )
-        if one.id == section_id
-        else one
-        for one in document.sections[language]
+        if section.id == section_id
+        else section
+        for section in document.sections[language]
     )
     return replace(document, sections={**document.sections, language: sections})
 
 
-@given(st.sampled_from([one for one in PASSAGES if one[1] == "en"]), st.data())
-def test_a_negation_put_in_or_taken_out_anywhere_is_refused(passage, data):
+@given(st.sampled_from([entry for entry in PASSAGES if entry[1] == "en"]), st.data())
+def test_adding_or_removing_english_negation_anywhere_is_rejected(passage, data):
     document, language, section, block = passage
     words = block.text.split(" ")
-    place = data.draw(st.integers(0, len(words)))
+    index = data.draw(st.integers(0, len(words)))
     word = data.draw(st.sampled_from(["not", "no", "never", "without", "nor", "cannot", "unless"]))
-    assume(word not in ([*words, ""])[place] + (["", *words])[place])  # "not not" is a word typed twice
-    other = changed(document, language, section, block, " ".join([*words[:place], word, *words[place:]]))
+    assume(word not in ([*words, ""])[index] + (["", *words])[index])  # "not not" is a word typed twice
+    other = replace_block_text(
+        document, language, section, block, " ".join([*words[:index], word, *words[index:]])
+    )
     for old, new in ((document, other), (other, document)):
-        assert any(one.refused for one in find_flagged_changes(old, new, NAMES))
+        assert any(change.refused for change in find_flagged_changes(old, new, NAMES))
 
 
-@given(st.sampled_from([one for one in PASSAGES if one[1] == "ja"]), st.data())
-def test_a_japanese_negation_anywhere_is_caught(passage, data):
+@given(st.sampled_from([entry for entry in PASSAGES if entry[1] == "ja"]), st.data())
+def test_adding_or_removing_japanese_negation_anywhere_is_flagged(passage, data):
     document, language, section, block = passage
-    place = data.draw(st.integers(0, len(block.text)))
+    index = data.draw(st.integers(0, len(block.text)))
     word = data.draw(st.sampled_from(["ない", "ず", "ぬ", "なく", "不", "非", "未", "無", "以外"]))
-    other = changed(document, language, section, block, block.text[:place] + word + block.text[place:])
+    other = replace_block_text(
+        document, language, section, block, block.text[:index] + word + block.text[index:]
+    )
     for old, new in ((document, other), (other, document)):
         assert find_flagged_changes(old, new, NAMES)
 
 
-@given(st.sampled_from([one for one in PASSAGES if re.search(r"\d", one[3].text)]), st.data())
-def test_another_digit_anywhere_is_refused(passage, data):
+@given(st.sampled_from([entry for entry in PASSAGES if re.search(r"\d", entry[3].text)]), st.data())
+def test_changing_any_digit_is_rejected(passage, data):
     document, language, section, block = passage
-    place = data.draw(st.sampled_from([found.start() for found in re.finditer(r"\d", block.text)]))
+    index = data.draw(st.sampled_from([match.start() for match in re.finditer(r"\d", block.text)]))
     digit = data.draw(st.sampled_from("0123456789０９一"))
-    assume(unicodedata.numeric(digit) != unicodedata.numeric(block.text[place]))
-    text = block.text[:place] + digit + block.text[place + 1 :]
+    assume(unicodedata.numeric(digit) != unicodedata.numeric(block.text[index]))
+    text = block.text[:index] + digit + block.text[index + 1 :]
     assert any(
-        one.refused
-        for one in find_flagged_changes(document, changed(document, language, section, block, text))
+        change.refused
+        for change in find_flagged_changes(
+            document, replace_block_text(document, language, section, block, text)
+        )
     )
 
 
-@given(st.sampled_from([one for one in PASSAGES if one[3].kind is BlockKind.demand]), st.data())
-def test_a_demand_never_changes_in_silence(passage, data):
+@given(st.sampled_from([entry for entry in PASSAGES if entry[3].kind is BlockKind.demand]), st.data())
+def test_changing_any_character_in_demand_is_flagged(passage, data):
     document, language, section, block = passage
-    place = data.draw(st.integers(0, len(block.text) - 1))
-    instead = data.draw(st.text(st.characters(max_codepoint=0x9FFF, categories=["L", "P"]), max_size=3))
-    text = block.text[:place] + instead + block.text[place + 1 :]
+    index = data.draw(st.integers(0, len(block.text) - 1))
+    replacement = data.draw(st.text(st.characters(max_codepoint=0x9FFF, categories=["L", "P"]), max_size=3))
+    text = block.text[:index] + replacement + block.text[index + 1 :]
     assume(text != block.text)
-    assert find_flagged_changes(document, changed(document, language, section, block, text), NAMES)
+    assert find_flagged_changes(document, replace_block_text(document, language, section, block, text), NAMES)
 
 
-NAMED = [
-    (*one, name)
-    for one in PASSAGES
+PASSAGES_WITH_NAMES = [
+    (*entry, name)
+    for entry in PASSAGES
     for name in ("Example Motion Labs", "Fable Video 2", "Fable Video", *ASSOCIATION.values())
-    if name in one[3].text
+    if name in entry[3].text
 ]
 
 
-@given(st.sampled_from(NAMED), st.data())
-def test_another_letter_in_a_name_is_never_silent(passage, data):
+@given(st.sampled_from(PASSAGES_WITH_NAMES), st.data())
+def test_changing_any_character_in_name_is_flagged(passage, data):
     document, language, section, block, name = passage
-    place = data.draw(st.integers(0, len(name) - 1))
-    instead = data.draw(st.text(st.characters(categories=["Ll", "Lu"], codec="ascii"), max_size=2))
-    other = name[:place] + instead + name[place + 1 :]
+    index = data.draw(st.integers(0, len(name) - 1))
+    replacement = data.draw(st.text(st.characters(categories=["Ll", "Lu"], codec="ascii"), max_size=2))
+    other = name[:index] + replacement + name[index + 1 :]
     assume(other != name)
-    new = changed(document, language, section, block, block.text.replace(name, other, 1))
+    new = replace_block_text(document, language, section, block, block.text.replace(name, other, 1))
     assert find_flagged_changes(document, new, NAMES)
     if other.replace(" ", "") != name.replace(" ", ""):
-        assert find_flagged_changes(document, new), "nor where nobody tells the rule the name"
+        assert find_flagged_changes(document, new), "must be flagged even without the list of names"
 
 
-def test_the_examples_have_all_that_is_changed_here():
-    assert len(NAMED) > 10
-    assert Counter(one[3].kind for one in PASSAGES)[BlockKind.demand] > 10
+def test_example_letters_contain_enough_names_and_demands():
+    assert len(PASSAGES_WITH_NAMES) > 10
+    assert Counter(passage[3].kind for passage in PASSAGES)[BlockKind.demand] > 10
 
 
 @pytest.mark.parametrize(
@@ -308,19 +321,29 @@ def test_the_examples_have_all_that_is_changed_here():
         ("ja", "利益率は-5%である。", "利益率は5%である。", "figure!"),
         ("ja", "利益率は▲5%である。", "利益率は5%である。", "figure!"),
         ("en", "See pages 5–10 of it.", "See pages 5, 10 of it.", "marks"),
-        ("en", "The Company, says the Association, lied.", "The Company says: the Association lied.", "marks"),
+        (
+            "en",
+            "The Company, says the Association, lied.",
+            "The Company says: the Association lied.",
+            "marks",
+        ),
         ("en", "The Company lied, says the press.", "The Company lied says the press.", "marks"),
-        ("en", "The Members, who were harmed, claim damages.", "The Members who were harmed claim damages.", "marks"),
+        (
+            "en",
+            "The Members, who were harmed, claim damages.",
+            "The Members who were harmed claim damages.",
+            "marks",
+        ),
         ("en", "We mean the films, which were copied.", "We mean the films which were copied.", "marks"),
         ("en", "We paid. In May we left.", "We paid in May. We left.", "marks"),
         ("en", "The “licensed” films are shown.", "The licensed films are shown.", "marks"),
         ("ja", "当会は、昨日公開した作品を見た。", "当会は昨日、公開した作品を見た。", "marks"),
     ],
-)  # fmt: skip
+)
 def test_signs_and_punctuation_that_regroups_a_sentence_are_flagged(language, old, new, expected):
-    assert expected in found(language, old, new)
-    assert expected in found(language, new, old)
+    assert expected in classify(language, old, new)
+    assert expected in classify(language, new, old)
 
 
-def test_another_style_of_minus_sign_is_a_typo_fix():
-    assert found("en", "The margin was -5 percent.", "The margin was –5 percent.") == []
+def test_changing_minus_sign_style_is_not_flagged():
+    assert classify("en", "The margin was -5 percent.", "The margin was –5 percent.") == []

@@ -7,7 +7,7 @@ from tests.drafting.letters import ENGLISH, import_document
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "is_refused"),
+    ("old", "new", "is_rejected"),
     [
         ("ports.example/s", "ports.example/t", True),
         ("    b. fishing", "3. fishing", True),
@@ -15,6 +15,6 @@ from tests.drafting.letters import ENGLISH, import_document
         ("ferries; and", "ferries, and", False),
     ],
 )
-def test_corrections(old, new, is_refused):
+def test_correction_may_fix_punctuation_but_not_link_or_structure(old, new, is_rejected):
     changes = find_flagged_changes(import_document(ENGLISH), import_document(ENGLISH.replace(old, new)))
-    assert any(change.refused for change in changes) is is_refused
+    assert any(change.refused for change in changes) is is_rejected

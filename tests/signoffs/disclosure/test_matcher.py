@@ -57,7 +57,7 @@ MATCHER = Matcher(
         "星降る夜の旅に類似する",
     ],
 )
-def test_certain_mentions(text):
+def test_spelling_variants_of_hidden_terms_are_certain_mentions(text):
     assert [mention.is_certain for mention in MATCHER.find(text)] == [True]
 
 
@@ -74,7 +74,7 @@ def test_certain_mentions(text):
         "人工知能の学習",
     ],
 )
-def test_ordinary_words_are_uncertain(text):
+def test_hidden_terms_used_as_ordinary_words_are_uncertain_mentions(text):
     assert [mention.is_certain for mention in MATCHER.find(text)] == [False]
 
 
@@ -96,7 +96,7 @@ def test_other_words_and_visible_terms_are_not_mentions(text):
     assert MATCHER.find(text) == []
 
 
-def test_title_field_needs_no_quotation_marks():
+def test_mention_in_title_field_needs_no_quotation_marks():
     assert [mention.is_certain for mention in MATCHER.find("home", is_title=True)] == [True]
     assert [mention.is_certain for mention in MATCHER.find("Home, episode 3", is_title=True)] == [False]
 
@@ -108,7 +108,7 @@ def test_mention_has_the_registered_spelling_and_a_short_passage():
     assert len(mention.passage) < 200
 
 
-def test_longest_letter_is_searched_for_100_000_titles():
+def test_longest_letter_is_searched_for_100_000_titles_within_5_seconds():
     started = time.process_time()
     matcher = Matcher(titles=(f"The Voyage {n}" for n in range(100_000)))
     mentions = matcher.find(["The voyage of the model goes on. " * 150] * 24 + ["See The Voyage 99999."])

@@ -23,7 +23,7 @@ TITLES = ("X", "Up", "Éa!", "R&D", "Ｔｏｍ & Jerry", "Starfall Odyssey", "�
 TEXT = "“x”, *UP*, “ea”, “R and D”, “tom&jerry”, Star-fall ODYSSEY, 「海」「ガンバレ」『星降る夜の物語と海』"
 
 
-def test_every_title_that_the_matcher_finds_is_a_candidate():
+def test_prefix_collector_covers_every_title_that_matcher_finds():
     collector = PrefixCollector()
     assert collector.find(TEXT) == []
     assert {mention.term for mention in Matcher(titles=TITLES).find(TEXT)} == set(TITLES)
@@ -31,7 +31,7 @@ def test_every_title_that_the_matcher_finds_is_a_candidate():
     assert get_title_prefix("Autumn Song") not in collector.prefixes
 
 
-def test_stored_indexes_still_match_the_code():
+def test_title_index_migration_hash_matches_current_code():
     """If this fails, a migration must rebuild `works_title_index`."""
     spec = importlib.util.spec_from_file_location("old", next(ROOT.glob("migrations/*/*_title_index.py")))
     spec.loader.exec_module(migration := importlib.util.module_from_spec(spec))
@@ -45,7 +45,7 @@ def campaign(tmp_path, database):
         yield Campaign(app)
 
 
-def test_long_list_is_searched_through_its_index(campaign, monkeypatch):
+def test_long_works_list_is_searched_through_title_index(campaign, monkeypatch):
     monkeypatch.setattr(title_index, "MAX_UNINDEXED_WORKS", 3)
     campaign.list_works(0, *(f"Zq{n}" for n in range(20)), "Autumn Song", "Starfall Odyssey")
     campaign.add_sentence("We found copies of “Autumn Song”.")
@@ -72,7 +72,7 @@ def test_long_list_is_searched_through_its_index(campaign, monkeypatch):
 
 
 @pytest.mark.parametrize(("named", "required"), [([], []), ([1], [1]), ([0, 2], [0, 2]), ([0, 1, 2], [])])
-def test_member_is_told_if_the_rule_singles_it_out(stage, named, required):
+def test_member_is_notified_if_rule_requires_its_approval_specifically(stage, named, required):
     stage.open("2")
     conditions = [{"kind": "share", "by": "weight", "of": "roll", "at_least": "1/2"}]
     if named:
@@ -88,7 +88,7 @@ def test_member_is_told_if_the_rule_singles_it_out(stage, named, required):
 
 
 @pytest.mark.parametrize("visibility", ["nothing", "counts"])
-def test_member_pages_read_no_more_rows_as_others_answer(campaign, visibility):
+def test_member_page_queries_do_not_grow_with_number_of_answers(campaign, visibility):
     stage = campaign.stage
     stage.open(
         "2", deadline=campaign.staff.at + timedelta(days=7), visibility=signoffs.Visibility(visibility)

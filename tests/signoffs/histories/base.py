@@ -220,10 +220,10 @@ def use_rolled_back_database(database: db.Database) -> Iterator[SingleConnection
     """Use *database* inside a transaction that is rolled back on exit."""
     with database.write.connect() as connection:
         outer = connection.begin()
-        ground = SingleConnectionDatabase(database, connection)
-        db.set_database(ground)
+        shared = SingleConnectionDatabase(database, connection)
+        db.set_database(shared)
         try:
-            yield ground
+            yield shared
         finally:
             db.set_database(database)
             outer.rollback()

@@ -21,57 +21,68 @@ from tests.signoffs.histories.vote import APPROVALS, ExpectedAmendment
 class CorrectionRules(BaseCampaignMachine):
     """Rules that correct the text by adding or removing a comma."""
 
-    @precondition(lambda self: self.book.vote)
+    @precondition(lambda self: self.model.vote)
     @rule(person=st.integers(0, 1))
     def propose_correction(self, person: int) -> None:
         """Propose a correction, which has no effect yet."""
-        vote, round_id = self.book.votes[-1], self.round_ids[-1]
+        vote, round_id = self.model.votes[-1], self.round_ids[-1]
         wording = vote.wording[:-1] if vote.wording.endswith(",") else vote.wording + ","
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
-        result = self.try_to(
-            {CONFLICT} if self.book.over(vote) or vote.proposed else set(), corrections.propose_correction, self.secretary(person),
-            "signoffs:correction:proposed", round_id=round_id, shown=view.revision_digest,
-            texts=reword_texts(self.world.texts, wording), reason="A slip of the pen.",
-        )  # fmt: skip
+        result = self.attempt(
+            {CONFLICT} if self.model.over(vote) or vote.proposed else set(),
+            corrections.propose_correction,
+            self.staff_user(person),
+            "signoffs:correction:proposed",
+            round_id=round_id,
+            shown=view.revision_digest,
+            texts=reword_texts(self.world.texts, wording),
+            reason="A slip of the pen.",
+        )
         if result:
             vote.proposed = (person, wording)
 
-    @precondition(lambda self: self.book.vote and self.book.vote.proposed)
+    @precondition(lambda self: self.model.vote and self.model.vote.proposed)
     @rule(person=st.integers(0, 1), hours=st.sampled_from([12, 12, 48]))
     def confirm_correction(self, person: int, hours: int) -> None:
         """Confirm the pending correction, which replaces the round's text."""
-        vote, round_id = self.book.votes[-1], self.round_ids[-1]
+        vote, round_id = self.model.votes[-1], self.round_ids[-1]
         assert vote.proposed is not None
         proposer, wording = vote.proposed
-        until = self.book.now + timedelta(hours=hours)
+        until = self.model.now + timedelta(hours=hours)
         expected_errors = {FORBIDDEN} if person == proposer else set()
-        expected_errors |= {CONFLICT} if self.book.over(vote) or until > vote.deadline else set()
+        expected_errors |= {CONFLICT} if self.model.over(vote) or until > vote.deadline else set()
         waiting = db.read(corrections.get_pending_correction, self.staff, round_id=round_id)
         assert waiting is not None
-        result = self.try_to(
-            expected_errors, corrections.confirm_correction, self.secretary(person), "signoffs:amendment:joined", round_id=round_id,
-            correction_id=waiting.id, shown=waiting.digest, accepted={change.key for change in waiting.findings},
+        result = self.attempt(
+            expected_errors,
+            corrections.confirm_correction,
+            self.staff_user(person),
+            "signoffs:amendment:joined",
+            round_id=round_id,
+            correction_id=waiting.id,
+            shown=waiting.digest,
+            accepted={change.key for change in waiting.findings},
             window=timedelta(hours=hours),
-        )  # fmt: skip
+        )
         if result:
-            self.book.letter.wordings.append(wording)
-            vote.text, vote.wording, vote.proposed = self.book.letter.texts, wording, None
+            self.model.letter.wordings.append(wording)
+            vote.text, vote.wording, vote.proposed = self.model.letter.texts, wording, None
             vote.corrections.append(ExpectedAmendment(wording, until))
 
-    @precondition(lambda self: self.book.vote)
+    @precondition(lambda self: self.model.vote)
     @rule(hours=st.sampled_from([12, 24]))
     def correct(self, hours: int) -> None:
         """Propose and confirm a correction in one step."""
         self.propose_correction(0)
-        if self.book.votes[-1].proposed:
+        if self.model.votes[-1].proposed:
             self.confirm_correction(1, hours)
 
-    @precondition(lambda self: self.book.vote and self.book.vote.corrections)
+    @precondition(lambda self: self.model.vote and self.model.vote.corrections)
     @rule(who=MEMBER_INDEX)
     def object_to_correction(self, who: int) -> None:
         """Object to the corrections on behalf of a member."""
-        vote, round_id = self.book.votes[-1], self.round_ids[-1]
-        placed = vote.given().get(who)
+        vote, round_id = self.model.votes[-1], self.round_ids[-1]
+        placed = vote.latest_answers().get(who)
         later = vote.since(placed) if placed else []
         again = any(who in correction.objected for correction in later)
         if who not in vote.roll:
@@ -79,15 +90,19 @@ class CorrectionRules(BaseCampaignMachine):
         elif again:
             expected_errors = set()
         else:
-            waits = placed is not None and vote.bearing(who, placed, self.book.now) == "waits"
-            may = waits and not self.book.over(vote) and placed.said.decision in APPROVALS
+            waits = placed is not None and vote.validity(who, placed, self.model.now) == "waits"
+            may = waits and not self.model.over(vote) and placed.content.decision in APPROVALS
             expected_errors = set() if may else {CONFLICT, STALE}
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
-        result = self.try_to(
-            expected_errors, objections.object_to_amendments, self.of(who), "" if again else "signoffs:amendment:objected",
-            round_id=round_id, shown=view.revision_digest,
-        )  # fmt: skip
+        result = self.attempt(
+            expected_errors,
+            objections.object_to_amendments,
+            self.of(who),
+            "" if again else "signoffs:amendment:objected",
+            round_id=round_id,
+            shown=view.revision_digest,
+        )
         if result and not again:
             for correction in later:
-                if self.book.now < correction.until:
+                if self.model.now < correction.until:
                     correction.objected.add(who)

@@ -1,6 +1,6 @@
 """A simple reference model of a campaign that uses no portal code.
 
-Each ``against_…`` method returns the error codes with which an action may be rejected. If the set is empty,
+Each ``errors_for_…`` method returns the error codes with which an action may be rejected. If the set is empty,
 the action must succeed, and the corresponding method applies it to the model. Members, officers, letters,
 revisions and works lists are identified by number.
 """
@@ -46,7 +46,7 @@ class ExpectedLetter:
     """A letter, with the wording of each revision and its issuance state."""
 
     wordings: list[str] = field(default_factory=list)
-    given_up: bool = False
+    abandoned: bool = False
     issue: str | None = None
 
     @property
@@ -75,10 +75,10 @@ class CampaignModel:
         """The latest round on the current letter."""
         return self.votes[-1] if self.votes and self.votes[-1].letter == len(self.letters) - 1 else None
 
-    def passed_over(self, vote: RoundModel) -> bool:
+    def is_superseded(self, vote: RoundModel) -> bool:
         """Return True if the round's text is superseded or its letter abandoned."""
         letter = self.letters[vote.letter]
-        return letter.given_up or vote.text != letter.texts
+        return letter.abandoned or vote.text != letter.texts
 
     def screen(self, who: int) -> DisplayedState | None:
         """Return what the member's sign-off page would display now."""
@@ -88,7 +88,7 @@ class CampaignModel:
 
     def over(self, vote: RoundModel) -> bool:
         """Return True if the round no longer accepts answers."""
-        return vote.state != "open" or self.now >= vote.deadline or self.passed_over(vote)
+        return vote.state != "open" or self.now >= vote.deadline or self.is_superseded(vote)
 
     def roll(self) -> dict[int, ExpectedVoter]:
         """Return the roll of a round opened now."""
@@ -100,13 +100,13 @@ class CampaignModel:
 
     # --- Participation and works lists ---
 
-    def against_part(self, who: int, part: str) -> set[str]:
+    def errors_for_participation(self, who: int, part: str) -> set[str]:
         before = self.companies[who].part
         if before == "unasked":
             return {NOT_FOUND}
         if part == "left":
             on_roll = any(vote.state == "open" and who in vote.roll for vote in self.votes)
-            behind = any(self.goes_out_for(vote, who) for vote in self.votes)
+            behind = any(self.would_be_issued_for(vote, who) for vote in self.votes)
             return {CONFLICT} if before != "joined" or on_roll or behind else set()
         allowed = {
             "invited": {"joined", "declined"},
@@ -115,13 +115,13 @@ class CampaignModel:
         }
         return set() if part in allowed.get(before, set()) else {CONFLICT}
 
-    def goes_out_for(self, vote: RoundModel, who: int) -> bool:
+    def would_be_issued_for(self, vote: RoundModel, who: int) -> bool:
         """Return True if a carried, unnumbered letter would be issued with the member's approval."""
-        alive = vote.state == "carried" and vote.countersigning != "refused" and not self.passed_over(vote)
-        stands = vote.standing(self.now).get(who)
-        return alive and not vote.frozen and stands is not None and stands.said.decision in APPROVALS
+        alive = vote.state == "carried" and vote.countersigning != "refused" and not self.is_superseded(vote)
+        answer = vote.counted_answers(self.now).get(who)
+        return alive and not vote.frozen and answer is not None and answer.content.decision in APPROVALS
 
-    def against_list(self, who: int, step: str) -> set[str]:
+    def errors_for_list(self, who: int, step: str) -> set[str]:
         company = self.companies[who]
         if step in {"fill", "submit"} and company.part != "joined":
             return {NOT_FOUND if company.part == "unasked" else CONFLICT}
@@ -151,29 +151,32 @@ class CampaignModel:
 
     # --- Letters ---
 
-    def against_text(self, wording: str) -> set[str]:
+    def errors_for_text(self, wording: str) -> set[str]:
         unchanged = self.letter.wordings[-1:] == [wording]
-        return {CONFLICT} if self.letter.given_up or unchanged else set()
+        return {CONFLICT} if self.letter.abandoned or unchanged else set()
 
-    def against_giving_up(self) -> set[str]:
+    def errors_for_abandoning(self) -> set[str]:
         letter_index = len(self.letters) - 1
         return {CONFLICT} if any(vote.frozen for vote in self.votes if vote.letter == letter_index) else set()
 
-    def give_up(self) -> None:
-        self.letter.given_up = True
+    def abandon(self) -> None:
+        self.letter.abandoned = True
         if self.vote is not None and self.vote.state == "open":
             self.end(self.vote, "cancelled")
 
     # --- Voting ---
 
-    def against_opening(self, rule: dict[str, Any], deadline: datetime) -> set[str]:
+    def errors_for_opening(self, rule: dict[str, Any], deadline: datetime) -> set[str]:
         letter_votes = [vote for vote in self.votes if vote.letter == len(self.letters) - 1]
         taken = any(
             vote.state == "open"
-            or (vote.state == "carried" and vote.countersigning != "refused"
-                and (vote.frozen or not self.passed_over(vote)))
+            or (
+                vote.state == "carried"
+                and vote.countersigning != "refused"
+                and (vote.frozen or not self.is_superseded(vote))
+            )
             for vote in letter_votes
-        )  # fmt: skip
+        )
         best = RoundModel(0, 0, "", rule, self.roll(), deadline, 1, "")
         best.acts = {
             who: [ExpectedSignoff(AnswerContent("approve"), DisplayedState(0, "", 0), voter.works, self.now)]
@@ -181,7 +184,7 @@ class CampaignModel:
         }
         refused = (
             taken
-            or self.letter.given_up
+            or self.letter.abandoned
             or not self.letter.texts
             or not best.roll
             or deadline < self.now + timedelta(hours=1)
@@ -196,13 +199,13 @@ class CampaignModel:
             RoundModel(letter_index, text, wording, rule, self.roll(), deadline, officers, shows)
         )
 
-    def against_answer(self, who: int, screen: DisplayedState) -> set[str]:
+    def errors_for_answer(self, who: int, screen: DisplayedState) -> set[str]:
         """Return the errors for a member that is not on the roll, a late answer or stale content."""
         vote = self.votes[screen.vote]
         if who not in vote.roll:
             return {NOT_FOUND}
         reasons = set()
-        if self.passed_over(vote) and vote.state == "open":
+        if self.is_superseded(vote) and vote.state == "open":
             reasons.add(STALE)
         if vote.state != "open" or self.now >= vote.deadline:
             reasons.add(CONFLICT)
@@ -210,77 +213,81 @@ class CampaignModel:
             reasons.add(STALE)
         return reasons
 
-    def against_signing(self, who: int, person: int, said: AnswerContent, screen: DisplayedState) -> set[str]:
-        reasons = self.against_answer(who, screen)
-        if not reasons and self.two_people and not self.prepared_by_another(who, person, said, screen):
+    def errors_for_signing(
+        self, who: int, person: int, content: AnswerContent, screen: DisplayedState
+    ) -> set[str]:
+        reasons = self.errors_for_answer(who, screen)
+        if not reasons and self.two_people and not self.prepared_by_another(who, person, content, screen):
             return {CONFLICT}
         return reasons
 
-    def prepared_by_another(self, who: int, person: int, said: AnswerContent, screen: DisplayedState) -> bool:
+    def prepared_by_another(
+        self, who: int, person: int, content: AnswerContent, screen: DisplayedState
+    ) -> bool:
         prepared = self.votes[screen.vote].prepared.get(who)
-        return prepared is not None and prepared[0] != person and prepared[1:] == (said, screen)
+        return prepared is not None and prepared[0] != person and prepared[1:] == (content, screen)
 
     def sign(
-        self, who: int, said: AnswerContent, screen: DisplayedState, heard_at: datetime | None = None
+        self, who: int, content: AnswerContent, screen: DisplayedState, heard_at: datetime | None = None
     ) -> None:
-        placed = ExpectedSignoff(said, screen, self.companies[who].works, heard_at or self.now)
-        placed.reservation = "open" if said.decision == "approve_with_reservation" else None
+        placed = ExpectedSignoff(content, screen, self.companies[who].works, heard_at or self.now)
+        placed.reservation = "open" if content.decision == "approve_with_reservation" else None
         placed.heard = heard_at is not None
         self.votes[screen.vote].acts.setdefault(who, []).append(placed)
 
-    def against_withdrawing(self, vote: RoundModel, who: int) -> set[str]:
+    def errors_for_withdrawing(self, vote: RoundModel, who: int) -> set[str]:
         if who not in vote.roll:
             return {NOT_FOUND}
         if vote.frozen:  # The letter does not change; the register records the withdrawal.
             return set() if who in vote.signatories(self.now) and who not in vote.left else {CONFLICT}
-        state, placed = self.left_by_the_deadline(vote), vote.given().get(who)
+        state, placed = self.state_after_deadline(vote), vote.latest_answers().get(who)
         if state not in {"open", "carried"} or placed is None:
             return {CONFLICT}
-        is_final = state == "carried" and vote.countersigning != "refused" and not self.passed_over(vote)
-        return {CONFLICT} if is_final and placed.said.decision not in APPROVALS else set()
+        is_final = state == "carried" and vote.countersigning != "refused" and not self.is_superseded(vote)
+        return {CONFLICT} if is_final and placed.content.decision not in APPROVALS else set()
 
     def withdraw(self, vote: RoundModel, who: int) -> None:
         if vote.frozen:
             vote.left.add(who)
             return
-        self.end_if_over(vote)
+        self.close_if_overdue(vote)
         last = vote.acts[who][-1]
         vote.acts[who].append(ExpectedSignoff(AnswerContent("withdraw"), last.screen, last.works, self.now))
         if vote.countersigning in {"open", "complete"} and not vote.reached(self.now):
             vote.countersigning = "refused"
 
-    def against_answering_objection(self, vote: RoundModel, placed: ExpectedSignoff) -> set[str]:
+    def errors_for_reservation_reply(self, vote: RoundModel, placed: ExpectedSignoff) -> set[str]:
         """Return an error if the reservation is lifted, the round failed or an officer has acted."""
         signed = vote.frozen or bool(vote.signatures) or vote.countersigning not in {None, "open"}
-        over = self.left_by_the_deadline(vote) not in {"open", "carried"} or self.passed_over(vote)
+        over = self.state_after_deadline(vote) not in {"open", "carried"} or self.is_superseded(vote)
         return {CONFLICT} if signed or over or placed.reservation == "lifted" else set()
 
-    def against_lifting(self, vote: RoundModel, who: int, placed: ExpectedSignoff) -> set[str]:
-        stands = vote.given().get(who) is placed
-        return self.against_answering_objection(vote, placed) if stands else {CONFLICT}
+    def errors_for_lifting(self, vote: RoundModel, who: int, placed: ExpectedSignoff) -> set[str]:
+        answer = vote.latest_answers().get(who) is placed
+        return self.errors_for_reservation_reply(vote, placed) if answer else {CONFLICT}
 
-    def treat_objection(self, vote: RoundModel, placed: ExpectedSignoff, state: str) -> None:
-        self.end_if_over(vote)
+    def handle_reservation(self, vote: RoundModel, placed: ExpectedSignoff, state: str) -> None:
+        self.close_if_overdue(vote)
         placed.reservation = state
 
     # --- Closing and issuance ---
 
-    def left_by_the_deadline(self, vote: RoundModel) -> str:
+    def state_after_deadline(self, vote: RoundModel) -> str:
         """Return the round's state with the deadline applied, even if the worker has not run yet."""
         if vote.state != "open" or self.now < vote.deadline:
             return vote.state
-        return "cancelled" if self.passed_over(vote) else "carried" if vote.reached(self.now) else "lapsed"
+        return "cancelled" if self.is_superseded(vote) else "carried" if vote.reached(self.now) else "lapsed"
 
-    def end_if_over(self, vote: RoundModel) -> None:
+    def close_if_overdue(self, vote: RoundModel) -> None:
         """Close an overdue round, so that a later action cannot change its result."""
         if self.now >= vote.deadline:
-            self.fall_due(vote)
+            self.close_if_due(vote)
 
-    def fall_due(self, vote: RoundModel) -> None:
+    def close_if_due(self, vote: RoundModel) -> None:
         """Apply what the worker does on each run."""
         if vote.state != "open":
             return
-        if self.passed_over(vote):
+        if self.is_superseded(vote):
             self.end(vote, "cancelled")
         elif self.now >= vote.deadline:
             self.end(vote, "carried" if vote.reached(self.now) else "lapsed")
@@ -289,40 +296,40 @@ class CampaignModel:
         vote.state, vote.ended = state, self.now
         vote.countersigning = "open" if state == "carried" else None
 
-    def against_closing(self, vote: RoundModel) -> set[str]:
+    def errors_for_closing(self, vote: RoundModel) -> set[str]:
         """Return the errors for closing an open round. Closing an ended round has no effect."""
-        due = self.passed_over(vote) or self.now >= vote.deadline
+        due = self.is_superseded(vote) or self.now >= vote.deadline
         return set() if due or (vote.is_certain(self.now) and not vote.waits(self.now)) else {CONFLICT}
 
     def close(self, vote: RoundModel) -> None:
         """Close the round early, or as the deadline would have."""
-        self.fall_due(vote)
+        self.close_if_due(vote)
         if vote.state == "open":
             self.end(vote, "carried")
 
-    def against_countersigning(self, vote: RoundModel, officer: int) -> set[str]:
+    def errors_for_countersigning(self, vote: RoundModel, officer: int) -> set[str]:
         if vote.countersigning is None or vote.countersigning == "refused":
             return {CONFLICT}
         if officer in vote.signatures:
             return set()
-        return {CONFLICT} if vote.countersigning == "complete" or self.passed_over(vote) else set()
+        return {CONFLICT} if vote.countersigning == "complete" or self.is_superseded(vote) else set()
 
     def countersign(self, vote: RoundModel, officer: int) -> None:
         vote.signatures.add(officer)
         if len(vote.signatures) >= vote.officers:
             vote.countersigning = "complete"
 
-    def against_refusing(self, vote: RoundModel) -> set[str]:
+    def errors_for_returning(self, vote: RoundModel) -> set[str]:
         return set() if vote.countersigning == "open" else {CONFLICT}
 
     def refuse(self, vote: RoundModel) -> None:
         vote.countersigning = "refused"
 
-    def against_issuing(self) -> set[str]:
+    def errors_for_issuing(self) -> set[str]:
         vote = self.carried()
         if vote is not None and vote.frozen:
             return set()
-        ready = vote is not None and vote.countersigning == "complete" and not self.passed_over(vote)
+        ready = vote is not None and vote.countersigning == "complete" and not self.is_superseded(vote)
         return set() if ready else {CONFLICT}
 
     def issue(self) -> None:
@@ -331,7 +338,7 @@ class CampaignModel:
         vote.frozen = True
         self.letter.issue = self.letter.issue or "reserved"
 
-    def against_issue_step(self, step: str) -> set[str]:
+    def errors_for_issue_step(self, step: str) -> set[str]:
         allowed = {"published": {"sealed"}, "withdrawn": {"sealed", "published"}}
         return set() if self.letter.issue in allowed[step] else {CONFLICT}
 

@@ -28,9 +28,9 @@ NAMING_BY_EDITION = {"public": {"public"}, "addressee": {"public", "addressee"}}
 class InvariantChecks:
     """Invariant checks and inspection helpers for `CampaignStateMachine`."""
 
-    ground: SingleConnectionDatabase
+    shared_db: SingleConnectionDatabase
     world: HistoryWorld
-    book: CampaignModel
+    model: CampaignModel
     round_ids: list[str]
     placed: dict[int, list[tuple[int, str, str]]]
     issues: dict[str, str]
@@ -38,22 +38,22 @@ class InvariantChecks:
     staff: Any
     of: Any
     steps = waits = 0
-    looked: object = None
+    last_fingerprint: object = None
     """The state fingerprint at the last comparison."""
 
-    def ledger(self) -> tuple[int, int]:
+    def count_log_and_messages(self) -> tuple[int, int]:
         """Return the audit log's size and the number of messages. Every action increases one of them."""
         query = "SELECT (SELECT max(size) FROM log_head), (SELECT count(*) FROM message)"
-        log, messages = self.ground.write.exec_driver_sql(query).one()
+        log, messages = self.shared_db.write.exec_driver_sql(query).one()
         return log, messages
 
     def logged_since(self, before: tuple[int, int]) -> list[str]:
         """Return the kinds of the log entries added since *before*."""
         query = f"SELECT kind FROM log_entry WHERE position >= {before[0]} ORDER BY position"
-        return list(self.ground.write.exec_driver_sql(query).scalars())
+        return list(self.shared_db.write.exec_driver_sql(query).scalars())
 
     def member(self, who: int) -> str:
-        return self.book.companies[who].member_id
+        return self.model.companies[who].member_id
 
     def shown(self, session: Session, _act: Actor, who: int) -> DisplayedDigests:
         """Return the digests that the member's sign-off page would display now."""
@@ -63,22 +63,25 @@ class InvariantChecks:
         digest = submission.digest if submission is not None and counts else None
         return DisplayedDigests(view.revision_digest, digest, view.consent_digest, view.frame_digest)
 
-    def contents(self, said: AnswerContent) -> dict[str, Any]:
+    def contents(self, content: AnswerContent) -> dict[str, Any]:
         """Return the arguments that the sign-off form would submit."""
-        if said.decision not in APPROVALS:
-            return {"decision": said.decision, "reason": said.words or ""}
+        if content.decision not in APPROVALS:
+            return {"decision": content.decision, "reason": content.words or ""}
         consents = {
-            "text": True, "mandate": True, "naming": said.naming, "listing": said.listing,
-            "corrections": said.corrections,
-        }  # fmt: skip
-        objection = {"section_id": self.world.section, "text": said.words} if said.words else None
-        return {"decision": said.decision, "consents": consents, "reservation": objection}
+            "text": True,
+            "mandate": True,
+            "naming": content.naming,
+            "listing": content.listing,
+            "corrections": content.corrections,
+        }
+        objection = {"section_id": self.world.section, "text": content.words} if content.words else None
+        return {"decision": content.decision, "consents": consents, "reservation": objection}
 
-    def objections(self) -> list[tuple[int, int]]:
+    def list_reservations(self) -> list[tuple[int, int]]:
         """Return (member, sign-off index) for each reservation in the latest round."""
         return [
             (who, place)
-            for who, acts in (self.book.votes[-1].acts if self.book.votes else {}).items()
+            for who, acts in (self.model.votes[-1].acts if self.model.votes else {}).items()
             for place, signoff in enumerate(acts)
             if signoff.reservation
         ]
@@ -86,52 +89,52 @@ class InvariantChecks:
     # --- Checks after specific actions ---
 
     def check_receipt(
-        self, receipt: signoffs.ReceiptView, act: Actor, said: AnswerContent, shown: DisplayedDigests
+        self, receipt: signoffs.ReceiptView, act: Actor, content: AnswerContent, shown: DisplayedDigests
     ) -> None:
         """Check that the receipt records the displayed digests, the signer and their authentication."""
         signoff = receipt.document["act"]
         assert verify_receipt(receipt.document)
-        assert (signoff["shown"], signoff["decision"]) == (shown.as_json(), said.decision)
+        assert (signoff["shown"], signoff["decision"]) == (shown.as_json(), content.decision)
         assert signoff["member"]["id"] == act.member_id
         assert signoff["evidence"]["person"]["id"] == act.person_id
         assert signoff["evidence"]["proof"]["at"] == signoff["evidence"]["signed_at"]
-        assert self.book.two_people <= (signoff["prepared"] is not None)
+        assert self.model.two_people <= (signoff["prepared"] is not None)
 
     def check_record(self, issue: letters.IssueView) -> None:
         """Check that the record lists the approving members in order, with their naming consents."""
-        vote = self.book.carried()
+        vote = self.model.carried()
         assert vote is not None
         record = db.read(letters.get_full_record, self.staff, issue.id)
         named = [(signatory["member"], signatory["consent"]) for signatory in record["signatories"]["named"]]
         assert named == [
-            (self.member(who), answer.naming) for who, answer in vote.signatories(self.book.now).items()
+            (self.member(who), answer.naming) for who, answer in vote.signatories(self.model.now).items()
         ]
-        assert record["quorum"]["tally"] == vote.tally(self.book.now)
+        assert record["quorum"]["tally"] == vote.tally(self.model.now)
         assert len(record["countersignatures"]) == len(vote.signatures) >= vote.officers
 
     def check_editions(self, issue_id: str) -> None:
         """Check that each edition names exactly the members that consented to it."""
-        vote = self.book.carried()
+        vote = self.model.carried()
         assert vote is not None
-        standing = vote.signatories(self.book.now)
+        counted_answers = vote.signatories(self.model.now)
         for edition, allowed in NAMING_BY_EDITION.items():
             _, projection = db.read(letters.get_edition, self.staff, issue_id=issue_id, name=edition)
-            assert projection["signatories"]["total"] == len(standing)
+            assert projection["signatories"]["total"] == len(counted_answers)
             text = json.dumps(projection)
             for who in range(COMPANIES):
-                is_named = who in standing and standing[who].naming in allowed
+                is_named = who in counted_answers and counted_answers[who].naming in allowed
                 assert (f"Company {who}, Inc." in text) == is_named, (edition, who)
 
     # --- Checks after every step ---
 
     @invariant()
-    def everything_is_as_it_must_be(self) -> None:
+    def portal_matches_model(self) -> None:
         self.steps += 1
-        now = (self.ledger(), self.waits, len(self.round_ids))
-        if now != self.looked:  # `try_to` has checked that rejected actions change nothing.
-            self.looked = now
+        now = (self.count_log_and_messages(), self.waits, len(self.round_ids))
+        if now != self.last_fingerprint:  # `attempt` has checked that rejected actions change nothing.
+            self.last_fingerprint = now
             db.read(self.compare, self.staff)
-        self.book.now += timedelta(minutes=1)
+        self.model.now += timedelta(minutes=1)
 
     def compare(self, session: Session, act: Actor) -> None:
         """Compare the latest round (and the previous one, at first), the letters and one member's view."""
@@ -140,32 +143,36 @@ class InvariantChecks:
         issued = letters.list_campaign_issues(session, self.campaign_id)
         assert {issue.letter_id: issue.id for issue in issued} == self.issues, "not exactly one letter"
         assert len({issue.reference for issue in issued}) == len(issued)
-        if issued and self.book.letter.issue:
-            assert issued[-1].state == self.book.letter.issue
+        if issued and self.model.letter.issue:
+            assert issued[-1].state == self.model.letter.issue
         if self.round_ids:
-            self.compare_sight(session, self.steps % COMPANIES)
+            self.compare_member_view(session, self.steps % COMPANIES)
 
     def compare_vote(self, session: Session, act: Actor, number: int) -> None:
-        vote, round_id = self.book.votes[number], self.round_ids[number]
+        vote, round_id = self.model.votes[number], self.round_ids[number]
         view = signoffs.get_round_unchecked(session, round_id)
         part = view.countersigning
         assert (view.state, view.frozen_at is not None, part and part.state) == (
-            vote.state, vote.frozen, vote.countersigning,
-        )  # fmt: skip
-        assert view.superseded == self.book.passed_over(vote)
+            vote.state,
+            vote.frozen,
+            vote.countersigning,
+        )
+        assert view.superseded == self.model.is_superseded(vote)
         gone = {signoff.member_id for signoff in signoffs.list_late_withdrawals(session, round_id)}
         assert gone == {self.member(who) for who in vote.left}
         # One company, one vote, and only for the current text (invariants 1 and 2).
         current = signoffs.current_signoffs(session, round_id, act.at)
-        expected = {self.member(who): signoff.voice for who, signoff in vote.standing(self.book.now).items()}
+        expected = {
+            self.member(who): signoff.voice for who, signoff in vote.counted_answers(self.model.now).items()
+        }
         assert {member: signoff.voice for member, signoff in current.items()} == expected
         for signoff in current.values():
             corrected = signoff.consents is None or signoff.consents.corrections
             assert signoff.text == view.revision_digest or (view.amendments and corrected)
         verdict = signoffs.get_verdict(session, round_id, act.at)
         assert (verdict.reached, verdict.tally.as_json()) == (
-            vote.reached(self.book.now),
-            vote.tally(self.book.now),
+            vote.reached(self.model.now),
+            vote.tally(self.model.now),
         )
         # Exactly the acknowledged sign-offs are stored (invariant 5).
         acts = sorted(
@@ -177,9 +184,9 @@ class InvariantChecks:
             acknowledged, key=lambda entry: entry[0]
         )
 
-    def compare_sight(self, session: Session, who: int) -> None:
+    def compare_member_view(self, session: Session, who: int) -> None:
         """Check that a member sees only its own rounds and sign-offs, and what the visibility allows."""
-        vote, round_id, me = self.book.votes[-1], self.round_ids[-1], self.of(who)
+        vote, round_id, me = self.model.votes[-1], self.round_ids[-1], self.of(who)
         others = [self.member(company) for company in range(COMPANIES) if company != who]
         for signer, _, _ in self.placed.get(len(self.round_ids) - 1, [])[-1:]:
             signoff_id = signoffs.list_signoff_history(session, round_id, self.member(signer))[-1].id
@@ -193,7 +200,7 @@ class InvariantChecks:
         ballot = signoffs.get_ballot(session, me, round_id=round_id)
         assert len(ballot.acts) == len(vote.acts.get(who, [])) + (who in vote.left)
         assert (ballot.tally is None) == (vote.shows == "nothing")
-        answers = [signoff.said for signoff in vote.standing(self.book.now).values()]
+        answers = [signoff.content for signoff in vote.counted_answers(self.model.now).values()]
         public = sum(answer.decision in APPROVALS and answer.naming == "public" for answer in answers)
         assert len(ballot.names) == (public if vote.shows == "names" else 0)
         assert not any(other in repr(ballot) for other in others)

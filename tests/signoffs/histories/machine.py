@@ -39,93 +39,113 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
     @rule(wording=st.sampled_from("ABC"), now=SELDOM)
     def revise(self, wording: str, now: bool) -> None:
         """Occasionally publish a revision, with a new wording or an earlier one."""
-        self.publish(wording) if now else self.go_on()
+        self.publish(wording) if now else self.advance()
 
     @rule(now=SELDOM)
-    def give_up(self, now: bool) -> None:
+    def abandon(self, now: bool) -> None:
         """Occasionally abandon the letter or start the next one."""
-        self.give_up_or_begin_anew() if now else self.go_on()
+        self.abandon_or_start_next() if now else self.advance()
 
     # --- Voting ---
 
     @rule(
-        seldom=SELDOM, quorum=RULE, hours=st.sampled_from([0, 24, 24 * 7]), officers=st.integers(1, 2),
+        seldom=SELDOM,
+        quorum=RULE,
+        hours=st.sampled_from([0, 24, 24 * 7]),
+        officers=st.integers(1, 2),
         shows=st.sampled_from(["nothing", "counts", "names"]),
-    )  # fmt: skip
-    def open_or_go_on(
+    )
+    def open_or_advance(
         self, seldom: bool, quorum: dict[str, Any], hours: int, officers: int, shows: str
     ) -> None:
         """Try to open a round, but only rarely if one is already open."""
-        running = self.book.vote is not None and self.book.vote.state == "open"
-        self.go_on() if running and not seldom else self.open(quorum, hours, officers, shows)
+        running = self.model.vote is not None and self.model.vote.state == "open"
+        self.advance() if running and not seldom else self.open(quorum, hours, officers, shows)
 
     def open(self, quorum: dict[str, Any], hours: int, officers: int, shows: str) -> None:
         """Open a round on the current letter."""
-        deadline = self.book.now + timedelta(hours=hours)
-        result = self.try_to(
-            self.book.against_opening(quorum, deadline), signoffs.open_round, self.staff, "signoffs:round:opened",
-            letter_id=self.letter_ids[-1], rule=quorum, deadline=deadline, officers_needed=officers,
+        deadline = self.model.now + timedelta(hours=hours)
+        result = self.attempt(
+            self.model.errors_for_opening(quorum, deadline),
+            signoffs.open_round,
+            self.staff,
+            "signoffs:round:opened",
+            letter_id=self.letter_ids[-1],
+            rule=quorum,
+            deadline=deadline,
+            officers_needed=officers,
             visibility=signoffs.Visibility(shows),
-        )  # fmt: skip
+        )
         if result:
-            self.book.open(quorum, deadline, officers, shows)
+            self.model.open(quorum, deadline, officers, shows)
             self.round_ids.append(result.id)
 
     @precondition(lambda self: self.screens)
-    @rule(who=MEMBER_INDEX, person=PERSON, said=ANSWER)
-    def answer_what_was_seen(self, who: int, person: int, said: AnswerContent) -> None:
+    @rule(who=MEMBER_INDEX, person=PERSON, content=ANSWER)
+    def submit_loaded_form(self, who: int, person: int, content: AnswerContent) -> None:
         """Submit a form that was loaded earlier and may be stale."""
         if who in self.screens:
-            self.place(who, person, said)
+            self.place(who, person, content)
 
-    @precondition(lambda self: self.book.vote)
-    @rule(who=MEMBER_INDEX, person=PERSON, said=ANSWER)
-    def answer(self, who: int, person: int, said: AnswerContent) -> None:
+    @precondition(lambda self: self.model.vote)
+    @rule(who=MEMBER_INDEX, person=PERSON, content=ANSWER)
+    def answer(self, who: int, person: int, content: AnswerContent) -> None:
         """Load the page and answer. Under the two-person rule, a colleague prepares the answer first."""
-        self.look(who)
-        if self.book.two_people:
-            self.prepare(who, 1 - person, said)
-        self.place(who, person, said)
+        self.load_page(who)
+        if self.model.two_people:
+            self.prepare(who, 1 - person, content)
+        self.place(who, person, content)
 
     @precondition(lambda self: self.screens)
-    @rule(who=MEMBER_INDEX, person=PERSON, said=ANSWER)
-    def hand_over(self, who: int, person: int, said: AnswerContent) -> None:
+    @rule(who=MEMBER_INDEX, person=PERSON, content=ANSWER)
+    def prepare_for_colleague(self, who: int, person: int, content: AnswerContent) -> None:
         """Prepare an answer for someone else to sign."""
         if who in self.screens:
-            self.prepare(who, person, said)
+            self.prepare(who, person, content)
 
-    def prepare(self, who: int, person: int, said: AnswerContent) -> None:
+    def prepare(self, who: int, person: int, content: AnswerContent) -> None:
         screen, shown = self.screens[who]
-        result = self.try_to(
-            self.book.against_answer(who, screen), signoffs.prepare_answer, self.of(who, person), "signoffs:answer:prepared",
-            round_id=self.round_ids[screen.vote], shown=shown, **self.contents(said),
-        )  # fmt: skip
+        result = self.attempt(
+            self.model.errors_for_answer(who, screen),
+            signoffs.prepare_answer,
+            self.of(who, person),
+            "signoffs:answer:prepared",
+            round_id=self.round_ids[screen.vote],
+            shown=shown,
+            **self.contents(content),
+        )
         if result:
-            self.book.votes[screen.vote].prepared[who] = (person, said, screen)
+            self.model.votes[screen.vote].prepared[who] = (person, content, screen)
 
-    def place(self, who: int, person: int, said: AnswerContent) -> None:
+    def place(self, who: int, person: int, content: AnswerContent) -> None:
         screen, shown = self.screens[who]
         key, act = new_id(), self.of(who, person)
-        receipt = self.try_to(
-            self.book.against_signing(who, person, said, screen), signoffs.submit_signoff, act, "signoffs:signoff:placed",
-            round_id=self.round_ids[screen.vote], shown=shown, key=key, **self.contents(said),
-        )  # fmt: skip
+        receipt = self.attempt(
+            self.model.errors_for_signing(who, person, content, screen),
+            signoffs.submit_signoff,
+            act,
+            "signoffs:signoff:placed",
+            round_id=self.round_ids[screen.vote],
+            shown=shown,
+            key=key,
+            **self.contents(content),
+        )
         if receipt:
-            self.check_receipt(receipt, act, said, shown)
-            self.book.sign(who, said, screen)
+            self.check_receipt(receipt, act, content, shown)
+            self.model.sign(who, content, screen)
             self.placed.setdefault(screen.vote, []).append((who, key, receipt.digest))
-            self.sent[key] = said
+            self.sent[key] = content
 
     @precondition(lambda self: self.placed)
     @rule(which=st.integers(0, 30))
-    def send_again(self, which: int) -> None:
+    def resubmit_form(self, which: int) -> None:
         """Resubmit a form and check idempotency: the same receipt, and no second sign-off.
 
         Reusing the key for a different answer must be rejected.
         """
         vote, acts = max(self.placed.items())
         who, key, digest = acts[which % len(acts)]
-        before, answer = self.ledger(), self.sent.get(key)  # None for a withdrawal.
+        before, answer = self.count_log_and_messages(), self.sent.get(key)  # None for a withdrawal.
         form = {"round_id": self.round_ids[vote], "shown": db.read(self.shown, self.staff, who), "key": key}
         if answer is not None:
             again = db.run(signoffs.submit_signoff, self.of(who), **form, **self.contents(answer))
@@ -133,28 +153,32 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         if answer is None or answer.decision != "abstain":
             with pytest.raises(StaleDataError):
                 db.run(signoffs.submit_signoff, self.of(who), **form, decision="abstain")
-        assert self.ledger() == before
+        assert self.count_log_and_messages() == before
 
-    @precondition(lambda self: self.book.vote)
+    @precondition(lambda self: self.model.vote)
     @rule(who=MEMBER_INDEX, person=PERSON)
     def withdraw(self, who: int, person: int) -> None:
         """Withdraw a member's current answer."""
-        vote, key = self.book.votes[-1], new_id()
-        receipt = self.try_to(
-            self.book.against_withdrawing(vote, who), signoffs.withdraw_signoff, self.of(who, person), "signoffs:signoff:placed",
-            round_id=self.round_ids[-1], key=key,
-        )  # fmt: skip
+        vote, key = self.model.votes[-1], new_id()
+        receipt = self.attempt(
+            self.model.errors_for_withdrawing(vote, who),
+            signoffs.withdraw_signoff,
+            self.of(who, person),
+            "signoffs:signoff:placed",
+            round_id=self.round_ids[-1],
+            key=key,
+        )
         if receipt:
-            self.book.withdraw(vote, who)
+            self.model.withdraw(vote, who)
             self.placed[len(self.round_ids) - 1].append((who, key, receipt.digest))
 
-    @precondition(lambda self: self.objections())
+    @precondition(lambda self: self.list_reservations())
     @rule(which=st.integers(0, 10), lift=st.booleans())
-    def treat_objection(self, which: int, lift: bool) -> None:
+    def handle_reservation(self, which: int, lift: bool) -> None:
         """Answer a reservation as staff, or lift it as the member."""
-        reservations = self.objections()
+        reservations = self.list_reservations()
         who, place = reservations[which % len(reservations)]
-        vote = self.book.votes[-1]
+        vote = self.model.votes[-1]
         placed = vote.acts[who][place]
         view = db.read(
             lambda session, _: signoffs.list_signoff_history(session, self.round_ids[-1], self.member(who)),
@@ -163,87 +187,97 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         reservation = view[place].reservation
         assert reservation is not None
         if lift:
-            result = self.try_to(
-                self.book.against_lifting(vote, who, placed), signoffs.lift_reservation, self.of(who),
-                reservation_id=reservation.id, shown=reservation.digest,
-            )  # fmt: skip
+            result = self.attempt(
+                self.model.errors_for_lifting(vote, who, placed),
+                signoffs.lift_reservation,
+                self.of(who),
+                reservation_id=reservation.id,
+                shown=reservation.digest,
+            )
         else:
-            result = self.try_to(
-                self.book.against_answering_objection(vote, placed), signoffs.answer_reservation, self.staff,
-                reservation_id=reservation.id, answer="It is the law's own word.",
-            )  # fmt: skip
+            result = self.attempt(
+                self.model.errors_for_reservation_reply(vote, placed),
+                signoffs.answer_reservation,
+                self.staff,
+                reservation_id=reservation.id,
+                answer="It is the law's own word.",
+            )
         if result:
-            self.book.treat_objection(vote, placed, "lifted" if lift else "answered")
+            self.model.handle_reservation(vote, placed, "lifted" if lift else "answered")
 
     # --- Time, closing and issuance ---
 
     @rule(hours=st.sampled_from([1, 12, 24, 24 * 4]), worker=st.booleans())
     def wait(self, hours: int, worker: bool) -> None:
         """Advance the clock, and optionally run the worker."""
-        self.book.now += timedelta(hours=hours)
+        self.model.now += timedelta(hours=hours)
         self.waits += 1
         if worker:
-            signoffs.close_due_rounds(system_actor(self.book.now))
-            for vote in self.book.votes:
-                self.book.fall_due(vote)
+            signoffs.close_due_rounds(system_actor(self.model.now))
+            for vote in self.model.votes:
+                self.model.close_if_due(vote)
 
-    @precondition(lambda self: self.book.vote)
+    @precondition(lambda self: self.model.vote)
     @rule(cancel=st.sampled_from([False, False, False, True]))
     def close(self, cancel: bool) -> None:
         """Close the round early or cancel it."""
-        vote, round_id = self.book.votes[-1], self.round_ids[-1]
+        vote, round_id = self.model.votes[-1], self.round_ids[-1]
         if vote.state != "open":
-            before = self.ledger()
+            before = self.count_log_and_messages()
             with suppress(PortalError):  # Either outcome is fine as long as nothing changes.
                 db.run(signoffs.close_round, self.staff, round_id=round_id)
-            assert self.ledger() == before
+            assert self.count_log_and_messages() == before
         elif cancel:
-            self.try_to(set(), signoffs.cancel_round, self.staff, round_id=round_id, reason="A new fact.")
-            self.book.end(vote, "cancelled")
-        elif self.try_to(
-            self.book.against_closing(vote), signoffs.close_round, self.staff, round_id=round_id
+            self.attempt(set(), signoffs.cancel_round, self.staff, round_id=round_id, reason="A new fact.")
+            self.model.end(vote, "cancelled")
+        elif self.attempt(
+            self.model.errors_for_closing(vote), signoffs.close_round, self.staff, round_id=round_id
         ):
-            self.book.close(vote)
+            self.model.close(vote)
 
-    @precondition(lambda self: self.book.vote)
+    @precondition(lambda self: self.model.vote)
     @rule(officer=st.integers(0, OFFICERS - 1), refuse=st.sampled_from([False, False, False, False, True]))
     def countersign(self, officer: int, refuse: bool) -> None:
         """Countersign the carried letter or return it to drafting."""
-        vote, round_id = self.book.votes[-1], self.round_ids[-1]
+        vote, round_id = self.model.votes[-1], self.round_ids[-1]
         act = self.act(self.world.officers[officer])
         if refuse:
-            against = self.book.against_refusing(vote)
-            if self.try_to(
-                against, signoffs.return_letter_to_drafting, act, round_id=round_id, reason="Not yet."
+            expected_errors = self.model.errors_for_returning(vote)
+            if self.attempt(
+                expected_errors, signoffs.return_letter_to_drafting, act, round_id=round_id, reason="Not yet."
             ):
-                self.book.refuse(vote)
+                self.model.refuse(vote)
             return
         view = db.read(signoffs.get_round, self.staff, round_id=round_id)
-        result = self.try_to(
-            self.book.against_countersigning(vote, officer), signoffs.countersign_letter, act, round_id=round_id,
-            revision_digest=view.revision_digest, frame_digest=view.frame_digest,
-        )  # fmt: skip
+        result = self.attempt(
+            self.model.errors_for_countersigning(vote, officer),
+            signoffs.countersign_letter,
+            act,
+            round_id=round_id,
+            revision_digest=view.revision_digest,
+            frame_digest=view.frame_digest,
+        )
         if result:
-            self.book.countersign(vote, officer)
+            self.model.countersign(vote, officer)
 
-    @precondition(lambda self: self.book.vote and self.book.vote.state != "open")
+    @precondition(lambda self: self.model.vote and self.model.vote.state != "open")
     @rule()
     def issue(self) -> None:
         """Reserve the letter's number. Repeating this must return the same letter."""
-        against, letter_id = self.book.against_issuing(), self.letter_ids[-1]
-        result = self.try_to(
-            against, issuance.reserve_issue, self.staff, letter_id=letter_id, house=self.house
+        expected_errors, letter_id = self.model.errors_for_issuing(), self.letter_ids[-1]
+        result = self.attempt(
+            expected_errors, issuance.reserve_issue, self.staff, letter_id=letter_id, house=self.house
         )
         if result:
-            self.book.issue()
+            self.model.issue()
             assert self.issues.setdefault(letter_id, result.id) == result.id, "a second letter"
             self.check_record(result)
 
-    @precondition(lambda self: self.book.letter.issue)
+    @precondition(lambda self: self.model.letter.issue)
     @rule(step=st.sampled_from(["sealed", "sealed", "published", "withdrawn"]))
     def after_issue(self, step: str) -> None:
         """Seal the letter, possibly repeatedly, or publish or withdraw it."""
-        letter, issue_id = self.book.letter, self.issues[self.letter_ids[-1]]
+        letter, issue_id = self.model.letter, self.issues[self.letter_ids[-1]]
         if step == "sealed":
             issuance.seal_issue(self.staff, issue_id=issue_id, house=self.house)
             letter.issue = step if letter.issue == "reserved" else letter.issue
@@ -254,31 +288,33 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
             if step == "published"
             else (letters.withdraw_issue, {"reason": "A slip."})
         )
-        if self.try_to(self.book.against_issue_step(step), use_case, self.staff, issue_id=issue_id, **more):
+        if self.attempt(
+            self.model.errors_for_issue_step(step), use_case, self.staff, issue_id=issue_id, **more
+        ):
             letter.issue = step
 
     @rule()
-    def go_on(self) -> None:
+    def advance(self) -> None:
         """Take the next step on the happy path, so that many histories reach an end."""
-        vote, letter = self.book.vote, self.book.letter
-        if letter.given_up or letter.issue in {"published", "withdrawn"}:
-            self.give_up_or_begin_anew()
+        vote, letter = self.model.vote, self.model.letter
+        if letter.abandoned or letter.issue in {"published", "withdrawn"}:
+            self.abandon_or_start_next()
         elif letter.issue:
             self.after_issue("sealed" if letter.issue == "reserved" else "published")
         elif not letter.texts:
             self.publish("A")
         elif vote is None or vote.state in {"lapsed", "cancelled"} or vote.countersigning == "refused":
             self.open(SIMPLE, 24 * 7, 1, "counts")
-        elif self.book.passed_over(vote):
+        elif self.model.is_superseded(vote):
             self.wait(1, worker=True)
         elif vote.countersigning == "complete":
             self.issue()
         elif vote.countersigning == "open":
             self.countersign(min({0, 1, 2} - vote.signatures), refuse=False)
-        elif vote.is_certain(self.book.now) or self.book.now >= vote.deadline:
+        elif vote.is_certain(self.model.now) or self.model.now >= vote.deadline:
             self.close(cancel=False)
         else:
-            unanswered = [member for member in vote.roll if member not in vote.given()]
+            unanswered = [member for member in vote.roll if member not in vote.latest_answers()]
             if unanswered:
                 self.answer(unanswered[0], 0, FULL_APPROVAL)
             else:

@@ -25,7 +25,7 @@ FILES = SimpleNamespace(put=digest_bytes)
 class OfflineAnswerRules(BaseCampaignMachine):
     """Rules in which one staff user records an answer and another confirms it."""
 
-    def against_hearing(self, vote: RoundModel, who: int, at: datetime) -> set[str]:
+    def errors_for_offline_answer(self, vote: RoundModel, who: int, at: datetime) -> set[str]:
         """Return an error if the member has answered directly or has given a later answer."""
         last = vote.acts.get(who, [None])[-1]
         if last is None:
@@ -33,55 +33,70 @@ class OfflineAnswerRules(BaseCampaignMachine):
         return {CONFLICT} if (last.voice is not None and not last.heard) or at < last.at else set()
 
     @precondition(lambda self: self.screens)
-    @rule(who=MEMBER_INDEX, person=st.integers(0, 1), said=ANSWER)
-    def enter_what_was_said(self, who: int, person: int, said: AnswerContent) -> None:
+    @rule(who=MEMBER_INDEX, person=st.integers(0, 1), content=ANSWER)
+    def record_offline_answer(self, who: int, person: int, content: AnswerContent) -> None:
         """Record an offline answer, which does not count yet."""
         if who not in self.screens:
             return
         screen, shown = self.screens[who]
-        vote = self.book.votes[screen.vote]
-        at = self.book.now - timedelta(seconds=1)
-        expected_errors = self.book.against_answer(who, screen) | self.against_hearing(vote, who, at)
-        result = self.try_to(
-            expected_errors or ({CONFLICT} if who in vote.heard else set()), offline.record_offline_answer, self.secretary(person),
-            "signoffs:answer:heard", round_id=self.round_ids[screen.vote], member_id=self.member(who),
-            heard=OfflineAnswerSource("Speaker of the company", "Head of Legal", Channel.telephone, at), shown=shown,
-            uploads=[members.EvidenceUpload("note.txt", b"They rang at nine.")], files=FILES, key=new_id(),
-            **self.contents(said),
-        )  # fmt: skip
+        vote = self.model.votes[screen.vote]
+        at = self.model.now - timedelta(seconds=1)
+        expected_errors = self.model.errors_for_answer(who, screen) | self.errors_for_offline_answer(
+            vote, who, at
+        )
+        result = self.attempt(
+            expected_errors or ({CONFLICT} if who in vote.heard else set()),
+            offline.record_offline_answer,
+            self.staff_user(person),
+            "signoffs:answer:heard",
+            round_id=self.round_ids[screen.vote],
+            member_id=self.member(who),
+            heard=OfflineAnswerSource("Speaker of the company", "Head of Legal", Channel.telephone, at),
+            shown=shown,
+            uploads=[members.EvidenceUpload("note.txt", b"They rang at nine.")],
+            files=FILES,
+            key=new_id(),
+            **self.contents(content),
+        )
         if result:
-            vote.heard[who] = (person, said, screen, at)
+            vote.heard[who] = (person, content, screen, at)
 
-    @precondition(lambda self: self.book.vote)
-    @rule(who=MEMBER_INDEX, said=ANSWER)
-    def hear(self, who: int, said: AnswerContent) -> None:
+    @precondition(lambda self: self.model.vote)
+    @rule(who=MEMBER_INDEX, content=ANSWER)
+    def record_and_confirm(self, who: int, content: AnswerContent) -> None:
         """Record and confirm an offline answer in one step."""
-        self.look(who)
-        self.enter_what_was_said(who, 0, said)
-        if self.book.votes[-1].heard:
-            self.confirm_what_was_said(who, 1)
+        self.load_page(who)
+        self.record_offline_answer(who, 0, content)
+        if self.model.votes[-1].heard:
+            self.confirm_offline_answer(who, 1)
 
-    @precondition(lambda self: self.book.vote and self.book.vote.heard)
+    @precondition(lambda self: self.model.vote and self.model.vote.heard)
     @rule(which=st.integers(0, 3), person=st.integers(0, 1))
-    def confirm_what_was_said(self, which: int, person: int) -> None:
+    def confirm_offline_answer(self, which: int, person: int) -> None:
         """Confirm a pending offline answer, which makes it the member's answer."""
-        vote, round_id = self.book.votes[-1], self.round_ids[-1]
+        vote, round_id = self.model.votes[-1], self.round_ids[-1]
         who = sorted(vote.heard)[which % len(vote.heard)]
         entered_by, answer, screen, at = vote.heard[who]
-        expected_errors = self.book.against_answer(who, screen) | self.against_hearing(vote, who, at)
+        expected_errors = self.model.errors_for_answer(who, screen) | self.errors_for_offline_answer(
+            vote, who, at
+        )
         expected_errors |= {FORBIDDEN} if person == entered_by else set()
         pending = [
             entry
             for entry in db.read(offline.list_offline_answers, self.staff, round_id=round_id)
             if (entry.member_id, entry.state) == (self.member(who), "waiting")
         ]
-        receipt = self.try_to(
-            expected_errors, offline.confirm_offline_answer, self.secretary(person), "signoffs:act:recorded", heard_id=pending[0].id,
+        receipt = self.attempt(
+            expected_errors,
+            offline.confirm_offline_answer,
+            self.staff_user(person),
+            "signoffs:act:recorded",
+            heard_id=pending[0].id,
             shown=pending[0].digest,
-        )  # fmt: skip
+        )
         if receipt:
             del vote.heard[who]
-            self.book.sign(who, answer, screen, at)
+            self.model.sign(who, answer, screen, at)
             key = f"heard-{pending[0].id}"
             self.placed.setdefault(len(self.round_ids) - 1, []).append((who, key, receipt.digest))
             self.sent[key] = answer

@@ -18,29 +18,38 @@ VISIBILITY_LEVELS = ["names", "counts", "nothing"]
 class RoundChangeRules(BaseCampaignMachine):
     """Rules in which staff change an open round."""
 
-    @precondition(lambda self: self.book.vote)
+    @precondition(lambda self: self.model.vote)
     @rule(hours=st.sampled_from([-1, 24, 72]))
     def extend(self, hours: int) -> None:
         """Change the deadline. Only a later one is accepted."""
-        vote = self.book.votes[-1]
+        vote = self.model.votes[-1]
         later = vote.deadline + timedelta(hours=hours)
-        expected_errors = {CONFLICT} if self.book.over(vote) else {INVALID} if hours <= 0 else set()
-        result = self.try_to(
-            expected_errors, signoffs.extend_round, self.staff, "signoffs:round:extended", round_id=self.round_ids[-1],
-            deadline=later, reason="Some were on holiday.", shown=vote.deadline,
-        )  # fmt: skip
+        expected_errors = {CONFLICT} if self.model.over(vote) else {INVALID} if hours <= 0 else set()
+        result = self.attempt(
+            expected_errors,
+            signoffs.extend_round,
+            self.staff,
+            "signoffs:round:extended",
+            round_id=self.round_ids[-1],
+            deadline=later,
+            reason="Some were on holiday.",
+            shown=vote.deadline,
+        )
         if result:
             vote.deadline = later
 
-    @precondition(lambda self: self.book.vote)
+    @precondition(lambda self: self.model.vote)
     @rule(shows=st.sampled_from(VISIBILITY_LEVELS))
-    def show_less(self, shows: str) -> None:
+    def restrict_visibility(self, shows: str) -> None:
         """Change the visibility. A less restrictive one is rejected."""
-        vote = self.book.votes[-1]
+        vote = self.model.votes[-1]
         more = VISIBILITY_LEVELS.index(shows) < VISIBILITY_LEVELS.index(vote.shows)
-        result = self.try_to(
-            {CONFLICT} if more or self.book.over(vote) else set(), signoffs.restrict_visibility, self.staff,
-            round_id=self.round_ids[-1], visibility=signoffs.Visibility(shows),
-        )  # fmt: skip
+        result = self.attempt(
+            {CONFLICT} if more or self.model.over(vote) else set(),
+            signoffs.restrict_visibility,
+            self.staff,
+            round_id=self.round_ids[-1],
+            visibility=signoffs.Visibility(shows),
+        )
         if result:
             vote.shows = shows

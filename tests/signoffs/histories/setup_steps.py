@@ -67,7 +67,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         self.end = ExitStack()
-        self.ground = self.end.enter_context(use_rolled_back_database(self.database))
+        self.shared_db = self.end.enter_context(use_rolled_back_database(self.database))
         self.seen["histories"] += 1
 
     def teardown(self) -> None:
@@ -78,7 +78,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
     @initialize(
         midway=st.sampled_from([True, True, False]), two_people=st.sampled_from([False, False, False, True])
     )
-    def begin(self, midway: bool, two_people: bool) -> None:
+    def start(self, midway: bool, two_people: bool) -> None:
         """Start on the first day, or with most members joined and the letter published."""
         start = self.world.midway if midway else self.world.first_day
         self.campaign_id, self.letter_ids = start.campaign_id, [start.letter_id]
@@ -86,51 +86,51 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
             ExpectedMember(str(signatory.member_id), get_company_category(number), get_company_weight(number))
             for number, (signatory, _) in enumerate(self.world.people)
         ]
-        self.book = CampaignModel(
+        self.model = CampaignModel(
             AT + timedelta(days=1), companies, [ExpectedLetter(["A"] if midway else [])]
         )
         for who in range(start.joined):
             companies[who].part = "joined"
-            self.book.list_step(who, "fill", ROWS)
-            self.book.list_step(who, "submit")
+            self.model.list_step(who, "fill", ROWS)
+            self.model.list_step(who, "submit")
         self.round_ids: list[str] = []
         self.screens: dict[int, tuple[DisplayedState, DisplayedDigests]] = {}
         self.placed: dict[int, list[tuple[int, str, str]]] = {}
         self.sent: dict[str, AnswerContent] = {}
         self.issues: dict[str, str] = {}
         if two_people:
-            self.book.two_people = True
-            db.run(enable_two_person_rule, system_actor(self.book.now))
+            self.model.two_people = True
+            db.run(enable_two_person_rule, system_actor(self.model.now))
 
-    def go_on(self) -> None:
+    def advance(self) -> None:
         """Take the next step on the happy path. Rules call this instead of doing nothing."""
         raise NotImplementedError
 
     # --- Helpers ---
 
     def act(self, who: Actor) -> Actor:
-        return actor_at_time(who, self.book.now)
+        return actor_at_time(who, self.model.now)
 
     @property
     def staff(self) -> Actor:
         return self.act(self.world.staff)
 
-    def secretary(self, person: int) -> Actor:
+    def staff_user(self, person: int) -> Actor:
         """Return one of the two staff actors."""
         return self.act([self.world.staff, self.world.colleague][person])
 
     def of(self, who: int, person: int = 0) -> Actor:
         return self.act(self.world.people[who][person])
 
-    def try_to(
-        self, against: set[str], use_case: Callable[..., Any], act: Actor, logged: str = "", **kw: Any
+    def attempt(
+        self, expected_errors: set[str], use_case: Callable[..., Any], act: Actor, logged: str = "", **kw: Any
     ) -> Any:
         """Run an operation and return a truthy result, or None if it was rejected as expected.
 
-        *against* holds the acceptable error codes; if empty, the operation must succeed. *logged* is the kind
+        *expected_errors* holds the acceptable error codes; if empty, the operation must succeed. *logged* is the kind
         of audit log entry that it must then write.
         """
-        before, name = self.ledger(), use_case.__name__
+        before, name = self.count_log_and_messages(), use_case.__name__
         result, refused = None, None
         try:
             result = db.run(use_case, act, **kw)
@@ -138,11 +138,11 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
             refused = error
         self.seen[f"not {name}" if refused else name] += 1
         if refused is not None:
-            assert refused.code in against, f"{name} was refused: {refused.code}, {refused}"
-            assert self.ledger() == before, "a refused act has left something behind"
+            assert refused.code in expected_errors, f"{name} was rejected: {refused.code}, {refused}"
+            assert self.count_log_and_messages() == before, "a rejected action left changes behind"
             return None
-        assert not against, f"{name} was accepted in spite of {against}"
-        assert not logged or logged in self.logged_since(before), "the log does not tell of it"
+        assert not expected_errors, f"{name} was accepted in spite of {expected_errors}"
+        assert not logged or logged in self.logged_since(before), "the action was not logged"
         return True if result is None else result
 
     # --- Participation and works lists ---
@@ -150,20 +150,20 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
     @rule(who=MEMBER_INDEX, part=st.sampled_from(["joined", "joined", "declined", "left"]))
     def take_part(self, who: int, part: str) -> None:
         """Invite a member or, if it is already invited, join, decline or leave."""
-        company = self.book.companies[who]
+        company = self.model.companies[who]
         scope = {"campaign_id": self.campaign_id}
         if company.part == part:
-            self.go_on()
+            self.advance()
             return
         if company.part == "unasked":
-            self.try_to(set(), campaigns.invite_members, self.staff, member_ids=[company.member_id], **scope)
+            self.attempt(set(), campaigns.invite_members, self.staff, member_ids=[company.member_id], **scope)
             company.part = "invited"
             return
-        expected_errors = self.book.against_part(who, part)
+        expected_errors = self.model.errors_for_participation(who, part)
         if part == "left":
-            result = self.try_to(expected_errors, signoffs.leave_campaign, self.of(who), **scope)
+            result = self.attempt(expected_errors, signoffs.leave_campaign, self.of(who), **scope)
         else:
-            result = self.try_to(
+            result = self.attempt(
                 expected_errors,
                 campaigns.answer_invitation,
                 self.of(who),
@@ -182,11 +182,11 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
     def works_list(self, who: int, step: str, rows: int) -> None:
         """Fill, submit, accept or return a works list."""
         if step == "next":
-            step = NEXT_LIST_STEP[self.book.companies[who].list]
-        company, expected_errors = self.book.companies[who], self.book.against_list(who, step)
+            step = NEXT_LIST_STEP[self.model.companies[who].list]
+        company, expected_errors = self.model.companies[who], self.model.errors_for_list(who, step)
         scope = {"campaign_id": self.campaign_id, "member_id": company.member_id}
         if step == "fill":
-            result = self.try_to(
+            result = self.attempt(
                 expected_errors,
                 works.replace_rows,
                 self.of(who),
@@ -194,7 +194,7 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
                 **scope,
             )
         elif step == "submit":
-            result = self.try_to(
+            result = self.attempt(
                 expected_errors,
                 works.submit_list,
                 self.of(who),
@@ -208,46 +208,52 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
             )
             scope["submission_id"] = latest.id if latest else new_id()
             if step == "accept":
-                result = self.try_to(expected_errors, works.accept_submission, self.staff, **scope)
+                result = self.attempt(expected_errors, works.accept_submission, self.staff, **scope)
             else:
-                result = self.try_to(
+                result = self.attempt(
                     expected_errors, works.return_submission, self.staff, reason="Look at the years.", **scope
                 )
         if result:
-            self.book.list_step(who, step, rows)
+            self.model.list_step(who, step, rows)
 
     # --- Letters ---
 
     def publish(self, wording: str) -> None:
         """Publish a revision with this wording."""
-        result = self.try_to(
-            self.book.against_text(wording), publish_texts, self.staff, "drafting:revision:published",
-            letter_id=self.letter_ids[-1], texts=reword_texts(self.world.texts, wording),
-        )  # fmt: skip
+        result = self.attempt(
+            self.model.errors_for_text(wording),
+            publish_texts,
+            self.staff,
+            "drafting:revision:published",
+            letter_id=self.letter_ids[-1],
+            texts=reword_texts(self.world.texts, wording),
+        )
         if result:
-            self.book.letter.wordings.append(wording)
+            self.model.letter.wordings.append(wording)
 
-    def give_up_or_begin_anew(self) -> None:
+    def abandon_or_start_next(self) -> None:
         """Abandon the letter or, if it is already abandoned or issued, start the next one."""
-        if not self.book.letter.given_up and self.book.letter.issue is None:
-            against = self.book.against_giving_up()
-            if self.try_to(against, signoffs.abandon_letter, self.staff, letter_id=self.letter_ids[-1]):
-                self.book.give_up()
+        if not self.model.letter.abandoned and self.model.letter.issue is None:
+            expected_errors = self.model.errors_for_abandoning()
+            if self.attempt(
+                expected_errors, signoffs.abandon_letter, self.staff, letter_id=self.letter_ids[-1]
+            ):
+                self.model.abandon()
             return
-        letter = self.try_to(
+        letter = self.attempt(
             set(), drafting.create_letter, self.staff, campaign_id=self.campaign_id, brief=BRIEF
         )
         self.letter_ids.append(letter.id)
-        self.book.letters.append(ExpectedLetter())
+        self.model.letters.append(ExpectedLetter())
         self.publish("A")
 
     # --- Pages ---
 
-    @precondition(lambda self: self.book.vote)
+    @precondition(lambda self: self.model.vote)
     @rule(who=MEMBER_INDEX)
-    def look(self, who: int) -> None:
+    def load_page(self, who: int) -> None:
         """Load a member's sign-off page and store what it displays, which may later become stale."""
-        screen = self.book.screen(who)
+        screen = self.model.screen(who)
         assert screen is not None
         self.screens[who] = (screen, db.read(self.shown, self.staff, who))
 
@@ -256,6 +262,11 @@ def enable_two_person_rule(session: Any, act: Actor) -> None:
     """Turn on the association's two-person rule."""
     association = members.get_association(session)
     members.set_association(
-        session, act, names=association.names, code=association.code, address=association.address, contact=association.contact,
+        session,
+        act,
+        names=association.names,
+        code=association.code,
+        address=association.address,
+        contact=association.contact,
         choices={"two_people": True},
-    )  # fmt: skip
+    )

@@ -1,7 +1,7 @@
-"""Whole lives of campaigns against a small model of what must be seen (`expected`), on both databases.
+"""Compare random campaign histories with a reference model (`expected`), on both databases.
 
-The suite runs a few; ``make soak ARGS=tests/signoffs/histories`` runs 2,000 on each database, and goes on where
-it was stopped (`soak`). What Hypothesis finds is kept here as it prints it: as a story.
+The suite runs a few. ``make soak ARGS=tests/signoffs/histories`` runs 2,000 on each database and resumes where
+it stopped (`soak`). Failures that Hypothesis finds are kept here as fixed sequences of steps.
 """
 
 import gc
@@ -25,15 +25,15 @@ from tests.signoffs.histories.strategies import FULL_APPROVAL, SIMPLE
 from tests.signoffs.histories.vote import AnswerContent
 from tests.support.tiers import SOAK
 
-pytestmark = pytest.mark.undisturbed  # each history is one transaction, which a failure would end
+pytestmark = pytest.mark.undisturbed  # Each history is one transaction, which an injected failure would end.
 
-A_SEED = 9
-"""Histories from one seed. With ten or more Hypothesis begins with short ones, and later varies what it has."""
+HISTORIES_PER_SEED = 9
+"""With ten or more, Hypothesis starts with short histories and later mutates earlier ones."""
 
 
 @pytest.fixture
 def house(tmp_path, monkeypatch):
-    """What a step costs is the portal's decisions: letters are not drawn, nor their texts judged (as other tests do)."""
+    """Stub PDF rendering, sealing and readiness checks, which other tests cover, to keep each step fast."""
     monkeypatch.setattr(
         issuance,
         "render_letter_pdf",
@@ -47,89 +47,100 @@ def house(tmp_path, monkeypatch):
     gc.set_threshold(*before)
 
 
-def machine(on, at_home):
-    """The machine in this database."""
+def make_machine_class(test_database, installation):
+    """Return a state machine class that uses this database and installation."""
 
-    class Here(CampaignStateMachine):
-        database, world, house, seen = on, make_world(), at_home, Counter()
+    class ConfiguredMachine(CampaignStateMachine):
+        database, world, house, seen = test_database, make_world(), installation, Counter()
 
-    return Here
+    return ConfiguredMachine
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("piece", range(soak.BATCH_COUNT if SOAK else 1))
-def test_whatever_happens_the_portal_does_what_it_must(database, house, piece):
-    here = machine(database, house)
+@pytest.mark.parametrize("batch", range(soak.BATCH_COUNT if SOAK else 1))
+def test_random_campaign_histories_match_reference_model(database, house, batch):
+    machine_class = make_machine_class(database, house)
 
-    def run(number, histories=A_SEED):
-        here.seen.clear()
-        chosen = settings(
-            max_examples=histories, stateful_step_count=STEPS, derandomize=False, database=None,
+    def run(number, histories=HISTORIES_PER_SEED):
+        machine_class.seen.clear()
+        run_settings = settings(
+            max_examples=histories,
+            stateful_step_count=STEPS,
+            derandomize=False,
+            database=None,
             phases=(Phase.generate, Phase.shrink),
-        )  # fmt: skip
-        run_state_machine_as_test(seed(number)(here), settings=chosen)
-        return Counter(here.seen)
+        )
+        run_state_machine_as_test(seed(number)(machine_class), settings=run_settings)
+        return Counter(machine_class.seen)
 
     if SOAK:
-        soak.run_soak_batch("sqlite" if database.is_sqlite else "postgresql", piece, run)
+        soak.run_soak_batch("sqlite" if database.is_sqlite else "postgresql", batch, run)
     else:
         assert run(1, histories=4)["whole histories"] >= 2
 
 
-# --- stories --------------------------------------------------------------------------------------
+# --- Fixed sequences ---
 
-OPEN = [("begin", True, False), ("open", SIMPLE, 24, 1, "nothing")]
+OPEN = [("start", True, False), ("open", SIMPLE, 24, 1, "nothing")]
 CARRIED = [*OPEN, ("answer", 0, 0, FULL_APPROVAL), ("answer", 1, 0, FULL_APPROVAL), ("close", False)]
 
 
-def tell(here, story):
-    """Do what the story says, and look after each step, as Hypothesis does."""
-    state = here()
+def replay(machine_class, steps):
+    """Run the steps and check the invariants after each one, as Hypothesis does."""
+    state = machine_class()
     try:
-        for name, *how in story:
-            getattr(state, name)(*how)
-            state.everything_is_as_it_must_be()
+        for name, *arguments in steps:
+            getattr(state, name)(*arguments)
+            state.portal_matches_model()
     finally:
         state.teardown()
 
 
 @pytest.mark.parametrize(
-    ("module", "guard", "story"),
+    ("module", "guard", "steps"),
     [
-        (answers, "require_open", [*OPEN, ("look", 0), ("wait", 24, False), ("answer_what_was_seen", 0, 0, FULL_APPROVAL)]),
+        (answers, "require_open", [*OPEN, ("load_page", 0), ("wait", 24, False), ("submit_loaded_form", 0, 0, FULL_APPROVAL)]),
         (
             answers, "require_current",
-            [*OPEN, ("look", 0), ("works_list", 0, "return", 1), ("answer_what_was_seen", 0, 0, FULL_APPROVAL)],
+            [*OPEN, ("load_page", 0), ("works_list", 0, "return", 1), ("submit_loaded_form", 0, 0, FULL_APPROVAL)],
         ),
         (answers, "return_if_quorum_lost", [*CARRIED, ("withdraw", 0, 1)]),
         (answers, "close_if_past_deadline", [*OPEN, ("answer", 0, 0, FULL_APPROVAL), ("answer", 1, 0, FULL_APPROVAL), ("wait", 24, False), ("withdraw", 0, 1)]),
-        (preparation, "check_two_person_rule", [("begin", True, True), *OPEN[1:], ("look", 0), ("answer_what_was_seen", 0, 0, FULL_APPROVAL)]),
+        (preparation, "check_two_person_rule", [("start", True, True), *OPEN[1:], ("load_page", 0), ("submit_loaded_form", 0, 0, FULL_APPROVAL)]),
         (closing, "_require_issuable", [*CARRIED, ("issue",)]),
     ],
     ids=["too late", "another screen", "quorum lost", "after the deadline", "one person", "no officer"],
 )  # fmt: skip
-def test_a_guard_that_is_taken_out_is_missed(sqlite_database, house, monkeypatch, module, guard, story):
-    here = machine(sqlite_database, house)
-    tell(here, story)
+def test_reference_model_detects_removed_guard(sqlite_database, house, monkeypatch, module, guard, steps):
+    machine_class = make_machine_class(sqlite_database, house)
+    replay(machine_class, steps)
     monkeypatch.setattr(module, guard, lambda *_, **__: None)
     with pytest.raises(AssertionError):
-        tell(here, story)
+        replay(machine_class, steps)
 
 
-def test_a_company_objects_to_a_correction(database, house):
-    tell(
-        machine(database, house),
+def test_objection_to_correction_matches_reference_model(database, house):
+    replay(
+        make_machine_class(database, house),
         [*OPEN, ("answer", 0, 0, FULL_APPROVAL), ("correct", 12), ("object_to_correction", 0)],
     )
 
 
-def test_staff_accept_no_list_that_was_not_submitted(sqlite_database, house):
-    tell(
-        machine(sqlite_database, house),
-        [("begin", False, False), ("take_part", 2, "joined"), ("take_part", 2, "joined"),
-         ("works_list", 2, "fill", 1), ("works_list", 2, "accept", 1)],
-    )  # fmt: skip
+def test_accepting_unsubmitted_works_list_matches_reference_model(sqlite_database, house):
+    replay(
+        make_machine_class(sqlite_database, house),
+        [
+            ("start", False, False),
+            ("take_part", 2, "joined"),
+            ("take_part", 2, "joined"),
+            ("works_list", 2, "fill", 1),
+            ("works_list", 2, "accept", 1),
+        ],
+    )
 
 
-def test_a_form_comes_again_after_staff_recorded_the_same_answer(sqlite_database, house):
-    tell(machine(sqlite_database, house), [*OPEN, ("hear", 0, AnswerContent("abstain")), ("send_again", 0)])
+def test_resubmitting_form_after_offline_answer_matches_reference_model(sqlite_database, house):
+    replay(
+        make_machine_class(sqlite_database, house),
+        [*OPEN, ("record_and_confirm", 0, AnswerContent("abstain")), ("resubmit_form", 0)],
+    )

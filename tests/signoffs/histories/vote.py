@@ -35,7 +35,7 @@ class DisplayedState:
 class ExpectedSignoff:
     """A recorded answer. ``reservation`` is the state of its reservation, if any."""
 
-    said: AnswerContent
+    content: AnswerContent
     screen: DisplayedState
     works: int
     at: datetime
@@ -46,9 +46,9 @@ class ExpectedSignoff:
 
     @property
     def voice(self) -> str | None:
-        if self.said.decision == "approve_with_reservation":
+        if self.content.decision == "approve_with_reservation":
             return "approve" if self.reservation == "lifted" else "reserve"
-        return None if self.said.decision == "withdraw" else self.said.decision
+        return None if self.content.decision == "withdraw" else self.content.decision
 
 
 @dataclass
@@ -99,7 +99,7 @@ class RoundModel:
     rows: dict[int, int] = field(default_factory=dict)
     """The current size of each list that was edited while the round was open."""
 
-    def given(self) -> dict[int, ExpectedSignoff]:
+    def latest_answers(self) -> dict[int, ExpectedSignoff]:
         """Return each member's latest answer, omitting members that have withdrawn."""
         return {who: acts[-1] for who, acts in self.acts.items() if acts and acts[-1].voice is not None}
 
@@ -110,24 +110,28 @@ class RoundModel:
             return self.corrections
         return self.corrections[len(wordings) - wordings[::-1].index(placed.screen.wording) :]
 
-    def bearing(self, who: int, placed: ExpectedSignoff, now: datetime) -> str:
+    def validity(self, who: int, placed: ExpectedSignoff, now: datetime) -> str:
         """Return an answer's validity for the current text: "counts", "waits" or "stale"."""
         later, now = self.since(placed), self.ended or now
-        if not later or placed.said.decision not in APPROVALS:
+        if not later or placed.content.decision not in APPROVALS:
             return "counts"
-        if not placed.said.corrections or any(who in correction.objected for correction in later):
+        if not placed.content.corrections or any(who in correction.objected for correction in later):
             return "stale"
         return "waits" if any(now < correction.until for correction in later) else "counts"
 
-    def standing(self, now: datetime) -> dict[int, ExpectedSignoff]:
+    def counted_answers(self, now: datetime) -> dict[int, ExpectedSignoff]:
         """Return the answers that count."""
         return {
-            who: placed for who, placed in self.given().items() if self.bearing(who, placed, now) == "counts"
+            who: placed
+            for who, placed in self.latest_answers().items()
+            if self.validity(who, placed, now) == "counts"
         }
 
     def waits(self, now: datetime) -> bool:
         """Return True if an approval is waiting for an objection period to end."""
-        return any(self.bearing(who, placed, now) == "waits" for who, placed in self.given().items())
+        return any(
+            self.validity(who, placed, now) == "waits" for who, placed in self.latest_answers().items()
+        )
 
     def count_works(self, who: int, placed: ExpectedSignoff) -> int:
         """Return how many of the signed works are still listed. A shorter list is a prefix of a longer one."""
@@ -142,15 +146,15 @@ class RoundModel:
 
         *silent* is the answer to assume for members without one.
         """
-        standing = self.standing(now)
+        counted_answers = self.counted_answers(now)
         voices = dict.fromkeys(self.roll, silent) if silent else {}
-        voices |= {who: placed.voice for who, placed in standing.items()}
+        voices |= {who: placed.voice for who, placed in counted_answers.items()}
         roll = [
             ExpectedVoter(
                 voter.member_id,
                 voter.category,
                 voter.weight,
-                self.count_works(who, standing[who]) if who in standing else voter.works,
+                self.count_works(who, counted_answers[who]) if who in counted_answers else voter.works,
             )
             for who, voter in self.roll.items()
         ]
@@ -160,7 +164,7 @@ class RoundModel:
 
     def tally(self, now: datetime) -> dict[str, int]:
         """Return the vote counts, omitting ``held`` if zero."""
-        voices = [placed.voice for placed in self.standing(now).values()]
+        voices = [placed.voice for placed in self.counted_answers(now).values()]
         held = voices.count("reserve") if self.rule["reservations"] == "hold" else 0
         counts = {
             "roll": len(self.roll),
@@ -175,5 +179,7 @@ class RoundModel:
         """Return the letter's signatories in order, with their consents."""
         counts = {"approve"} if self.rule["reservations"] == "hold" else {"approve", "reserve"}
         return {
-            who: placed.said for who, placed in sorted(self.standing(now).items()) if placed.voice in counts
+            who: placed.content
+            for who, placed in sorted(self.counted_answers(now).items())
+            if placed.voice in counts
         }

@@ -1,4 +1,4 @@
-"""What has to be written down of an answer that was given outside the portal."""
+"""Validation of an offline answer's source, consents and evidence files."""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -18,34 +18,47 @@ from tests.signoffs.stage import AT
 
 PDF = b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n"
 MAIL = "From: 山田 <yamada@kaze.example>\r\nSubject: 承認\r\n\r\n承認します。\r\n"
-HEARD = OfflineAnswerSource("山田 花子", "Head of Legal", Channel.telephone, AT + timedelta(hours=1))
+SOURCE = OfflineAnswerSource("山田 花子", "Head of Legal", Channel.telephone, AT + timedelta(hours=1))
 
 
-def problems(heard):
-    return [one.where for one in validate_answer_source(heard, opened_at=AT, now=AT + timedelta(hours=2))]
+def list_invalid_fields(source):
+    return [
+        problem.where for problem in validate_answer_source(source, opened_at=AT, now=AT + timedelta(hours=2))
+    ]
 
 
-def test_who_said_it_when_and_how():
-    assert problems(HEARD) == []
-    assert problems(replace(HEARD, name=" ", office="", channel="rumour")) == ["name", "office", "channel"]
-    assert problems(replace(HEARD, name="x" * 201)) == ["name"]
-    assert problems(replace(HEARD, at=AT - timedelta(minutes=1))) == ["at"]
-    assert problems(replace(HEARD, at=AT + timedelta(hours=3))) == ["at"]
+def test_offline_answer_source_needs_valid_name_office_channel_and_time():
+    assert list_invalid_fields(SOURCE) == []
+    assert list_invalid_fields(replace(SOURCE, name=" ", office="", channel="rumour")) == [
+        "name",
+        "office",
+        "channel",
+    ]
+    assert list_invalid_fields(replace(SOURCE, name="x" * 201)) == ["name"]
+    assert list_invalid_fields(replace(SOURCE, at=AT - timedelta(minutes=1))) == ["at"]
+    assert list_invalid_fields(replace(SOURCE, at=AT + timedelta(hours=3))) == ["at"]
 
 
-def test_the_minute_in_which_the_vote_opened_is_late_enough():
+def test_offline_answer_may_be_dated_in_minute_that_vote_opened():
     opened = AT + timedelta(seconds=40)
-    assert not list(validate_answer_source(replace(HEARD, at=AT), opened_at=opened, now=opened))
+    assert not list(validate_answer_source(replace(SOURCE, at=AT), opened_at=opened, now=opened))
 
 
-def test_nothing_is_assumed():
-    """What was not said is not given, and of the choices the narrowest is taken."""
+def test_missing_offline_consents_default_to_narrowest_choice():
     assert apply_consent_defaults({}) == {
-        "text": False, "mandate": False, "naming": "unnamed", "listing": "withheld", "corrections": False,
-    }  # fmt: skip
+        "text": False,
+        "mandate": False,
+        "naming": "unnamed",
+        "listing": "withheld",
+        "corrections": False,
+    }
     assert apply_consent_defaults({"text": True, "mandate": "yes", "naming": "public", "listing": ""}) == {
-        "text": True, "mandate": False, "naming": "public", "listing": "withheld", "corrections": False,
-    }  # fmt: skip
+        "text": True,
+        "mandate": False,
+        "naming": "public",
+        "listing": "withheld",
+        "corrections": False,
+    }
 
 
 @pytest.mark.parametrize(
@@ -56,17 +69,17 @@ def test_nothing_is_assumed():
         (b"\x89PNG\r\n\x1a\n cut off", None), (b"\x07", None),
     ],
 )  # fmt: skip
-def test_what_shows_it_is_known_by_its_bytes(data, kind):
+def test_evidence_type_is_detected_from_file_content(data, kind):
     assert detect_evidence_type(data) == kind
 
 
-def test_the_name_of_a_file_says_what_it_is():
+def test_evidence_filename_extension_matches_detected_type():
     assert build_evidence_filename("answer.EML", "text/plain") == "answer.eml"
     assert build_evidence_filename("../note.exe", "text/plain") == "note.txt"
     assert build_evidence_filename("scan", "application/pdf") == "scan.pdf"
 
 
-def test_evidence_is_needed_and_has_limits():
+def test_missing_empty_binary_or_excessive_evidence_is_rejected():
     assert not list(validate_evidence_files([("a.pdf", PDF)]))
     for files in (
         [],
@@ -75,4 +88,4 @@ def test_evidence_is_needed_and_has_limits():
         [("a", b"\x00")],
         [("a", b"a" * ((10 << 20) + 1))],
     ):
-        assert [one.where for one in validate_evidence_files(files)] == ["files"]
+        assert [problem.where for problem in validate_evidence_files(files)] == ["files"]

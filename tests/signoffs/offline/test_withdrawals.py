@@ -12,7 +12,14 @@ from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
 from portal.web.jinja.filters import get_user_timezone
-from tests.signoffs.offline.test_service import LATER, confirm, enter, somebody, standing, voting
+from tests.signoffs.offline.test_service import (
+    LATER,
+    add_user,
+    confirm,
+    get_current_signoffs,
+    record_answer,
+    voting,
+)
 from tests.signoffs.rounds.test_progress import list_mail
 from tests.signoffs.views.test_voting import site
 
@@ -20,11 +27,11 @@ __all__ = ["site", "voting"]
 
 
 def record_withdrawal(stage, member=0, **more):
-    return enter(stage, member, "withdraw", **more)
+    return record_answer(stage, member, "withdraw", **more)
 
 
-def test_a_company_that_approved_by_telephone_withdraws_after_the_vote_has_closed(voting):
-    confirm(voting, enter(voting))
+def test_offline_withdrawal_after_closing_blocks_issue_until_confirmed(voting):
+    confirm(voting, record_answer(voting))
     voting.carry(1, 2)
     voting.countersign()
     entered = record_withdrawal(voting, reason="The board objects.")
@@ -46,13 +53,13 @@ def test_a_company_that_approved_by_telephone_withdraws_after_the_vote_has_close
         record_withdrawal(voting, 1)
 
 
-def test_withdrawing_a_direct_approval_can_break_the_quorum(voting):
+def test_offline_withdrawal_of_direct_approval_can_break_quorum(voting):
     voting.carry(0, 1)
     confirm(voting, record_withdrawal(voting))
     assert voting.now().countersigning.quorum_lost
 
 
-def test_a_withdrawal_that_is_sent_back_no_longer_blocks_the_letter(voting):
+def test_returned_offline_withdrawal_no_longer_blocks_issue(voting):
     voting.carry()
     voting.countersign()
     entered = record_withdrawal(voting)
@@ -66,7 +73,7 @@ def test_a_withdrawal_that_is_sent_back_no_longer_blocks_the_letter(voting):
     assert len(voting.freeze().signoffs) == 3
 
 
-def test_a_later_approval_outweighs_the_withdrawal(voting):
+def test_later_approval_overrides_offline_withdrawal(voting):
     voting.sign(0)
     entered = record_withdrawal(voting)
     voting.sign(0, at=LATER)
@@ -79,13 +86,14 @@ def test_a_later_approval_outweighs_the_withdrawal(voting):
     assert len(voting.freeze().signoffs) == 3
 
 
-def test_a_withdrawal_in_the_minute_of_the_approval_is_accepted(voting):
+def test_offline_withdrawal_dated_in_minute_of_approval_is_accepted(voting):
     voting.sign(0, at=LATER + timedelta(seconds=10))
     act = replace(voting.staff, at=LATER + timedelta(seconds=50))
-    record_withdrawal(voting, act=act, heard=OfflineAnswerSource("Hanako Yamada", "Director", "paper", LATER))
+    source = OfflineAnswerSource("Hanako Yamada", "Director", "paper", LATER)
+    assert record_withdrawal(voting, act=act, heard=source).state == "waiting"
 
 
-def test_it_needs_an_approval_and_evidence(voting):
+def test_offline_withdrawal_needs_approval_and_evidence(voting):
     voting.sign(1, "decline", reason="No.")
     for member in (0, 1):
         with pytest.raises(Conflict, match="no approval"):
@@ -96,8 +104,8 @@ def test_it_needs_an_approval_and_evidence(voting):
     assert {problem.where for problem in error.value.problems} == {"files", "reason"}
 
 
-def test_it_is_recorded_and_confirmed_from_the_status_page(site):
-    stage, second = site.stage, somebody("Second")
+def test_offline_withdrawal_is_recorded_and_confirmed_from_status_page(site):
+    stage, second = site.stage, add_user("Second")
     stage.open(deadline=stage.staff.at + timedelta(days=14))
     stage.carry()
     status = f"/rounds/{stage.round.id}"
@@ -120,5 +128,5 @@ def test_it_is_recorded_and_confirmed_from_the_status_page(site):
     assert "Awaiting confirmation" in site.get(stage.staff, f"{status}/heard")
     receipt = site.post(second, f"{entered}/confirm", page=entered).location
     assert "Staff recorded this answer" in site.get(site.member(0), receipt)
-    assert stage.member_ids[0] not in standing(stage)
+    assert stage.member_ids[0] not in get_current_signoffs(stage)
     assert "no approval to withdraw" in site.get(stage.staff, path)

@@ -9,8 +9,8 @@ def evaluate_by_brute_force(rule, roll, votes):
         return int(top), int(bottom or 1)
 
     def approves(voter):
-        voice = votes.get(voter.member_id)
-        return voice == "approve" or (voice == "reserve" and rule["reservations"] == "count")
+        choice = votes.get(voter.member_id)
+        return choice == "approve" or (choice == "reserve" and rule["reservations"] == "count")
 
     def holds(condition):
         kind = condition["kind"]
@@ -36,10 +36,10 @@ def evaluate_by_brute_force(rule, roll, votes):
         numerator = denominator = 0
         for voter in roll:
             size = voter.weight if condition["by"] == "weight" else 1
-            voice = votes.get(voter.member_id)
-            if condition["of"] == "answered" and voice is None:
+            choice = votes.get(voter.member_id)
+            if condition["of"] == "answered" and choice is None:
                 continue
-            if voice == "abstain" and rule["abstentions"] == "ignored":
+            if choice == "abstain" and rule["abstentions"] == "ignored":
                 continue
             denominator += size
             numerator += size if approves(voter) else 0

@@ -17,7 +17,7 @@ _CATEGORY = re.compile(r"at least (\d+) members? in the category “([^”]*)”
 _COUNT = re.compile(r"at least (\d+) members? approves?")
 _DECLINES = re.compile(r"no more than (\d+) members? declines?")
 _WORKS = re.compile("the approving members have listed at least (\\d+) works?")
-_NAMES = re.compile(r"((?:m\d+(?:, | and )?)+) approves?")  # fmt: skip
+_NAMES = re.compile(r"((?:m\d+(?:, | and )?)+) approves?")
 
 
 class RuleSentenceEvaluator:
@@ -28,8 +28,9 @@ class RuleSentenceEvaluator:
         assert match, sentence
         self.rest, abstentions, reservations = match.groups()
         abstainers_decline = {
-            "Members that abstain are counted as declining.": True, "Abstentions are excluded from the count.": False,
-        }[abstentions]  # fmt: skip
+            "Members that abstain are counted as declining.": True,
+            "Abstentions are excluded from the count.": False,
+        }[abstentions]
         reserved_counts = {
             "Approvals with a reservation are counted.": True,
             "Approvals with a reservation count once the reservation is lifted.": False,
@@ -60,7 +61,7 @@ class RuleSentenceEvaluator:
     def _joined(self) -> bool:
         parts, word = [self._part()], None
         while match := re.match(r" (and|or) ", self.rest):
-            assert word in {None, match[1]}, "and, or: nobody could say which comes first"
+            assert word in {None, match[1]}, "'and' and 'or' are mixed without parentheses"
             word = match[1]
             self.rest = self.rest[match.end() :]
             parts.append(self._part())
@@ -74,14 +75,17 @@ class RuleSentenceEvaluator:
             self.rest = self.rest[1:]
             return result
         for pattern, judge in (
-            (_SHARE, self._share), (_CATEGORY, self._category), (_COUNT, lambda n: len(self.yes) >= int(n)),
-            (_DECLINES, lambda n: len(self.no) <= int(n)), (_NAMES, self._names),
+            (_SHARE, self._share),
+            (_CATEGORY, self._category),
+            (_COUNT, lambda n: len(self.yes) >= int(n)),
+            (_DECLINES, lambda n: len(self.no) <= int(n)),
+            (_NAMES, self._names),
             (_WORKS, lambda n: sum(voter[3] for voter in self.yes) >= int(n)),
-        ):  # fmt: skip
+        ):
             if match := pattern.match(self.rest):
                 self.rest = self.rest[match.end() :]
                 return bool(judge(*match.groups()))
-        raise AssertionError(f"nobody would understand: {self.rest}")
+        raise AssertionError(f"cannot parse: {self.rest}")
 
     def _share(
         self, bound: str | None, above: str | None, below: str | None, of: str, weight: str | None

@@ -1,4 +1,4 @@
-"""The quorum rule: reading it, counting it, saying it."""
+"""Parsing, evaluating and describing quorum rules."""
 
 import json
 from fractions import Fraction
@@ -27,30 +27,30 @@ from tests.support.tiers import sample_size
 CATEGORIES = ("animation", "music", "games")
 
 
-# --- strategies -----------------------------------------------------------------------------------
+# --- Strategies ---
 
-VOICES = st.sampled_from([*VoteChoice, None])
+CHOICES = st.sampled_from([*VoteChoice, None])
 ROLLS = st.lists(
-    st.tuples(st.sampled_from(CATEGORIES), st.integers(0, 5), st.integers(0, 300), VOICES), max_size=12
+    st.tuples(st.sampled_from(CATEGORIES), st.integers(0, 5), st.integers(0, 300), CHOICES), max_size=12
 ).map(
     lambda rows: (
         tuple(Voter(f"m{n}", category, weight, works) for n, (category, weight, works, _) in enumerate(rows)),
-        {f"m{n}": voice for n, (_, _, _, voice) in enumerate(rows) if voice is not None},
+        {f"m{n}": choice for n, (_, _, _, choice) in enumerate(rows) if choice is not None},
     )
 )
 SHARES = st.sampled_from(["1/2", "2/3", "3/4", "1/3", "1/7", "5/6", "1", "66.6%", "50 %"])
 LEAVES = st.one_of(
     st.integers(1, 10).map(lambda n: {"kind": "count", "at_least": n}),
     st.tuples(SHARES, st.sampled_from(["roll", "answered"]), st.sampled_from(["members", "weight"])).map(
-        lambda one: {"kind": "share", "at_least": one[0], "of": one[1], "by": one[2]}
+        lambda drawn: {"kind": "share", "at_least": drawn[0], "of": drawn[1], "by": drawn[2]}
     ),
     st.tuples(
         SHARES.filter(lambda share: share != "1"),
         st.sampled_from(["roll", "answered"]),
         st.sampled_from(["members", "weight"]),
-    ).map(lambda one: {"kind": "share", "more_than": one[0], "of": one[1], "by": one[2]}),
+    ).map(lambda drawn: {"kind": "share", "more_than": drawn[0], "of": drawn[1], "by": drawn[2]}),
     st.tuples(st.sampled_from(CATEGORIES), st.integers(1, 3)).map(
-        lambda one: {"kind": "category_at_least", "category": one[0], "at_least": one[1]}
+        lambda drawn: {"kind": "category_at_least", "category": drawn[0], "at_least": drawn[1]}
     ),
     st.lists(st.integers(0, 5).map(lambda n: f"m{n}"), min_size=1, max_size=2).map(
         lambda members: {"kind": "must_include", "members": members}
@@ -61,7 +61,7 @@ LEAVES = st.one_of(
 CONDITIONS = st.recursive(
     LEAVES,
     lambda parts: st.tuples(st.sampled_from(["all", "any"]), st.lists(parts, min_size=1, max_size=3)).map(
-        lambda one: {"kind": one[0], "of": one[1]}
+        lambda drawn: {"kind": drawn[0], "of": drawn[1]}
     ),
     max_leaves=5,
 )
@@ -69,7 +69,7 @@ CONDITIONS = st.recursive(
 
 def depth(condition):
     return (
-        1 + max((depth(one) for one in condition["of"]), default=0)
+        1 + max((depth(child) for child in condition["of"]), default=0)
         if "of" in condition and isinstance(condition["of"], list)
         else 1
     )
@@ -79,33 +79,33 @@ RULES = st.tuples(
     CONDITIONS.filter(lambda condition: depth(condition) <= 4),
     st.sampled_from(["ignored", "against"]),
     st.sampled_from(["count", "hold"]),
-).map(lambda one: parse_rule({"condition": one[0], "abstentions": one[1], "reservations": one[2]}))
+).map(lambda drawn: parse_rule({"condition": drawn[0], "abstentions": drawn[1], "reservations": drawn[2]}))
 
 
-# --- properties -----------------------------------------------------------------------------------
+# --- Properties ---
 
 
 @settings(max_examples=sample_size(1500))
 @given(RULES, ROLLS)
-def test_equals_the_brute_force_evaluator(rule, case):
+def test_quorum_evaluation_matches_brute_force_evaluator(rule, case):
     roll, votes = case
     assert evaluate_quorum(rule, roll, votes).reached == evaluate_by_brute_force(rule, roll, votes)
 
 
 @settings(max_examples=sample_size(400))
 @given(RULES, ROLLS, st.randoms(use_true_random=False))
-def test_order_plays_no_part(rule, case, chance):
+def test_verdict_is_independent_of_roll_and_vote_order(rule, case, rng):
     roll, votes = case
     shuffled = list(roll)
-    chance.shuffle(shuffled)
-    turned = dict(reversed(votes.items()))
-    mine, theirs = evaluate_quorum(rule, roll, votes), evaluate_quorum(rule, shuffled, turned)
-    assert (mine.reached, mine.tally) == (theirs.reached, theirs.tally)
+    rng.shuffle(shuffled)
+    reversed_votes = dict(reversed(votes.items()))
+    original, reordered = evaluate_quorum(rule, roll, votes), evaluate_quorum(rule, shuffled, reversed_votes)
+    assert (original.reached, original.tally) == (reordered.reached, reordered.tally)
 
 
 @settings(max_examples=sample_size(600))
 @given(RULES, ROLLS, st.data())
-def test_one_more_approval_never_takes_the_quorum_away(rule, case, data):
+def test_additional_approval_never_breaks_quorum(rule, case, data):
     roll, votes = case
     if not roll:
         return
@@ -116,26 +116,26 @@ def test_one_more_approval_never_takes_the_quorum_away(rule, case, data):
 
 @settings(max_examples=sample_size(600))
 @given(RULES, ROLLS, st.data())
-def test_a_withdrawal_of_an_approval_never_brings_it_about(rule, case, data):
+def test_withdrawing_approval_never_creates_quorum(rule, case, data):
     roll, votes = case
     approving = [voter for voter in roll if votes.get(voter.member_id) == VoteChoice.approve]
     if not approving:
         return
-    gone = data.draw(st.sampled_from(approving)).member_id
-    less = {member: voice for member, voice in votes.items() if member != gone}
-    # Taking an answer back shrinks the base "answered"; still it cannot raise the share of approvals.
+    withdrawn = data.draw(st.sampled_from(approving)).member_id
+    less = {member: choice for member, choice in votes.items() if member != withdrawn}
+    # A withdrawal shrinks the "answered" denominator, but still cannot raise the share of approvals.
     assert evaluate_quorum(rule, roll, votes).reached or not evaluate_quorum(rule, roll, less).reached
 
 
 @settings(max_examples=sample_size(400))
 @given(RULES, ROLLS)
-def test_what_is_missing_is_said_exactly_when_it_is_not_reached(rule, case):
+def test_verdict_lists_missing_conditions_only_if_quorum_is_not_reached(rule, case):
     verdict = evaluate_quorum(rule, *case)
     assert bool(verdict.missing) != verdict.reached
     for sentence in (
         *verdict.missing,
         describe_quorum_rule(rule),
-        *(one.sentence for one in verdict.conditions),
+        *(condition.sentence for condition in verdict.conditions),
     ):
         assert "%(" not in sentence.render("en")
         assert sentence.render("ja")
@@ -147,7 +147,7 @@ def test_what_is_missing_is_said_exactly_when_it_is_not_reached(rule, case):
     st.sampled_from(["count", "hold"]),
     ROLLS,
 )
-def test_the_number_missing_is_the_least_that_helps(share, reservations, case):
+def test_reported_missing_approvals_are_minimum_needed(share, reservations, case):
     text, bound, of = share
     if text == "1" and bound == "more_than":
         return
@@ -157,15 +157,15 @@ def test_the_number_missing_is_the_least_that_helps(share, reservations, case):
     if verdict.reached:
         return
     held = [
-        member for member, voice in votes.items() if voice is VoteChoice.reserve and reservations == "hold"
+        member for member, choice in votes.items() if choice is VoteChoice.reserve and reservations == "hold"
     ]
-    helpers = held + [voter.member_id for voter in roll if voter.member_id not in votes]
+    candidates = held + [voter.member_id for voter in roll if voter.member_id not in votes]
     least = next(
         (
             n
-            for n in range(1, len(helpers) + 1)
+            for n in range(1, len(candidates) + 1)
             if evaluate_quorum(
-                rule, roll, {**votes, **dict.fromkeys(helpers[:n], VoteChoice.approve)}
+                rule, roll, {**votes, **dict.fromkeys(candidates[:n], VoteChoice.approve)}
             ).reached
         ),
         None,
@@ -175,13 +175,13 @@ def test_the_number_missing_is_the_least_that_helps(share, reservations, case):
 
 
 @given(RULES)
-def test_a_parsed_rule_is_its_own_parse(rule):
+def test_parsing_rule_is_idempotent(rule):
     assert parse_rule(rule) == rule
     assert parse_rule(json.dumps(rule)) == rule
     assert parse_rule_file(json.dumps(rule).encode(), "rule.json") == rule
 
 
-# --- boundaries -----------------------------------------------------------------------------------
+# --- Boundaries ---
 
 
 def roll_of(n, **kw):
@@ -208,22 +208,22 @@ def approvals(n):
         ("1/1000", 2, 1),
     ],
 )
-def test_exact_at_the_boundary(rule, size, least):
+def test_quorum_threshold_is_exact_at_boundary(rule, size, least):
     parsed, roll = parse_rule(rule), roll_of(size)
     assert evaluate_quorum(parsed, roll, approvals(least)).reached
     short = evaluate_quorum(parsed, roll, approvals(least - 1))
     assert not short.reached
-    assert [str(one) for one in short.missing] == ["1 more approval"]
+    assert [str(message) for message in short.missing] == ["1 more approval"]
     condition = short.conditions[0]
     assert (condition.have, condition.need) == (least - 1, least)
 
 
-def test_nobody_on_the_roll_reaches_nothing():
+def test_empty_roll_never_reaches_quorum():
     for preset in RULE_PRESETS:
         assert not evaluate_quorum(parse_rule(preset), (), {}).reached
 
 
-def test_votes_of_strangers_do_not_count():
+def test_votes_from_outside_roll_are_ignored():
     verdict = evaluate_quorum(
         parse_rule("2"), roll_of(3), {"m0": VoteChoice.approve, "stranger": VoteChoice.approve}
     )
@@ -232,7 +232,7 @@ def test_votes_of_strangers_do_not_count():
 
 
 @pytest.mark.parametrize(("abstentions", "reached"), [("ignored", True), ("against", False)])
-def test_abstentions(abstentions, reached):
+def test_abstentions_are_ignored_or_counted_against_according_to_rule(abstentions, reached):
     rule = parse_rule({"condition": RULE_PRESETS["two thirds"], "abstentions": abstentions})
     votes = {
         "m0": VoteChoice.approve,
@@ -244,7 +244,7 @@ def test_abstentions(abstentions, reached):
 
 
 @pytest.mark.parametrize(("reservations", "reached"), [("count", True), ("hold", False)])
-def test_reservations(reservations, reached):
+def test_approvals_with_reservation_are_counted_or_held_according_to_rule(reservations, reached):
     rule = parse_rule({"condition": RULE_PRESETS["unanimity"], "reservations": reservations})
     verdict = evaluate_quorum(rule, roll_of(2), {"m0": VoteChoice.approve, "m1": VoteChoice.reserve})
     assert verdict.reached is reached
@@ -253,7 +253,7 @@ def test_reservations(reservations, reached):
     assert sum(verdict.tally.as_json().values()) == 2 * verdict.tally.roll
 
 
-def test_what_is_missing_in_words():
+def test_verdict_describes_each_missing_condition():
     rule = parse_rule(
         {
             "kind": "all",
@@ -271,7 +271,7 @@ def test_what_is_missing_in_words():
         Voter("m2", "music", names={"en": "Foo Music K.K.", "ja": "フー音楽株式会社"}),
     )
     verdict = evaluate_quorum(rule, roll, {"m0": VoteChoice.approve, "m1": VoteChoice.decline})
-    assert [str(one) for one in verdict.missing] == [
+    assert [str(message) for message in verdict.missing] == [
         "2 more approvals",
         "1 more approval from “music”",
         "approval from Foo Music K.K.",
@@ -280,7 +280,7 @@ def test_what_is_missing_in_words():
     assert "フー音楽株式会社" in verdict.missing[2].render("ja")
 
 
-def test_the_rule_in_words():
+def test_rule_description_states_threshold_and_named_members():
     assert str(describe_quorum_rule(parse_rule("2/3"))) == (
         "The vote passes if at least 2/3 of all eligible members approve. Members that abstain are counted as "
         "declining. Approvals with a reservation are counted."
@@ -290,7 +290,7 @@ def test_the_rule_in_words():
     assert "Foo Music" in str(describe_quorum_rule(rule, {"m2": {"en": "Foo Music"}}))
 
 
-def test_nested_conditions_are_read_one_way():
+def test_nested_conditions_are_described_with_parentheses():
     rule = parse_rule(
         {
             "kind": "any",
@@ -311,19 +311,19 @@ def test_nested_conditions_are_read_one_way():
     assert "at least 9 members approve or (at least 2 members approve and A Inc. and B Inc. approve)" in str(
         describe_quorum_rule(rule, {voter.member_id: voter.names for voter in roll})
     )
-    assert [str(one) for one in verdict.missing] == [
+    assert [str(message) for message in verdict.missing] == [
         "9 more approvals or (2 more approvals and approval from A Inc. and B Inc.)"
     ]
 
 
-def test_per_category_wants_every_category():
+def test_per_category_rule_needs_approval_from_every_category():
     rule = parse_rule(build_per_category_condition(["music", "animation", "music"]))
     roll = (Voter("m0", "animation"), Voter("m1", "animation"), Voter("m2", "music"))
     assert not evaluate_quorum(rule, roll, {"m0": VoteChoice.approve, "m1": VoteChoice.approve}).reached
     assert evaluate_quorum(rule, roll, {"m0": VoteChoice.approve, "m2": VoteChoice.approve}).reached
 
 
-# --- refusals -------------------------------------------------------------------------------------
+# --- Invalid rules ---
 
 
 @pytest.mark.parametrize(
@@ -359,13 +359,13 @@ def test_per_category_wants_every_category():
         ({"condition": {"kind": "count", "at_least": 1}, "format": "other"}, "format"),
     ],
 )
-def test_what_is_no_rule_is_refused_with_its_place(value, where):
+def test_invalid_rule_is_rejected_with_error_location(value, where):
     with pytest.raises(ValidationError) as caught:
         parse_rule(value)
     assert where in [problem.where for problem in caught.value.problems]
 
 
-def test_a_rule_cannot_be_endless():
+def test_too_deep_or_too_large_rule_is_rejected():
     deep = {"kind": "count", "at_least": 1}
     for _ in range(6):
         deep = {"kind": "all", "of": [deep]}
@@ -375,7 +375,7 @@ def test_a_rule_cannot_be_endless():
         parse_rule({"kind": "all", "of": [{"kind": "count", "at_least": 1}] * 60})
 
 
-def test_rule_files():
+def test_rule_file_is_parsed_and_invalid_file_or_unknown_member_is_rejected():
     toml = b'reservations = "hold"\n[condition]\nkind = "share"\nat_least = "2/3"\n'
     rule = parse_rule_file(toml, "rule.toml")
     assert rule["reservations"] == "hold"
@@ -399,5 +399,5 @@ def test_rule_files():
         ("-1/2", None),
     ],
 )
-def test_fractions_are_exact(text, value):
+def test_parse_share_returns_exact_fraction_or_none(text, value):
     assert parse_share(text) == value

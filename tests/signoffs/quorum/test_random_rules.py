@@ -1,4 +1,4 @@
-"""Very many rules, rolls and votes: three evaluators agree, and the fewest approvals are the fewest."""
+"""Differential tests of quorum evaluation and of the approval shortfall, with many random rules, rolls and votes."""
 
 import random
 from fractions import Fraction
@@ -20,12 +20,12 @@ from tests.signoffs.quorum.test_evaluation import evaluate_by_brute_force
 from tests.support.tiers import SOAK
 
 
-def agreeing(seed, times):
-    """Counts *times* votes three ways, and once more with one more approval; how many were reached."""
-    chance, reached = random.Random(seed), 0
+def compare_evaluators(seed, times):
+    """Evaluate *times* random votes three ways, and again with one more approval. Return how many passed."""
+    rng, reached = random.Random(seed), 0
     for _ in range(times):
-        rule, roll = random_rules.generate_rule(chance), random_rules.generate_roll(chance)
-        votes = random_rules.generate_votes(chance, roll)
+        rule, roll = random_rules.generate_rule(rng), random_rules.generate_roll(rng)
+        votes = random_rules.generate_votes(rng, roll)
         case = (rule, roll, votes)
         verdict = evaluate_quorum(*case).reached
         assert verdict == evaluate_by_brute_force(*case), case
@@ -33,61 +33,61 @@ def agreeing(seed, times):
             str(describe_quorum_rule(rule)),
             case,
         )
-        shuffled = chance.sample(roll, len(roll))
+        shuffled = rng.sample(roll, len(roll))
         assert verdict == evaluate_quorum(rule, shuffled, dict(reversed(votes.items()))).reached, case
         if verdict:
-            more = {**votes, chance.choice(roll).member_id: VoteChoice.approve} if roll else votes
+            more = {**votes, rng.choice(roll).member_id: VoteChoice.approve} if roll else votes
             assert evaluate_quorum(rule, roll, more).reached, (case, more)
         reached += verdict
     return reached
 
 
 @pytest.mark.slow
-def test_the_data_the_sentence_and_heads_counted_by_hand_agree():
+def test_evaluator_brute_force_and_rule_description_agree_on_random_rules():
     """100,000 rules in the soak."""
     times = 100_000 if SOAK else 1_500
-    assert 0.2 * times < agreeing(20261121, times) < 0.8 * times  # both verdicts were tried
+    assert 0.2 * times < compare_evaluators(20261121, times) < 0.8 * times  # both verdicts were tried
 
 
-# --- the fewest further approvals -----------------------------------------------------------------
+# --- The fewest further approvals ---
 
 
-def tried_out(rule, roll, votes):
-    """The least number of members whose approval reaches the rule, by trying every set of them."""
-    waits = {None, VoteChoice.reserve} if rule["reservations"] == "hold" else {None}
-    helpers = [voter.member_id for voter in roll if votes.get(voter.member_id) in waits]
-    for n in range(len(helpers) + 1):
-        for some in combinations(helpers, n):
-            if evaluate_quorum(rule, roll, {**votes, **dict.fromkeys(some, VoteChoice.approve)}).reached:
+def brute_force_shortfall(rule, roll, votes):
+    """Return the fewest further approvals that meet the rule, by trying every subset of members."""
+    pending_choices = {None, VoteChoice.reserve} if rule["reservations"] == "hold" else {None}
+    candidates = [voter.member_id for voter in roll if votes.get(voter.member_id) in pending_choices]
+    for n in range(len(candidates) + 1):
+        for subset in combinations(candidates, n):
+            if evaluate_quorum(rule, roll, {**votes, **dict.fromkeys(subset, VoteChoice.approve)}).reached:
                 return n
     return None
 
 
-def fewest_are_right(seed, times):
-    """How many numbers were exact, how many only between two bounds."""
-    chance, exact, between = random.Random(seed), 0, 0
+def check_shortfalls(seed, times):
+    """Check the shortfall of random votes. Return the numbers of exact and of approximate results."""
+    rng, exact, approximate = random.Random(seed), 0, 0
     for _ in range(times):
-        rule, roll = random_rules.generate_rule(chance), random_rules.generate_roll(chance, 8)
+        rule, roll = random_rules.generate_rule(rng), random_rules.generate_roll(rng, 8)
         votes = {
-            key: voice
-            for key, voice in random_rules.generate_votes(chance, roll).items()
-            if chance.random() < 0.5
+            key: choice
+            for key, choice in random_rules.generate_votes(rng, roll).items()
+            if rng.random() < 0.5
         }
         case = (rule, roll, votes)
-        true, found = tried_out(*case), compute_shortfall(*case)
-        if true is None:
-            assert found is None, (case, found)
+        expected, shortfall = brute_force_shortfall(*case), compute_shortfall(*case)
+        if expected is None:
+            assert shortfall is None, (case, shortfall)
             continue
-        assert found is not None, (case, true)
-        assert found.least <= true <= found.most, (case, true, found)
-        exact, between = exact + found.exact, between + (not found.exact)
-    return exact, between
+        assert shortfall is not None, (case, expected)
+        assert shortfall.least <= expected <= shortfall.most, (case, expected, shortfall)
+        exact, approximate = exact + shortfall.exact, approximate + (not shortfall.exact)
+    return exact, approximate
 
 
 @pytest.mark.slow
-def test_the_fewest_further_approvals_are_the_fewest():
-    exact, between = fewest_are_right(20261122, 20_000 if SOAK else 600)
-    assert exact > 20 * between
+def test_shortfall_bounds_contain_true_minimum_for_random_rules():
+    exact, approximate = check_shortfalls(20261122, 20_000 if SOAK else 600)
+    assert exact > 20 * approximate
 
 
 @pytest.mark.parametrize(
@@ -103,15 +103,15 @@ def test_the_fewest_further_approvals_are_the_fewest():
         ({"kind": "any", "of": [{"kind": "count", "at_least": 9}, {"kind": "must_include", "members": ["m1", "m2"]}]}, {}, 2),
     ],
 )  # fmt: skip
-def test_the_fewest_on_a_roll_of_36(rule, votes, fewest):
+def test_shortfall_is_exact_on_roll_of_36(rule, votes, fewest):
     roll = [Voter(f"m{n}", "music" if n % 3 else "games", works=n) for n in range(36)]
     assert compute_shortfall(parse_rule(rule), roll, votes) == (
         None if fewest is None else ApprovalShortfall(fewest, fewest)
     )
 
 
-def test_a_rule_with_very_many_ways_is_told_roughly():
-    """Seven times one of two conditions: 128 ways."""
+def test_shortfall_of_rule_with_many_alternatives_is_approximated():
+    """Seven pairs of alternatives give 128 combinations."""
     pair = {
         "kind": "any",
         "of": [{"kind": "count", "at_least": 3}, {"kind": "works_at_least", "at_least": 4}],
@@ -121,12 +121,12 @@ def test_a_rule_with_very_many_ways_is_told_roughly():
     assert compute_shortfall(rule, roll, {f"m{n}": VoteChoice.decline for n in range(3)}) is None
 
 
-# --- boundaries -----------------------------------------------------------------------------------
+# --- Boundaries ---
 
 
 @pytest.mark.parametrize("share", ["1/2", "1/3", "2/3", "3/4", "5/7", "33.3333%"])
-def test_every_share_is_exact_at_its_boundary(share):
-    """Of every roll up to 59: the least number that is enough, by whole numbers, and one less is not."""
+def test_share_threshold_is_exact_for_rolls_up_to_59(share):
+    """The smallest sufficient number of approvals meets the rule, and one fewer does not."""
     part = Fraction(share) if "/" in share else Fraction(333333, 1000000)
     for bound, size in product(("at_least", "more_than"), range(1, 60)):
         rule, roll = (
@@ -139,8 +139,8 @@ def test_every_share_is_exact_at_its_boundary(share):
             assert evaluate_quorum(rule, roll, votes).reached is reached, (bound, size, n)
 
 
-def test_thirds_by_weight_are_exact():
-    """Weights 1, 1 and 4: the one of 4 is exactly two thirds, and no more than that."""
+def test_weighted_thirds_are_exact():
+    """With weights 1, 1 and 4, the heaviest member holds exactly two thirds."""
     roll = [Voter("m0", "music", 1), Voter("m1", "music", 1), Voter("m2", "music", 4)]
     heavy, light = {"m2": VoteChoice.approve}, {"m0": VoteChoice.approve, "m1": VoteChoice.approve}
     for bound, votes, reached in [

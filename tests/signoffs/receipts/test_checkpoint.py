@@ -1,4 +1,4 @@
-"""Every member gets a signed checkpoint over its sign-off, without asking for it."""
+"""Every receipt email includes a signed checkpoint that covers the sign-off."""
 
 import email
 import email.policy
@@ -11,7 +11,7 @@ from portal.signoffs.receipts.document import SIGNOFF_LOG_KIND
 from tests.application.small_app import small_app
 
 
-def test_the_mailed_receipt_has_a_checkpoint_that_covers_it(tmp_path, database, stage_of):
+def test_emailed_receipt_includes_checkpoint_covering_signoff(tmp_path, database, stage_of):
     with small_app(tmp_path, database) as app:
         key, stage = app.extensions["rensho-log-key"], stage_of()
         stage.open()
@@ -23,10 +23,12 @@ def test_the_mailed_receipt_has_a_checkpoint_that_covers_it(tmp_path, database, 
             lambda session, _act: log.find_entry_position(session, SIGNOFF_LOG_KIND, signoff.id), stage.staff
         )
     sent = (
-        email.message_from_bytes(one.read_bytes(), policy=email.policy.default)
-        for one in tmp_path.glob("outbox/*.eml")
+        email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
+        for path in tmp_path.glob("outbox/*.eml")
     )
     (text,) = [
-        next(one.iter_attachments()).get_content() for one in sent if one["Subject"].startswith("Receipt")
+        next(message.iter_attachments()).get_content()
+        for message in sent
+        if message["Subject"].startswith("Receipt")
     ]
     assert verify_checkpoint(text, key.verifier).size > position

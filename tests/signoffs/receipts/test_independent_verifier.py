@@ -1,7 +1,7 @@
-"""Receipts and letters are checked by software that is not ours: Go's own packages for transparency logs.
+"""Verify receipts and letters with an independent program built on Go's transparency log packages.
 
-Both sides are given every receipt with one thing changed in it, wherever something can be changed, and a letter
-with its proof changed in many ways.
+Both verifiers are given receipts with each possible single change. The Go verifier is also given a letter with
+many tampered proofs.
 """
 
 import json
@@ -35,40 +35,44 @@ RESERVED = {"section_id": "law", "text": 'Softer, "please": 「穏やかに」 <
 
 
 @pytest.fixture(scope="session")
-def client(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The stranger's program, built without a network."""
+def verifier_path(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Build the Go verifier offline and return its path."""
     program, folder = go(), tmp_path_factory.mktemp("stranger")
-    own = {
-        "GO111MODULE": "off", "GOPROXY": "off", "GOFLAGS": "", "GOPATH": GO_PATH, "GOCACHE": str(folder / "cache"),
-    }  # fmt: skip
-    client = folder / "stranger"
+    go_env = {
+        "GO111MODULE": "off",
+        "GOPROXY": "off",
+        "GOFLAGS": "",
+        "GOPATH": GO_PATH,
+        "GOCACHE": str(folder / "cache"),
+    }
+    verifier_path = folder / "stranger"
     subprocess.run(
-        [program, "build", "-o", client, SOURCE], env={**os.environ, **own}, check=True, timeout=300
+        [program, "build", "-o", verifier_path, SOURCE], env={**os.environ, **go_env}, check=True, timeout=300
     )
-    return client
+    return verifier_path
 
 
-def what_it_says(client: Path, vkey: str, files: list[Path]) -> list[str]:
-    """A line for each file."""
+def run_verifier(verifier_path: Path, vkey: str, files: list[Path]) -> list[str]:
+    """Run the Go verifier and return its output line for each file."""
     done = subprocess.run(
-        [client, vkey, *files], capture_output=True, text=True, check=True, timeout=60, env={}
+        [verifier_path, vkey, *files], capture_output=True, text=True, check=True, timeout=60, env={}
     )
     return done.stdout.splitlines()
 
 
 @pytest.fixture(scope="session")
-def stranger(client: Path, tmp_path_factory: pytest.TempPathFactory):
-    """Called with a key and receipts, it says a line for each."""
+def go_verify(verifier_path: Path, tmp_path_factory: pytest.TempPathFactory):
+    """Return a function that runs the Go verifier on a key and receipts, and returns a line for each."""
     folder = tmp_path_factory.mktemp("receipts")
 
-    def says(vkey: str, documents: list[object]) -> list[str]:
+    def verify(vkey: str, documents: list[object]) -> list[str]:
         files = []
-        for number, one in enumerate(documents):
+        for number, document in enumerate(documents):
             files.append(folder / f"{number}.json")
-            files[-1].write_text(json.dumps(one, ensure_ascii=bool(number % 2)), encoding="utf-8")
-        return what_it_says(client, vkey, files)
+            files[-1].write_text(json.dumps(document, ensure_ascii=bool(number % 2)), encoding="utf-8")
+        return run_verifier(verifier_path, vkey, files)
 
-    return says
+    return verify
 
 
 @pytest.fixture
@@ -78,7 +82,7 @@ def key(tmp_path):
 
 @pytest.fixture
 def receipts(lite, key):
-    """An approval with a reservation, a decline, a withdrawal: with proof."""
+    """Return proof documents for an approval with a reservation, a decline, an approval and a withdrawal."""
     lite.open()
     placed = [
         lite.sign(0, "approve_with_reservation", reservation=RESERVED),
@@ -90,26 +94,26 @@ def receipts(lite, key):
     return [
         json.loads(
             json.dumps(
-                db.read(service.get_proof_document, lite.staff, signoff_id=one.signoff.id, vkey=key.vkey)
+                db.read(service.get_proof_document, lite.staff, signoff_id=receipt.signoff.id, vkey=key.vkey)
             )
         )
-        for one in placed
+        for receipt in placed
     ]
 
 
-def changed(value: object) -> Iterator[tuple[str, object]]:
-    """*value* with one thing in it changed, taken out or put in, in turn; and where that was."""
+def iter_mutations(value: object) -> Iterator[tuple[str, object]]:
+    """Yield (location, copy) for each way of changing, removing or adding one item in *value*."""
     if isinstance(value, dict):
         yield "+", {**value, "more": None}
         for key, inner in value.items():
-            yield f"-{key}", {name: one for name, one in value.items() if name != key}
-            yield from ((f"{key}.{where}", {**value, key: other}) for where, other in changed(inner))
+            yield f"-{key}", {name: item for name, item in value.items() if name != key}
+            yield from ((f"{key}.{where}", {**value, key: other}) for where, other in iter_mutations(inner))
     elif isinstance(value, list):
         yield "+", [*value, None]
-        for place, inner in enumerate(value):
+        for index, inner in enumerate(value):
             yield from (
-                (f"{place}.{where}", [*value[:place], other, *value[place + 1 :]])
-                for where, other in changed(inner)
+                (f"{index}.{where}", [*value[:index], other, *value[index + 1 :]])
+                for where, other in iter_mutations(inner)
             )
     elif isinstance(value, str):
         yield "+", value + "x"
@@ -118,8 +122,8 @@ def changed(value: object) -> Iterator[tuple[str, object]]:
         yield "other", {None: 0, True: False, False: True}.get(value, 7) if value != 7 else 8
 
 
-def lines_changed(document: dict[str, object]) -> Iterator[tuple[str, object]]:
-    """Each line of the proof with another character in its middle, and without the line."""
+def iter_proof_mutations(document: dict[str, object]) -> Iterator[tuple[str, object]]:
+    """Yield the document with each proof line altered in the middle, and with that line removed."""
     lines = str(document["proof"]).split("\n")
     for number, line in enumerate(lines[:-1]):
         if not line:
@@ -133,48 +137,50 @@ def lines_changed(document: dict[str, object]) -> Iterator[tuple[str, object]]:
             )
 
 
-def test_a_stranger_agrees_with_what_holds(stranger, receipts, key, tmp_path):
-    assert stranger(key.vkey, receipts) == ["ok"] * len(receipts)
-    assert all(verify_logged(one, key.vkey) for one in receipts)
+def test_go_verifier_accepts_valid_receipts_and_rejects_wrong_key(go_verify, receipts, key, tmp_path):
+    assert go_verify(key.vkey, receipts) == ["ok"] * len(receipts)
+    assert all(verify_logged(receipt, key.vkey) for receipt in receipts)
     other = load_or_make_signer(tmp_path / "other" / "log.key", key.origin)
-    assert "ok" not in stranger(other.vkey, [{**one, "vkey": other.vkey} for one in receipts])
+    assert "ok" not in go_verify(other.vkey, [{**receipt, "vkey": other.vkey} for receipt in receipts])
 
 
-def test_nothing_in_a_receipt_can_be_changed(stranger, receipts, key):
-    whole, *others = receipts
-    short = {**whole["text"], "sections": {}}  # its sections are many, and under one digest
-    bad = [
-        found
-        for found in (*changed({**whole, "text": short}), *lines_changed(whole))
-        if "text." not in found[0]
+def test_both_verifiers_reject_every_single_change_to_receipt(go_verify, receipts, key):
+    original, *others = receipts
+    short = {**original["text"], "sections": {}}  # The many sections share one digest.
+    tampered = [
+        mutation
+        for mutation in (*iter_mutations({**original, "text": short}), *iter_proof_mutations(original))
+        if "text." not in mutation[0]
     ]
-    bad += [(f"text.{where}", {**whole, "text": text}) for where, text in changed(whole["text"])][::7]
-    for one in others:
-        acts = ({**one["receipt"], "act": act} for _, act in changed(one["receipt"]["act"]))
-        bad += [("act", {**one, "receipt": receipt}) for receipt in acts]
-    assert len(bad) > 600
-    assert [where for where, one in bad if verify_logged(deepcopy(one), key.vkey)] == []
-    said = stranger(key.vkey, [one for _, one in bad])
-    assert [where for (where, _), words in zip(bad, said, strict=True) if words == "ok"] == []
+    tampered += [
+        (f"text.{where}", {**original, "text": text}) for where, text in iter_mutations(original["text"])
+    ][::7]
+    for document in others:
+        acts = ({**document["receipt"], "act": act} for _, act in iter_mutations(document["receipt"]["act"]))
+        tampered += [("act", {**document, "receipt": receipt}) for receipt in acts]
+    assert len(tampered) > 600
+    assert [where for where, document in tampered if verify_logged(deepcopy(document), key.vkey)] == []
+    results = go_verify(key.vkey, [document for _, document in tampered])
+    assert [where for (where, _), result in zip(tampered, results, strict=True) if result == "ok"] == []
 
 
-def test_parts_of_two_receipts_make_none(stranger, receipts, key):
-    one, other = receipts[:2]
-    mixed = [{**one, part: other[part]} for part in one if one[part] != other[part]]
+def test_both_verifiers_reject_mix_of_two_receipts(go_verify, receipts, key):
+    first, second = receipts[:2]
+    mixed = [{**first, part: second[part]} for part in first if first[part] != second[part]]
     assert len(mixed) == 3  # receipt, opening, proof
-    assert not any(verify_logged(each, key.vkey) for each in mixed)
-    assert "ok" not in stranger(key.vkey, mixed)
+    assert not any(verify_logged(document, key.vkey) for document in mixed)
+    assert "ok" not in go_verify(key.vkey, mixed)
 
 
-def test_a_letter_is_checked_by_a_stranger(client, lite, tmp_path):
-    """Both editions of a letter as the portal issues it, with the proof that goes out with it."""
-    house = open_test_installation(tmp_path / "house")
+def test_go_verifier_accepts_issued_letter_and_rejects_tampering(verifier_path, lite, tmp_path):
+    """Check both editions as issued, with the proof that accompanies them."""
+    installation = open_test_installation(tmp_path / "house")
     lite.open("2/3", officers_needed=1)
     lite.carry(0, 1)
     lite.countersign()
-    issue = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
-    issuance.seal_issue(lite.staff, issue_id=issue.id, house=house)
-    db.run(log.sign_checkpoint, lite.staff, key=house.log_key)
+    issue = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=installation)
+    issuance.seal_issue(lite.staff, issue_id=issue.id, house=installation)
+    db.run(log.sign_checkpoint, lite.staff, key=installation.log_key)
     proof = db.read(lambda session, _act: get_log_proof(session, issue.id), lite.staff)
     editions = db.read(letters.get_issue, lite.staff, issue.id).editions
     assert len(editions) == 2
@@ -182,15 +188,19 @@ def test_a_letter_is_checked_by_a_stranger(client, lite, tmp_path):
     for edition in editions:
         folder = tmp_path / edition.edition
         folder.mkdir()
-        pdf = house.files.get(edition.file_digest)
+        pdf = installation.files.get(edition.file_digest)
         (folder / "letter.pdf").write_bytes(pdf)
         files = [folder / f"{number}.tlog-proof" for number in range(len(mutated) + 1)]
         for file, text in zip(files, [proof, *mutated], strict=True):
             file.write_text(text, encoding="utf-8", newline="")
         assert [
             file.name
-            for file, said in zip(files, what_it_says(client, house.log_key.vkey, files), strict=True)
-            if said == "ok"
+            for file, result in zip(
+                files, run_verifier(verifier_path, installation.log_key.vkey, files), strict=True
+            )
+            if result == "ok"
         ] == ["0.tlog-proof"]
         (folder / "letter.pdf").write_bytes(pdf + b"\n")
-        assert what_it_says(client, house.log_key.vkey, files[:1]) == ["the entry is about another file"]
+        assert run_verifier(verifier_path, installation.log_key.vkey, files[:1]) == [
+            "the entry is about another file"
+        ]

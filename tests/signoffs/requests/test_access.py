@@ -52,7 +52,7 @@ def actor_at(app, session_grant, path):
         return current_actor()
 
 
-def signer(app, vote, token):
+def get_signer_actor(app, vote, token):
     act = actor_at(app, enter(token), f"/rounds/{vote.round.id}/sign")
     return vote.at(act, act.at)
 
@@ -66,8 +66,8 @@ def asks_to_sign_in(response):
     return response.status_code == 303 and response.location.startswith("/sign-in")
 
 
-def test_the_evidence_says_declared_and_never_verified(app, vote):
-    act = signer(app, vote, ask(vote))
+def test_evidence_describes_requested_signers_authority_as_declared_not_verified(app, vote):
+    act = get_signer_actor(app, vote, ask(vote))
     with pytest.raises(ValidationError):
         db.run(signoffs.submit_signoff, act, **answer(vote))
     receipt = sign(vote, act).document
@@ -78,23 +78,23 @@ def test_the_evidence_says_declared_and_never_verified(app, vote):
     printed = dict(layout_v2._list_answer_rows(receipt, WordingV2("en")))
     assert printed["assurance"] == "Standard"
     assert printed["signed_in_with"].startswith("Emailed code")
-    shown = [label.render("en") for label, _value in describe_receipt_authority(receipt, "en")]
-    assert "Signing authority declared by the signer" in shown
-    assert "verified" not in json.dumps([receipt, printed, shown])
+    labels = [label.render("en") for label, _value in describe_receipt_authority(receipt, "en")]
+    assert "Signing authority declared by the signer" in labels
+    assert "verified" not in json.dumps([receipt, printed, labels])
 
 
-def test_a_code_session_is_anonymous_outside_the_allowlist(app, vote):
+def test_code_session_is_anonymous_outside_endpoint_allowlist(app, vote):
     """The person's own seats, even as administrator, are out of reach."""
     person = create_account()
     db.run(members.add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.administrator])
-    entered = enter(ask(vote))
+    session_grant = enter(ask(vote))
     ids = {"campaign_id": vote.campaign_id, "round_id": vote.round.id, "letter_id": vote.letter_id}
     reached = set()
     for rule in app.url_map.iter_rules():
         with app.test_request_context() as context:
             context.request.url_rule = rule
             context.request.view_args = {name: ids[name] for name in rule.arguments & ids.keys()}
-            if user := hooks.load_user(entered.token):
+            if user := hooks.load_user(session_grant.token):
                 assert (user.roles, user.member_id) == ({Role.signatory}, vote.member_ids[0])
                 reached.add((rule.endpoint, get_endpoint_access(rule.endpoint)))
     assert {endpoint for endpoint, _access in reached} <= scope.ALLOWED_ENDPOINTS
@@ -110,13 +110,13 @@ def test_a_code_session_is_anonymous_outside_the_allowlist(app, vote):
         "signoffs",
         "works",
     }
-    client = client_with(app, entered)
+    client = client_with(app, session_grant)
     assert client.get(f"/rounds/{vote.round.id}/sign").status_code == 200
     for path in ("/account", "/account/second-factor", "/account/email", "/seats", "/members", "/search"):
         assert asks_to_sign_in(client.get(path)), path
 
 
-def test_a_code_session_reaches_no_other_campaign_or_company(app, vote):
+def test_code_session_cannot_access_other_campaign_or_company(app, vote):
     other_receipt = db.run(
         signoffs.submit_signoff,
         vote.at(vote.signatories[vote.member_ids[1]], visitor().at),
@@ -128,7 +128,7 @@ def test_a_code_session_reaches_no_other_campaign_or_company(app, vote):
     for path in (f"/campaigns/{campaign_id}", f"/campaigns/{campaign_id}/works", f"/drafts/{letter_id}"):
         assert asks_to_sign_in(client.get(path)), path
     assert client.get(f"/signoffs/{other_receipt.signoff.id}").status_code == 404
-    act = signer(app, vote, token)
+    act = get_signer_actor(app, vote, token)
     with pytest.raises(NotFound):
         db.read(campaigns.get_campaign, act, campaign_id)
     with pytest.raises(NotFound):
@@ -137,8 +137,8 @@ def test_a_code_session_reaches_no_other_campaign_or_company(app, vote):
     assert list(db.read(requests.list_requests, act, round_id=vote.round.id)) == vote.member_ids[:1]
 
 
-def test_a_code_session_sees_no_task_of_another_campaign(app, vote):
-    act = signer(app, vote, ask(vote))
+def test_code_session_cannot_see_task_of_another_campaign(app, vote):
+    act = get_signer_actor(app, vote, ask(vote))
     columns = {"person_id": act.person_id, "member_id": act.member_id, "title": msg("Letter").as_json()}
     task = db.run(lambda session, _act: insert(session, "errand", **columns, asker={}, steps=[]), act)
     with pytest.raises(NotFound):
@@ -147,36 +147,39 @@ def test_a_code_session_sees_no_task_of_another_campaign(app, vote):
 
 
 @pytest.mark.parametrize("change", ["revoke", "second factor"])
-def test_a_code_session_ends_with_its_conditions(app, vote, change):
-    entered = enter(ask(vote))
+def test_code_session_ends_on_revocation_or_second_factor_enrolment(app, vote, change):
+    session_grant = enter(ask(vote))
     if change == "revoke":
         manage(vote, requests.revoke_request)
     else:
-        ensure_authenticator(entered.person_id)
-    assert asks_to_sign_in(client_with(app, entered).get(f"/rounds/{vote.round.id}/sign"))
+        ensure_authenticator(session_grant.person_id)
+    assert asks_to_sign_in(client_with(app, session_grant).get(f"/rounds/{vote.round.id}/sign"))
 
 
-def test_a_revocation_stops_an_answer_in_flight(app, vote):
-    act = signer(app, vote, ask(vote))
+def test_revoking_request_rejects_answer_in_flight(app, vote):
+    act = get_signer_actor(app, vote, ask(vote))
     db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
     manage(vote, requests.revoke_request)
     with pytest.raises(Forbidden):
         db.run(signoffs.submit_signoff, act, **answer(vote))
 
 
-def test_a_request_does_not_carry_over_to_a_new_round(app, vote):
-    act = signer(app, vote, ask(vote))
+def test_code_session_actor_cannot_sign_in_new_round(app, vote):
+    act = get_signer_actor(app, vote, ask(vote))
     db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
     db.run(signoffs.cancel_round, vote.staff, round_id=vote.round.id, reason="Starting again.")
     with pytest.raises(NotFound):
         db.run(signoffs.submit_signoff, act, **answer(open_vote(vote)))
 
 
-def test_a_delegate_cannot_sign_and_leaves_with_the_signer(app, vote):
+def test_works_delegate_cannot_sign_and_loses_access_when_signer_is_replaced(app, vote):
     token = ask(
-        vote, "works@company.example", act=signer(app, vote, ask(vote)), use_case=requests.request_works
+        vote,
+        "works@company.example",
+        act=get_signer_actor(app, vote, ask(vote)),
+        use_case=requests.request_works,
     )
-    delegate = signer(app, vote, token)
+    delegate = get_signer_actor(app, vote, token)
     assert delegate.roles == {Role.contributor}
     for attempt in (lambda: sign(vote, delegate), lambda: ask(vote, "works@company.example", act=delegate)):
         with pytest.raises(Forbidden):
@@ -186,21 +189,21 @@ def test_a_delegate_cannot_sign_and_leaves_with_the_signer(app, vote):
         enter(token)
 
 
-def test_a_signer_hands_over_and_the_evidence_says_so(app, vote):
-    token = ask(vote, "chief@company.example", act=signer(app, vote, ask(vote)))
-    request = sign(vote, signer(app, vote, token)).document["act"]["evidence"]["signature_request"]
+def test_evidence_records_that_signer_forwarded_request(app, vote):
+    token = ask(vote, "chief@company.example", act=get_signer_actor(app, vote, ask(vote)))
+    request = sign(vote, get_signer_actor(app, vote, token)).document["act"]["evidence"]["signature_request"]
     assert (request["sent_by"], request["sent_by_staff"]) == ("Kana Mori", False)
 
 
 def test_delegation_is_rate_limited(app, vote):
-    act = signer(app, vote, ask(vote))
+    act = get_signer_actor(app, vote, ask(vote))
     for _ in range(5):
         ask(vote, "works@company.example", act=act, use_case=requests.request_works)
     with pytest.raises(RateLimitExceeded):
         ask(vote, "works@company.example", act=act, use_case=requests.request_works)
 
 
-def test_only_an_invitation_gives_a_code_user_a_password(app, vote):
+def test_code_user_gets_password_by_invitation_but_not_by_reset(app, vote):
     person_id = enter(ask(vote)).person_id
     identity.request_password_reset(visitor(), email=EMAIL)
     payload = db.read(lambda s, _act: s.scalar(sa.select(Job.payload).where(Job.kind == JOB)), visitor())
@@ -220,7 +223,7 @@ def test_only_an_invitation_gives_a_code_user_a_password(app, vote):
         invite_and_accept(1)
 
 
-def test_an_invitation_does_not_take_over_a_passwordless_account_with_a_seat(vote):
+def test_invitation_cannot_take_over_passwordless_account_with_seat(vote):
     seated = db.read(lambda s, _act: members.list_active_seats(s, vote.member_ids[1]), vote.staff)[0]
     invitee = {"email": seated.email, "name": "Kana Mori", "roles": [Role.viewer]}
     db.run(members.invite_person, vote.staff, **invitee, member_id=vote.member_ids[0])
@@ -229,19 +232,19 @@ def test_an_invitation_does_not_take_over_a_passwordless_account_with_a_seat(vot
         db.run(members.accept_invitation, visitor(), token=token, password=PASSWORD)
 
 
-def test_an_ordinary_session_takes_the_role_only_with_the_requested_address(app, vote):
+def test_password_session_gets_signer_role_only_for_requested_email_address(app, vote):
     token = ask(vote)
     for email, expected in ((EMAIL, {Role.signatory}), ("forwarded@company.example", set())):
         factors = [Factor(FactorKind.password, visitor().at)]
-        entered = db.run(
+        session_grant = db.run(
             identity.open_session, visitor(), person_id=create_account(email).id, factors=factors
         )
-        assert actor_at(app, entered, f"/sign/{token}").roles == expected
+        assert actor_at(app, session_grant, f"/sign/{token}").roles == expected
 
 
-def test_an_old_code_session_confirms_with_a_new_code(app, vote):
+def test_stale_code_session_needs_new_code_to_withdraw(app, vote):
     token = ask(vote)
-    sign(vote, signer(app, vote, token))
+    sign(vote, get_signer_actor(app, vote, token))
     client, path = client_with(app, enter(token, minutes=-16)), f"/rounds/{vote.round.id}/withdraw"
     fields = {"key": "another-form-key", "shown": "undoes"}
     assert "We have emailed you a code" in submit(client, path, **fields).text
@@ -249,9 +252,9 @@ def test_an_old_code_session_confirms_with_a_new_code(app, vote):
     assert submit(client, path, **fields, code=read_secret("signoffs/code")["code"]).status_code == 303
 
 
-def test_a_forwarded_link_shows_the_letter_and_nothing_else(app, vote):
+def test_forwarded_link_reveals_no_private_data_and_grants_no_access(app, vote):
     token = ask(vote)
-    signoff_id = sign(vote, signer(app, vote, token)).signoff.id
+    signoff_id = sign(vote, get_signer_actor(app, vote, token)).signoff.id
     client, count = app.test_client(), sa.text("SELECT count(*) FROM message")
     before = db.read(lambda session, _act: session.scalar(count), visitor())
     page = client.get(f"/sign/{token}")
@@ -269,7 +272,7 @@ def test_a_forwarded_link_shows_the_letter_and_nothing_else(app, vote):
     assert submit(client, f"/rounds/{vote.round.id}/withdraw", on=f"/sign/{token}").status_code == 401
 
 
-def test_staff_who_sign_for_a_company_get_their_seat_back(app, vote):
+def test_staff_user_signing_for_company_regains_staff_seat_on_other_pages(app, vote):
     person = create_account()
     db.run(members.add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.case_manager])
     ensure_authenticator(person.id)

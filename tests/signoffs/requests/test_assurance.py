@@ -40,7 +40,7 @@ def find_proof(app, stage, permission=Permission.signoff_place, minutes=1, path=
         return hooks.find_recent_step_up(token, permission, "about", visitor(minutes=minutes))
 
 
-def test_an_installation_without_the_setting_is_strict(app, draft):
+def test_assurance_defaults_to_strict(app, draft):
     draft.open(deadline=visitor(days=3).at)
     assert "assurance" not in draft.round.frame
     assert get_assurance(draft.round.frame) is Assurance.strict
@@ -48,7 +48,7 @@ def test_an_installation_without_the_setting_is_strict(app, draft):
     assert find_proof(app, draft, path="/members") is None
 
 
-def test_a_campaign_raises_the_level(app, draft):
+def test_strict_campaign_overrides_standard_installation(app, draft):
     campaign = db.read(campaigns.get_campaign, draft.staff, draft.campaign_id)
     fields = {name: getattr(campaign, name) for name in ("title", "addressee", "summary", "order_rule")}
     db.run(campaigns.update_campaign, draft.staff, campaign_id=campaign.id, **fields, strict=True)
@@ -57,20 +57,20 @@ def test_a_campaign_raises_the_level(app, draft):
     assert find_proof(app, draft, path="/members") is not None
 
 
-def test_the_level_is_frozen_with_the_round(app, draft):
+def test_assurance_level_is_frozen_when_round_opens(app, draft):
     open_vote(draft, "strict")
     configure(assurance="standard")
     assert find_proof(app, draft) is None
 
 
-def test_a_sign_in_replaces_step_up_for_15_minutes(app, vote):
+def test_sign_in_replaces_step_up_for_15_minutes_at_standard(app, vote):
     assert find_proof(app, vote, minutes=14).from_sign_in
     assert find_proof(app, vote, minutes=16) is None
     for permission in (Permission.countersignature_place, Permission.factor_change):
         assert find_proof(app, vote, permission) is None
 
 
-def test_the_evidence_claims_no_step_up_that_did_not_happen(vote):
+def test_evidence_omits_step_up_when_recent_sign_in_was_used(vote):
     act = vote.at(vote.signatories[vote.member_ids[0]], visitor().at)
     act = replace(act, proof=replace(act.proof, from_sign_in=True))
     receipt = db.run(signoffs.submit_signoff, act, **answer(vote)).document
@@ -85,11 +85,11 @@ def test_staff_need_a_second_factor_at_standard(app, vote):
     assert client_with(app, entered).get("/members").location.startswith("/account/second-factor")
 
 
-def test_a_secretariat_of_one_confirms_its_own_correction(vote):
+def test_sole_staff_user_confirms_own_correction_at_standard(vote):
     assert corrections.confirm(vote, corrections.propose(vote), vote.staff).number == 1
 
 
-def test_two_staff_are_needed_at_strict_or_if_there_are_two(vote):
+def test_second_person_is_needed_at_strict_or_when_colleague_exists(vote):
     def needs_two(frame):
         return db.read(needs_second_person, vote.staff, frame=frame, permission=Permission.answer_confirm)
 
@@ -102,7 +102,7 @@ def test_two_staff_are_needed_at_strict_or_if_there_are_two(vote):
         corrections.confirm(vote, corrections.propose(vote), vote.staff)
 
 
-def test_at_strict_a_request_is_an_invitation_with_its_checks(app, draft):
+def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(app, draft):
     vote = open_vote(draft, "strict")
     with pytest.raises(StepUpRequiredError):
         ask(vote, act=replace(vote.staff, proof=None))
@@ -122,14 +122,14 @@ def test_revoking_a_strict_request_revokes_its_invitation(draft):
     assert db.read(members.read_invitation, visitor(), token=token).state == "revoked"
 
 
-def test_a_right_password_is_enough_beside_a_refused_code(vote):
+def test_step_up_accepts_correct_password_despite_wrong_code(vote):
     person = create_account()
     ensure_authenticator(person.id)
-    given = identity.SubmittedCredentials(password=PASSWORD, code="00000")
+    credentials = identity.SubmittedCredentials(password=PASSWORD, code="00000")
     token = start_test_session(person.id).token
-    proof, _grant = identity.perform_step_up(token, Permission.signoff_place, "about", given, visitor())
+    proof, _grant = identity.perform_step_up(token, Permission.signoff_place, "about", credentials, visitor())
     assert [factor.kind for factor in proof.factors] == ["password"]
 
 
-def test_the_headers_sign_in_link_keeps_the_destination(app):
+def test_header_sign_in_link_keeps_next_parameter(app):
     assert 'href="/sign-in?next=/members"' in app.test_client().get("/sign-in?next=/members").text

@@ -1,4 +1,4 @@
-"""Personal links and emailed codes: storage, expiry, revocation, rate limits and when codes are refused."""
+"""Personal links and emailed codes: storage, expiry, revocation, rate limits and when codes are not allowed."""
 
 from hashlib import sha256
 
@@ -32,7 +32,7 @@ def open_link(token, **later):
     return db.read(requests.open_link, visitor(**later), token=token)
 
 
-def use(token, code, **later):
+def use_code(token, code, **later):
     return codes.open_code_session(visitor(**later), token=token, code=code)
 
 
@@ -43,7 +43,7 @@ def dump_database():
     return db.read(dump, visitor())
 
 
-def test_opening_a_link_changes_nothing_and_shows_no_address(vote):
+def test_opening_link_writes_nothing_and_masks_email_address(vote):
     token = ask(vote)
     before = dump_database()
     link = open_link(token)
@@ -65,7 +65,7 @@ def test_links_and_codes_are_stored_hashed(vote):
     assert sha256(code.encode()).hexdigest() not in stored
 
 
-def test_a_link_expires(vote):
+def test_personal_link_expires_30_days_after_deadline(vote):
     token = ask(vote)
     assert open_link(token, days=32)
     with pytest.raises(NotFound):
@@ -73,7 +73,7 @@ def test_a_link_expires(vote):
 
 
 @pytest.mark.parametrize("change", ["revoke", "resend", "replace", "erase"])
-def test_a_revoked_link_and_its_code_fail(vote, change):
+def test_revoked_link_and_its_code_are_rejected(vote, change):
     token = ask(vote)
     code = get_code(token)
     {
@@ -84,12 +84,12 @@ def test_a_revoked_link_and_its_code_fail(vote, change):
             erase_signer, vote.staff, emails=[EMAIL], name="—", instead="x@erased.invalid"
         ),
     }[change]()
-    for attempt in (lambda: open_link(token), lambda: get_code(token), lambda: use(token, code)):
+    for attempt in (lambda: open_link(token), lambda: get_code(token), lambda: use_code(token, code)):
         with pytest.raises(NotFound):
             attempt()
 
 
-def test_a_reminder_adds_a_link(vote):
+def test_reminder_adds_link_and_earlier_link_stays_valid(vote):
     first = ask(vote)
     manage(vote, requests.remind_request)
     assert latest_token() != first
@@ -97,22 +97,26 @@ def test_a_reminder_adds_a_link(vote):
 
 
 @pytest.mark.asvs("6.5.1", "6.6.2")
-def test_a_code_works_once_briefly_and_for_its_own_link(vote):
+def test_emailed_code_is_single_use_short_lived_and_bound_to_link(vote):
     token, other = ask(vote), ask(vote, "other@company.example", 1)
     get_code(other)
     replaced, code = get_code(token), get_code(token)
-    for attempt in (lambda: use(token, replaced), lambda: use(other, code), lambda: use(token, "")):
+    for attempt in (
+        lambda: use_code(token, replaced),
+        lambda: use_code(other, code),
+        lambda: use_code(token, ""),
+    ):
         with pytest.raises(ValidationError):
             attempt()
     with pytest.raises(ValidationError):
-        use(token, code, minutes=11)
-    assert use(token, code.translate(str.maketrans("0123456789", "０１２３４５６７８９")))
+        use_code(token, code, minutes=11)
+    assert use_code(token, code.translate(str.maketrans("0123456789", "０１２３４５６７８９")))
     with pytest.raises(ValidationError):
-        use(token, code)
+        use_code(token, code)
 
 
 @pytest.mark.asvs("6.6.3")
-def test_guesses_are_rate_limited(vote):
+def test_code_guesses_are_rate_limited(vote):
     token, act = ask(vote), visitor()
     code = get_code(token)
     for _ in range(5):
@@ -122,11 +126,11 @@ def test_guesses_are_rate_limited(vote):
         codes.open_code_session(act, token=token, code=code)
 
 
-def test_slow_guessing_locks_the_link_until_it_is_sent_again(vote):
+def test_slow_code_guessing_locks_link_until_resent(vote):
     token = ask(vote)
     for hours in range(codes.MAX_WRONG_CODES):
         with pytest.raises(ValidationError):
-            use(token, "wrong", hours=2 * hours)
+            use_code(token, "wrong", hours=2 * hours)
     with pytest.raises(Forbidden, match="Too many"):
         get_code(token, days=2)
     manage(vote, requests.resend_request)
@@ -142,7 +146,7 @@ def test_code_requests_are_rate_limited(vote):
 
 
 @pytest.mark.parametrize("reason", ["second factor", "everyone", "provider", "linked", "disabled"])
-def test_a_code_bypasses_nothing_stronger(vote, reason):
+def test_emailed_code_is_rejected_if_account_needs_stronger_sign_in_or_is_disabled(vote, reason):
     person, token = create_account(), ask(vote)
     code = get_code(token)
 
@@ -159,20 +163,22 @@ def test_a_code_bypasses_nothing_stronger(vote, reason):
         "disabled": lambda: db.run(identity.disable_account, vote.staff, person_id=person.id),
     }[reason]()
     assert open_link(token).needs_sign_in
-    for attempt in (lambda: get_code(token), lambda: use(token, code)):
+    for attempt in (lambda: get_code(token), lambda: use_code(token, code)):
         with pytest.raises(Forbidden):
             attempt()
 
 
-def test_no_code_at_strict(draft):
+def test_emailed_code_is_unavailable_at_strict(draft):
     token = ask(open_vote(draft, "strict"))
     with pytest.raises(Forbidden):
         get_code(token)
 
 
-def test_a_requested_signer_gets_the_rounds_mail(vote):
+def test_round_recipients_include_requested_signer_but_not_works_delegate(vote):
     ask(vote)
     ask(vote, "works@company.example", use_case=requests.request_works)
-    found = db.read(lambda s, _act: list_round_recipients(s, vote.round.id, vote.member_ids[:2]), vote.staff)
-    assert [len(found[member_id]) for member_id in vote.member_ids[:2]] == [2, 1]
-    assert found[vote.member_ids[0]][1].email == EMAIL
+    recipients = db.read(
+        lambda s, _act: list_round_recipients(s, vote.round.id, vote.member_ids[:2]), vote.staff
+    )
+    assert [len(recipients[member_id]) for member_id in vote.member_ids[:2]] == [2, 1]
+    assert recipients[vote.member_ids[0]][1].email == EMAIL

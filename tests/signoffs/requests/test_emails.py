@@ -14,7 +14,7 @@ def render_for_signer(template):
     return [delivery.render_email(template, "en", context, mailer.get_mailer())[1] for context in contexts]
 
 
-def test_receipt_that_is_resent_without_its_link_points_to_the_request(lite):
+def test_receipt_email_without_link_refers_signer_to_request_email(lite):
     open_vote(lite)
     ask(lite)
     lite.carry(0, 1, 2)

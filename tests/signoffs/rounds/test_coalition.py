@@ -1,4 +1,4 @@
-"""Those the letter speaks for: found by any of their names, said as each consent allows, in both languages."""
+"""The coalition paragraph: resolving example members and works, and naming them as their consents allow."""
 
 import pytest
 
@@ -28,35 +28,39 @@ BACKERS = [
     Backer("m2", NAMES["m2"], "games"),
     Backer("m3", NAMES["m3"], "other"),
 ]
-WORDS = get_industry_labels(("アニメ", "games", "other"), ("en", "ja"))
+INDUSTRY_LABELS = get_industry_labels(("アニメ", "games", "other"), ("en", "ja"))
 
 
-def bound(*flagships):
+def resolve(*flagships):
     listed = {"m1": [COMET, TRAIN], "m2": [GAME]}
-    given = [{"member": member, "works": list(works)} for member, *works in flagships]
+    entries = [{"member": member, "works": list(works)} for member, *works in flagships]
     return resolve_coalition(
-        {"categories": True, "flagships": given}, NAMES, lambda member: listed.get(member, ())
+        {"categories": True, "flagships": entries}, NAMES, lambda member: listed.get(member, ())
     )
 
 
-def test_a_member_is_found_by_any_name_and_a_work_by_any_title():
-    found = bound(
+def test_coalition_members_and_works_resolve_by_any_name_or_title():
+    resolved = resolve(
         ("石狩ゲームス株式会社", "七つの灯籠"), ("AOBA  animation co., ltd.", "blue comet", "青い彗星")
     )
-    assert found.unknown == ()
-    assert [(one["member"], [work["title"] for work in one["works"]]) for one in found.wanted["flagships"]] == [
-        ("m2", ["Seven Lanterns"]), ("m1", ["青い彗星"]),
-    ]  # fmt: skip
+    assert resolved.unknown == ()
+    assert [
+        (flagship["member"], [work["title"] for work in flagship["works"]])
+        for flagship in resolved.wanted["flagships"]
+    ] == [
+        ("m2", ["Seven Lanterns"]),
+        ("m1", ["青い彗星"]),
+    ]
 
 
-def test_what_nobody_has_is_told_and_left_out():
-    found = bound(("Nobody Films", "X"), ("Étoile Musique", "Chanson"), ("Ishikari Games",))
-    assert found.unknown == ("Nobody Films", "Chanson")
-    assert found.wanted["flagships"] == [{"member": "m3", "works": []}, {"member": "m2", "works": []}]
+def test_unknown_coalition_members_and_works_are_reported_and_omitted():
+    resolved = resolve(("Nobody Films", "X"), ("Étoile Musique", "Chanson"), ("Ishikari Games",))
+    assert resolved.unknown == ("Nobody Films", "Chanson")
+    assert resolved.wanted["flagships"] == [{"member": "m3", "works": []}, {"member": "m2", "works": []}]
 
 
-def said(total, named, flagships, works=(COMET, TRAIN, GAME)):
-    value = compute_coalition(bound(*flagships).wanted, total, BACKERS[:named], works, WORDS)
+def render_paragraphs(total, named, flagships, works=(COMET, TRAIN, GAME)):
+    value = compute_coalition(resolve(*flagships).wanted, total, BACKERS[:named], works, INDUSTRY_LABELS)
     return render_coalition_paragraph(value, "en"), render_coalition_paragraph(value, "ja")
 
 
@@ -68,7 +72,7 @@ AOBA, GAMES, ETOILE = (
 
 
 @pytest.mark.parametrize(
-    ("given", "english", "japanese"),
+    ("arguments", "english", "japanese"),
     [
         (
             (12, 0, [AOBA]),
@@ -109,20 +113,20 @@ AOBA, GAMES, ETOILE = (
         ),
     ],
 )  # fmt: skip
-def test_the_paragraph(given, english, japanese):
-    assert said(*given) == (english, japanese)
+def test_coalition_paragraph_renders_in_english_and_japanese(arguments, english, japanese):
+    assert render_paragraphs(*arguments) == (english, japanese)
 
 
-def test_a_work_that_may_not_be_listed_is_not_named():
-    assert "Comet" not in said(1, 1, [AOBA], works=(TRAIN,))[0]
+def test_coalition_paragraph_omits_unlistable_work():
+    assert "Comet" not in render_paragraphs(1, 1, [AOBA], works=(TRAIN,))[0]
 
 
-# --- a round ----------------------------------------------------------------------------------------
+# --- A round ---
 
 
 @pytest.fixture
 def voting(lite, monkeypatch):
-    """Members 0 and 1 are the brief's examples, each with a work; a name in the brief is nobody's."""
+    """Make members 0 and 1 the brief's examples, each with one work, and add an unknown name."""
     from types import SimpleNamespace
 
     from portal.drafting import service as drafting
@@ -133,7 +137,10 @@ def voting(lite, monkeypatch):
         for n, member in enumerate(lite.member_ids[:2])
     }
     monkeypatch.setattr(works, "load_submission_rows", lambda _session, submission: rows.get(submission, ()))
-    names = [line.names["en"] for line in db.read(lambda session, act: lines(session, lite), lite.staff)]
+    names = [
+        line.names["en"]
+        for line in db.read(lambda session, act: list_roll_members(session, lite), lite.staff)
+    ]
     wanted = [{"member": names[n], "works": [f"作品{n}"]} for n in (0, 1)] + [
         {"member": "Nobody Films", "works": []}
     ]
@@ -150,54 +157,56 @@ def voting(lite, monkeypatch):
     return lite
 
 
-def lines(session, stage):
+def list_roll_members(session, stage):
     from portal.members import service as members
 
     return members.roll_members(session, stage.member_ids)
 
 
-def paragraph(stage, act, language="en"):
+def preview_paragraph(stage, act, language="en"):
     return db.read(preview_coalition_paragraph, act, view=stage.now(), languages=("en", "ja"))[language]
 
 
-def test_what_is_signed_has_the_examples_and_what_nobody_has_is_said_before(voting):
+def test_round_freezes_coalition_examples_and_preview_warns_of_unknown_ones(voting):
     from portal.signoffs import service as signoffs
     from tests.signoffs.stage import DEADLINE
 
     terms = signoffs.RoundTerms(DEADLINE)
-    ahead = db.read(signoffs.preview_round, voting.staff, letter_id=voting.letter_id, rule="2/3", terms=terms)
-    item = next(one for one in ahead.items if one.code == "examples")
+    preview = db.read(
+        signoffs.preview_round, voting.staff, letter_id=voting.letter_id, rule="2/3", terms=terms
+    )
+    item = next(entry for entry in preview.items if entry.code == "examples")
     assert "gives “Nobody Films” as an example" in item.sentence.render("en")
     voting.open()
     frozen = voting.round.frame["coalition"]
-    assert [one["member"] for one in frozen["flagships"]] == voting.member_ids[:2]
+    assert [entry["member"] for entry in frozen["flagships"]] == voting.member_ids[:2]
     assert frozen["flagships"][1]["works"] == [{"title": "Work 1", "titles": {"ja": "作品1"}}]
 
 
 @pytest.mark.parametrize("visibility", ["nothing", "counts", "names"])
-def test_a_member_reads_of_the_others_only_what_the_vote_shows(voting, visibility):
+def test_coalition_preview_for_member_respects_vote_visibility(voting, visibility):
     from portal.signoffs.models import Visibility
 
     voting.open(visibility=Visibility(visibility))
     voting.sign(1)
-    read = paragraph(voting, voting.signatories[voting.member_ids[0]])
-    assert f"{voting.names[0]} (which holds the rights in “Work 0”)" in read
-    assert "Work 1" not in read
-    assert (voting.names[1] in read) == (visibility == "names")
-    assert ("two Members" in read) == (visibility != "nothing")
-    assert ("in animation" in read) == (visibility == "names")
+    text = preview_paragraph(voting, voting.signatories[voting.member_ids[0]])
+    assert f"{voting.names[0]} (which holds the rights in “Work 0”)" in text
+    assert "Work 1" not in text
+    assert (voting.names[1] in text) == (visibility == "names")
+    assert ("two Members" in text) == (visibility != "nothing")
+    assert ("in animation" in text) == (visibility == "names")
 
 
 @pytest.mark.parametrize("naming", ["addressee", "unnamed"])
-def test_a_member_never_reads_there_who_may_not_be_named_publicly(voting, naming):
+def test_coalition_preview_for_member_omits_members_not_named_publicly(voting, naming):
     voting.open(visibility="names")
     voting.sign(1, consents=CONSENTS | {"naming": naming})
-    read = paragraph(voting, voting.signatories[voting.member_ids[0]])
-    assert "two Members" in read
-    assert voting.names[1] not in read
+    text = preview_paragraph(voting, voting.signatories[voting.member_ids[0]])
+    assert "two Members" in text
+    assert voting.names[1] not in text
 
 
-def test_the_receipt_that_a_member_keeps_tells_nothing_of_the_others_works(voting):
+def test_receipt_omits_other_members_coalition_examples(voting):
     voting.open()
     signed = voting.sign(0)
     assert voting.member_ids[1] not in str(signed.document)
@@ -214,28 +223,31 @@ def test_the_receipt_that_a_member_keeps_tells_nothing_of_the_others_works(votin
          "甲社を含む36者です。末尾に名称を掲げる賛同会員の事業分野は、放送です。"),
     ],
 )  # fmt: skip
-def test_the_current_wording_uses_the_defined_terms(total, named, english, japanese):
+def test_current_coalition_wording_uses_defined_terms(total, named, english, japanese):
     value = {
-        "wording": 2, "total": total, "named": named, "categories": [{"en": "broadcast", "ja": "放送"}],
+        "wording": 2,
+        "total": total,
+        "named": named,
+        "categories": [{"en": "broadcast", "ja": "放送"}],
         "flagships": [{"names": {"en": "A, Inc.", "ja": "甲社"}, "works": []}],
-    }  # fmt: skip
+    }
     assert render_coalition_paragraph(value, "en") == f"There {english}"
     assert render_coalition_paragraph(value, "ja") == f"賛同会員は、{japanese}"
 
 
-def test_staff_reads_what_the_addressee_would(voting):
+def test_coalition_preview_for_staff_matches_addressee_edition(voting):
     voting.open()
     voting.sign(0, consents=CONSENTS | {"naming": "unnamed"})
     voting.sign(1, consents=CONSENTS | {"naming": "addressee", "listing": "withheld"})
-    read = paragraph(voting, voting.staff)
-    assert read.startswith(f"There are two Members, including {voting.names[1]} ")
-    assert voting.names[0] not in read
+    text = preview_paragraph(voting, voting.staff)
+    assert text.startswith(f"There are two Members, including {voting.names[1]} ")
+    assert voting.names[0] not in text
 
 
-def test_whose_reservation_holds_its_approval_back_is_not_behind_the_letter(voting):
+def test_coalition_preview_excludes_approval_held_by_reservation(voting):
     voting.open({"condition": {"kind": "share", "at_least": "2/3"}, "reservations": "hold"})
     voting.sign(0)
     voting.sign(1, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
-    read = paragraph(voting, voting.staff)
-    assert "one Member:" in read
-    assert voting.names[1] not in read
+    text = preview_paragraph(voting, voting.staff)
+    assert "one Member:" in text
+    assert voting.names[1] not in text

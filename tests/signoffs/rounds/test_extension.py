@@ -1,4 +1,4 @@
-"""A vote that runs: its deadline moves forward only, and members see less of each other, never more."""
+"""Changing an open vote: its deadline can only be extended, and its visibility can only be restricted."""
 
 import itertools
 import threading
@@ -25,21 +25,25 @@ LATER = DEADLINE + timedelta(days=7)
 def extend(stage, deadline=LATER, *, at=AT, reason="Two boards meet next week.", shown=None):
     act = replace(stage.staff, at=at)
     return db.run(
-        signoffs.extend_round, act, round_id=stage.round.id, deadline=deadline, reason=reason,
+        signoffs.extend_round,
+        act,
+        round_id=stage.round.id,
+        deadline=deadline,
+        reason=reason,
         shown=shown or stage.now().deadline,
-    )  # fmt: skip
+    )
 
 
-def publish_anew(stage):
-    """A new revision, which ends the vote on the one before."""
+def publish_new_revision(stage):
+    """Publish a new revision, which supersedes the open vote."""
     stage.publish(change=lambda _code, text: text.replace(DUE, DUE_LATER))
 
 
-def changes(stage):
-    found = db.read(
+def list_extensions(stage):
+    extensions = db.read(
         lambda session, _act: signoffs.get_deadline_extensions(session, [stage.round.id]), stage.staff
     )
-    return found.get(stage.round.id, ())
+    return extensions.get(stage.round.id, ())
 
 
 def column(sql):
@@ -47,41 +51,45 @@ def column(sql):
         return list(session.scalars(sa.text(sql)))
 
 
-def test_the_deadline_moves_on_and_everybody_on_the_roll_is_told(stage):
+def test_extending_deadline_is_logged_and_emailed_to_whole_roll(stage):
     stage.open()
     stage.sign(0)
     assert extend(stage).deadline == LATER
     assert extend(stage, LATER + timedelta(days=1), reason="Once more.").deadline == LATER + timedelta(days=1)
-    first, second = changes(stage)
+    first, second = list_extensions(stage)
     assert (first.earlier, first.later, first.reason) == (DEADLINE, LATER, "Two boards meet next week.")
     assert (second.earlier, second.later) == (LATER, stage.now().deadline)
-    told = column("SELECT recipient FROM message WHERE template = 'signoffs/extended' ORDER BY id")
-    assert len(told) == 6  # who has answered already is told too, of each change
-    assert len(set(told)) == 3
+    recipients = column("SELECT recipient FROM message WHERE template = 'signoffs/extended' ORDER BY id")
+    assert len(recipients) == 6  # One per member and change, even if the member has answered.
+    assert len(set(recipients)) == 3
     assert len(column("SELECT kind FROM log_entry WHERE kind = 'signoffs:round:extended'")) == 2
-    stage.sign(1, at=DEADLINE + timedelta(days=1))  # too late before, in time now
+    stage.sign(1, at=DEADLINE + timedelta(days=1))  # After the original deadline.
 
 
-@pytest.mark.parametrize("back", [timedelta(), timedelta(minutes=1), timedelta(days=3)])
-def test_it_never_moves_back(lite, back):
+@pytest.mark.parametrize("offset", [timedelta(), timedelta(minutes=1), timedelta(days=3)])
+def test_deadline_cannot_be_moved_earlier_or_left_unchanged(lite, offset):
     lite.open()
     with pytest.raises(ValidationError):
-        extend(lite, DEADLINE - back)
+        extend(lite, DEADLINE - offset)
     assert lite.now().deadline == DEADLINE
-    assert changes(lite) == ()
+    assert list_extensions(lite) == ()
 
 
-def test_the_database_knows_no_way_back_either(stage):
+def test_database_constraint_rejects_earlier_deadline(stage):
     stage.open()
     row = DeadlineChange(
-        round_id=stage.round.id, number=1, earlier=DEADLINE, later=DEADLINE - timedelta(days=1), reason="x",
+        round_id=stage.round.id,
+        number=1,
+        earlier=DEADLINE,
+        later=DEADLINE - timedelta(days=1),
+        reason="x",
         at=AT,
-    )  # fmt: skip
-    with pytest.raises(sa.exc.IntegrityError):
+    )
+    with pytest.raises(sa.exc.IntegrityError, match="forward"):
         db.run(lambda session, _act: (session.add(row), session.flush()), stage.staff)
 
 
-def test_a_reason_is_needed_and_only_case_managers_may(lite):
+def test_extending_deadline_needs_reason_and_case_manager_role(lite):
     lite.open()
     for reason in ("", "  \n", "x" * 2_001):
         with pytest.raises(ValidationError):
@@ -91,61 +99,61 @@ def test_a_reason_is_needed_and_only_case_managers_may(lite):
         extend(lite)
 
 
-def test_who_saw_another_deadline_looks_again(lite):
+def test_extending_from_stale_deadline_is_rejected(lite):
     lite.open()
     extend(lite)
     with pytest.raises(StaleDataError):
         extend(lite, LATER + timedelta(days=9), shown=DEADLINE)
-    assert len(changes(lite)) == 1
+    assert len(list_extensions(lite)) == 1
 
 
-def test_what_is_over_is_not_extended(lite):
+def test_expired_vote_cannot_be_extended(lite):
     lite.open()
     with pytest.raises(Conflict):
-        extend(lite, at=DEADLINE)  # nobody has closed it yet; it has passed all the same
+        extend(lite, at=DEADLINE)  # Overdue, but not closed yet.
     signoffs.close_due_rounds(lite.at(lite.staff, DEADLINE))
     assert lite.now().state == "lapsed"
     with pytest.raises(Conflict):
         extend(lite)
 
 
-def test_a_vote_on_an_old_text_is_not_extended(lite):
+def test_vote_on_superseded_revision_cannot_be_extended(lite):
     lite.open()
-    publish_anew(lite)
+    publish_new_revision(lite)
     with pytest.raises(Conflict):
         extend(lite)
 
 
-def test_the_worker_closes_while_staff_extends(stage):
+def test_concurrent_close_and_extension_have_one_consistent_outcome(stage):
     for _ in range(4):
         stage.open()
         results = at_once(
             *[lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), stage.round.id)] * 2,
             *[lambda: extend(stage, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE)] * 2,
         )
-        view, moved = stage.now(), changes(stage)
-        extended = [one for one in results[2:] if not isinstance(one, PortalError)]
+        view, extensions = stage.now(), list_extensions(stage)
+        extended = [result for result in results[2:] if not isinstance(result, PortalError)]
         if view.state == "open":
-            assert (view.deadline, len(moved), len(extended)) == (LATER, 1, 1)
+            assert (view.deadline, len(extensions), len(extended)) == (LATER, 1, 1)
             db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Again.")
         else:
-            assert (view.state, view.deadline, moved, extended) == ("lapsed", DEADLINE, (), [])
+            assert (view.state, view.deadline, extensions, extended) == ("lapsed", DEADLINE, (), [])
 
 
 @pytest.mark.postgres
-def test_without_the_lock_a_round_lapses_with_time_left(stage_of, request, monkeypatch):
-    """Taken out, the lock is missed: the vote is over, and everybody was told that there is a week more."""
+def test_round_both_lapses_and_is_extended_if_lock_is_removed(stage_of, request, monkeypatch):
+    """Show that the lock is needed: without it, members are emailed an extension of a lapsed vote."""
     request.getfixturevalue("postgres_cluster")
     database = _postgres_database(request)
     try:
         stage = stage_of(3)
         stage.open()
-        met = threading.Barrier(2)
+        barrier = threading.Barrier(2)
 
         def unlocked(session, model, key):
-            found = session.get(model, key, populate_existing=True)
-            met.wait(10)  # both have read before either writes
-            return found
+            row = session.get(model, key, populate_existing=True)
+            barrier.wait(10)  # both have read before either writes
+            return row
 
         monkeypatch.setattr(closing.db, "lock_row", unlocked)
         monkeypatch.setattr(closing.drafting, "lock_letter", lambda *_a: None)
@@ -154,57 +162,60 @@ def test_without_the_lock_a_round_lapses_with_time_left(stage_of, request, monke
             lambda: extend(stage, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE),
         )
         assert stage.now().state == "lapsed"
-        assert len(changes(stage)) == 1
+        assert len(list_extensions(stage)) == 1
     finally:
         db.set_database(None)
         database.dispose()
 
 
-# --- what members see of each other ---------------------------------------------------------------
+# --- Visibility ---
 
-SEEN = ("names", "counts", "nothing")
+VISIBILITY_LEVELS = ("names", "counts", "nothing")
 
 
-@pytest.mark.parametrize(("now", "wanted"), itertools.product(SEEN, SEEN))
-def test_members_see_less_and_never_more(lite, now, wanted):
-    lite.open(visibility=signoffs.Visibility(now))
+@pytest.mark.parametrize(("current", "requested"), itertools.product(VISIBILITY_LEVELS, VISIBILITY_LEVELS))
+def test_vote_visibility_can_be_restricted_but_not_widened(lite, current, requested):
+    lite.open(visibility=signoffs.Visibility(current))
     lite.sign(0)
-    change = {"round_id": lite.round.id, "visibility": signoffs.Visibility(wanted)}
-    if SEEN.index(wanted) < SEEN.index(now):
+    change = {"round_id": lite.round.id, "visibility": signoffs.Visibility(requested)}
+    if VISIBILITY_LEVELS.index(requested) < VISIBILITY_LEVELS.index(current):
         with pytest.raises(Conflict):
             db.run(signoffs.restrict_visibility, lite.staff, **change)
-        wanted = now
+        requested = current
     else:
-        assert db.run(signoffs.restrict_visibility, lite.staff, **change).visibility == wanted
+        assert db.run(signoffs.restrict_visibility, lite.staff, **change).visibility == requested
     logged = column("SELECT kind FROM log_entry WHERE kind = 'signoffs:round:tightened'")
-    assert len(logged) == (wanted != now)
-    seen = db.read(signoffs.get_ballot, lite.signatories[lite.member_ids[1]], round_id=lite.round.id)
-    assert (seen.tally is not None, len(seen.names)) == (wanted != "nothing", int(wanted == "names"))
+    assert len(logged) == (requested != current)
+    ballot = db.read(signoffs.get_ballot, lite.signatories[lite.member_ids[1]], round_id=lite.round.id)
+    assert (ballot.tally is not None, len(ballot.names)) == (
+        requested != "nothing",
+        int(requested == "names"),
+    )
 
 
-def test_two_change_what_is_seen_at_once(stage):
+def test_concurrent_visibility_changes_end_at_most_restrictive(stage):
     stage.open(visibility=signoffs.Visibility.names)
     at_once(
         *(
-            lambda one=one: db.run(
+            lambda level=level: db.run(
                 signoffs.restrict_visibility,
                 stage.staff,
                 round_id=stage.round.id,
-                visibility=signoffs.Visibility(one),
+                visibility=signoffs.Visibility(level),
             )
-            for one in ("counts", "nothing") * 3
+            for level in ("counts", "nothing") * 3
         )
     )
     assert stage.now().visibility == "nothing"
 
 
-def test_demands_that_are_due_before_the_vote_ends(lite):
+def test_demands_due_by_date_are_found_inclusively(lite):
     lite.open()
     due = db.read(extension.find_demands_due_by, lite.staff, round_id=lite.round.id, until=DEADLINE.date())
     assert due == {}
     far = DEADLINE.date() + timedelta(days=900)
-    found = db.read(extension.find_demands_due_by, lite.staff, round_id=lite.round.id, until=far)
-    assert found
-    first = min(found.values())
+    demands = db.read(extension.find_demands_due_by, lite.staff, round_id=lite.round.id, until=far)
+    assert demands
+    first = min(demands.values())
     on_the_day = db.read(extension.find_demands_due_by, lite.staff, round_id=lite.round.id, until=first)
     assert first in on_the_day.values()

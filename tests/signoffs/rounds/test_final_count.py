@@ -13,7 +13,7 @@ from tests.signoffs.views import test_voting
 site = test_voting.site  # the fixture
 
 
-def test_one_answer_does_not_carry_a_share_of_those_who_answer(site):
+def test_round_cannot_close_while_share_of_answers_is_only_provisional(site):
     stage = site.stage
     stage.open(MAJORITY_OF_ANSWERS, deadline=stage.staff.at + timedelta(days=14))
     stage.sign(0)

@@ -1,4 +1,4 @@
-"""Leaving a campaign after the vote: not behind one's own approval, and without losing what was answered."""
+"""Leaving a campaign after the vote: a pending approval must be withdrawn first, and past answers stay accessible."""
 
 import html
 import re
@@ -19,27 +19,27 @@ def leave(stage, member=0):
     return db.run(signoffs.leave_campaign, act, campaign_id=stage.campaign_id).state
 
 
-def test_nobody_leaves_behind_an_approval_with_which_the_letter_goes_out(stage):
+def test_member_cannot_leave_while_its_approval_backs_unnumbered_letter(stage):
     stage.open("1/3")
     stage.sign(1, "decline", reason="No.")
     stage.carry(0, 2)
     with pytest.raises(Conflict, match="Withdraw your approval before leaving"):
         leave(stage)
-    assert leave(stage, 1) == "left"  # it is not behind the letter
+    assert leave(stage, 1) == "left"  # It declined.
     stage.countersign()
     with pytest.raises(Conflict):
         leave(stage)
     stage.withdraw(0)
     assert leave(stage) == "left"
-    assert [one.member_id for one in stage.freeze().signoffs] == [stage.member_ids[2]]
-    assert leave(stage, 2) == "left"  # the letter has its number: it stays as it is
+    assert [signoff.member_id for signoff in stage.freeze().signoffs] == [stage.member_ids[2]]
+    assert leave(stage, 2) == "left"  # The numbered letter no longer changes.
 
 
-@pytest.mark.parametrize("ends", ["refused", "passed over"])
-def test_a_vote_that_leads_to_no_letter_keeps_nobody(lite, ends):
+@pytest.mark.parametrize("outcome", ["refused", "superseded"])
+def test_member_can_leave_after_letter_is_returned_or_superseded(lite, outcome):
     lite.open()
     lite.carry()
-    if ends == "refused":
+    if outcome == "refused":
         db.run(
             signoffs.return_letter_to_drafting,
             lite.officers[0],
@@ -51,48 +51,50 @@ def test_a_vote_that_leads_to_no_letter_keeps_nobody(lite, ends):
     assert leave(lite) == "left"
 
 
-def lead_somewhere(site, me, *pages):
-    """Every link of these pages, but those that end the session, leads to a page."""
+def assert_links_work(site, signatory, *pages):
+    """Assert that every local link on these pages works."""
     for page in pages:
-        for href in set(re.findall(r'<a [^>]*?href="(/[^"#]*)"', site.get(me, page))):
-            assert site.client(me).get(html.unescape(href)).status_code < 400, f"{page}: {href}"
+        for href in set(re.findall(r'<a [^>]*?href="(/[^"#]*)"', site.get(signatory, page))):
+            assert site.client(signatory).get(html.unescape(href)).status_code < 400, f"{page}: {href}"
 
 
-def test_the_campaigns_page_leads_from_leaving_to_withdrawing(site):
-    round_id, me, home = open_vote(site), site.member(0), f"/campaigns/{site.stage.campaign_id}"
-    page = site.get(me, home)
+def test_campaign_page_directs_leaving_member_to_withdraw_first(site):
+    round_id, signatory, home = open_vote(site), site.member(0), f"/campaigns/{site.stage.campaign_id}"
+    page = site.get(signatory, home)
     assert "To leave the campaign, answer “Decline” and wait for the vote to end." in page
     assert f'href="/rounds/{round_id}/sign"' in page
     for n in range(3):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
     site.post(site.stage.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
-    page = site.get(me, home)
+    page = site.get(signatory, home)
     assert "Withdraw your approval before leaving" in page
     assert f'href="/rounds/{round_id}/withdraw"' in page
     assert f'action="{home}/leave"' not in page
-    refused = site.post(me, f"{home}/leave", 409, page=home).text
-    assert "Withdraw your approval before leaving" in refused
-    site.post(me, f"/rounds/{round_id}/withdraw")
-    site.post(me, f"{home}/leave", page=home)
+    error_page = site.post(signatory, f"{home}/leave", 409, page=home).text
+    assert "Withdraw your approval before leaving" in error_page
+    site.post(signatory, f"/rounds/{round_id}/withdraw")
+    site.post(signatory, f"{home}/leave", page=home)
 
 
-def test_who_has_left_keeps_the_text_its_answer_and_its_receipt_and_can_withdraw(site):
-    stage, round_id, me = site.stage, open_vote(site), site.member(0)
-    here, home = f"/rounds/{round_id}", f"/campaigns/{stage.campaign_id}"
-    mine, *_ = [site.post(site.member(n), f"{here}/sign", **SIGN).location for n in range(3)]
+def test_departed_member_keeps_text_answer_and_receipt_and_can_withdraw(site):
+    stage, round_id, signatory = site.stage, open_vote(site), site.member(0)
+    round_path, home = f"/rounds/{round_id}", f"/campaigns/{stage.campaign_id}"
+    receipt_path, *_ = [site.post(site.member(n), f"{round_path}/sign", **SIGN).location for n in range(3)]
     stage.round = db.run(signoffs.close_round, stage.staff, round_id=round_id)
     stage.countersign()
     stage.freeze()
-    site.post(me, f"{home}/leave", page=home)
-    page = site.get(me, f"{here}/sign")
+    site.post(signatory, f"{home}/leave", page=home)
+    page = site.get(signatory, f"{round_path}/sign")
     assert "Example Motion Labs" in page
     assert "answer: </strong>Approved" in page
-    assert f'href="{here}/withdraw"' in page
-    steps = site.get(me, f"{home}/steps")
+    assert f'href="{round_path}/withdraw"' in page
+    steps = site.get(signatory, f"{home}/steps")
     assert "Your company has answered." in steps
-    assert f'href="{here}/sign"' in steps
-    lead_somewhere(site, me, f"{here}/sign", mine, f"{here}/withdraw", f"{home}/steps", home)
-    site.post(me, f"{here}/withdraw")
+    assert f'href="{round_path}/sign"' in steps
+    assert_links_work(
+        site, signatory, f"{round_path}/sign", receipt_path, f"{round_path}/withdraw", f"{home}/steps", home
+    )
+    site.post(signatory, f"{round_path}/withdraw")
     assert "after the letter was given a reference number. The letter is unchanged" in site.get(
-        me, f"{here}/sign"
+        signatory, f"{round_path}/sign"
     )

@@ -1,4 +1,4 @@
-"""The life of a round: opened, signed, closed, countersigned, frozen."""
+"""A round's lifecycle: opening, signing, closing, countersigning and freezing."""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -32,7 +32,7 @@ def missing(stage):
     ).missing
 
 
-def test_the_whole_way_to_a_frozen_letter(stage):
+def test_round_is_opened_signed_closed_countersigned_and_frozen(stage):
     stage.open("2/3", officers_needed=2)
     assert stage.round.state is RoundState.open
     stage.sign(0)
@@ -44,7 +44,7 @@ def test_the_whole_way_to_a_frozen_letter(stage):
     with pytest.raises(Conflict, match="not yet have all the required countersignatures"):
         stage.freeze()
     assert stage.countersign(0).state == "open"
-    assert stage.countersign(0).signatures == stage.countersign(0).signatures  # twice pressed, once signed
+    assert stage.countersign(0).signatures == stage.countersign(0).signatures  # Idempotent.
     done = stage.countersign(1)
     assert done.state == "complete"
     assert done.signatures[0].title == {"en": "President", "ja": "代表理事"}
@@ -56,31 +56,33 @@ def test_the_whole_way_to_a_frozen_letter(stage):
         "abstained": 0,
         "unanswered": 1,
     }
-    assert {one.member_id for one in frozen.signoffs} == set(stage.member_ids[:2])
+    assert {signoff.member_id for signoff in frozen.signoffs} == set(stage.member_ids[:2])
     assert frozen.document.digest == frozen.revision_digest == stage.round.revision_digest
     assert len(frozen.countersignatures) == 2
     assert set(frozen.mandate["text"]) == {"en", "ja"}
-    assert stage.freeze() == frozen  # again: the same
+    assert stage.freeze() == frozen  # Idempotent.
 
 
-def test_one_company_one_voice(stage):
+def test_only_latest_answer_of_company_counts(stage):
     stage.open("unanimity")
     stage.sign(0, "decline", reason="No.")
     stage.sign(0, "abstain")
     receipt = stage.sign(0)
-    stand = db.read(
+    current = db.read(
         lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
     )
-    assert {member: one.id for member, one in stand.items()} == {stage.member_ids[0]: receipt.signoff.id}
+    assert {member: signoff.id for member, signoff in current.items()} == {
+        stage.member_ids[0]: receipt.signoff.id
+    }
     history = db.read(
         lambda session, _act: signoffs.list_signoff_history(session, stage.round.id, stage.member_ids[0]),
         stage.staff,
     )
-    assert [one.decision for one in history] == ["decline", "abstain", "approve"]
-    assert [one.sequence for one in history] == [1, 2, 3]
+    assert [signoff.decision for signoff in history] == ["decline", "abstain", "approve"]
+    assert [signoff.sequence for signoff in history] == [1, 2, 3]
 
 
-def test_the_same_act_sent_twice_gives_the_same_receipt(stage):
+def test_resubmitted_signoff_returns_same_receipt(stage):
     stage.open()
     first = stage.sign(0, key="the-very-same-form")
     again = stage.sign(0, key="the-very-same-form")
@@ -90,17 +92,17 @@ def test_the_same_act_sent_twice_gives_the_same_receipt(stage):
     assert stage.sign(0, key="the-very-same-form") == first  # even when the vote is over
 
 
-@pytest.mark.parametrize("what", ["revision", "submission", "consents"])
-def test_what_you_saw_is_what_you_sign(lite, what):
+@pytest.mark.parametrize("field", ["revision", "submission", "consents"])
+def test_signoff_with_stale_digest_is_rejected(lite, field):
     lite.open()
     shown = lite.shown(lite.member_ids[0])
     with pytest.raises(StaleDataError):
-        lite.sign(0, shown=replace(shown, **{what: "sha256:" + "0" * 64}))
+        lite.sign(0, shown=replace(shown, **{field: "sha256:" + "0" * 64}))
     with pytest.raises(StaleDataError):
         lite.sign(0, shown=replace(shown, submission=None))
 
 
-def test_a_works_list_submitted_meanwhile_is_read_again(lite):
+def test_signoff_is_rejected_if_works_list_changed_since_display(lite):
     lite.open()
     shown = lite.shown(lite.member_ids[0])
     lite.submissions[lite.member_ids[0]] = make_submission(7, 2)
@@ -110,13 +112,13 @@ def test_a_works_list_submitted_meanwhile_is_read_again(lite):
     assert receipt.signoff.works == 7
 
 
-def test_a_returned_works_list_counts_as_none(lite):
+def test_returned_works_list_is_not_bound_to_signoff(lite):
     lite.submissions[lite.member_ids[0]] = make_submission(state="returned")
     lite.open()
     assert lite.sign(0).signoff.submission_digest is None
 
 
-def test_a_new_revision_ends_the_vote(stage):
+def test_new_revision_cancels_open_vote(stage):
     stage.open()
     stage.sign(0)
     stage.publish(change=lambda code, text: text.replace(DUE, LATER))
@@ -134,7 +136,7 @@ def test_a_new_revision_ends_the_vote(stage):
     assert ballot.signed_before is not None  # the page shows what changed since then
 
 
-def test_a_new_revision_after_the_vote_stops_the_issue(stage):
+def test_new_revision_after_countersigning_blocks_issue(stage):
     stage.open()
     stage.carry()
     stage.countersign()
@@ -148,7 +150,7 @@ def test_a_new_revision_after_the_vote_stops_the_issue(stage):
     stage.open()  # the letter is in drafting, and can be voted on again
 
 
-def test_only_one_vote_at_a_time(stage):
+def test_vote_cannot_open_while_another_is_open_or_carried(stage):
     stage.open()
     with pytest.raises(Conflict, match="already open"):
         stage.open()
@@ -157,7 +159,7 @@ def test_only_one_vote_at_a_time(stage):
         stage.open()
 
 
-def test_the_deadline_carries_or_lapses(stage):
+def test_round_carries_or_lapses_at_deadline_according_to_quorum(stage):
     stage.open("2/3")
     stage.sign(0)
     late = stage.at(stage.staff, DEADLINE)
@@ -176,7 +178,7 @@ def test_the_deadline_carries_or_lapses(stage):
 
 
 @pytest.mark.asvs("2.3.1", "2.3.2")
-def test_nothing_counts_at_or_after_the_deadline(lite):
+def test_signoff_at_or_after_deadline_is_rejected(lite):
     lite.open()
     lite.sign(0, at=DEADLINE - timedelta(microseconds=1))
     with pytest.raises(Conflict):
@@ -185,33 +187,32 @@ def test_nothing_counts_at_or_after_the_deadline(lite):
         lite.sign(1, at=DEADLINE + timedelta(days=1))
 
 
-def test_staff_that_closes_after_the_deadline_gets_what_the_deadline_gives(lite):
+def test_manual_close_after_deadline_lapses_round_without_quorum(lite):
     lite.open("2/3")
     lite.sign(0)
     view = db.run(signoffs.close_round, lite.at(lite.staff, DEADLINE), round_id=lite.round.id)
     assert view.state is RoundState.lapsed
 
 
-def test_a_cancelled_vote_is_over(stage):
+def test_cancelling_vote_needs_reason_and_blocks_further_actions(stage):
     stage.open()
     stage.sign(0)
     with pytest.raises(ValidationError):
         db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason=" ")
     view = db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="A mistake.")
     assert view.state is RoundState.cancelled
-    for again in (signoffs.cancel_round,):
-        with pytest.raises(Conflict):
-            db.run(again, stage.staff, round_id=stage.round.id, reason="Twice.")
+    with pytest.raises(Conflict):
+        db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Twice.")
     with pytest.raises(Conflict):
         stage.sign(1)
     with pytest.raises(Conflict):
         stage.withdraw(0)
 
 
-# --- withdrawal -----------------------------------------------------------------------------------
+# --- Withdrawal ---
 
 
-def test_withdrawing_while_the_vote_is_open(stage):
+def test_answer_can_be_withdrawn_and_given_again_while_vote_is_open(stage):
     stage.open("2/3")
     stage.sign(0)
     receipt = stage.withdraw(0, key="withdraw-me")
@@ -225,15 +226,15 @@ def test_withdrawing_while_the_vote_is_open(stage):
 
 
 @pytest.mark.parametrize("countersigned", [False, True])
-def test_a_withdrawal_that_breaks_the_quorum_sends_the_letter_back(stage, countersigned):
+def test_withdrawal_that_breaks_quorum_returns_letter_to_drafting(stage, countersigned):
     stage.open("2/3")
     stage.carry(0, 1)
     if countersigned:
         stage.countersign()
     stage.withdraw(0)
-    part = stage.now().countersigning
-    assert part.state == "refused"
-    assert part.quorum_lost
+    countersigning = stage.now().countersigning
+    assert countersigning.state == "refused"
+    assert countersigning.quorum_lost
     with pytest.raises(Conflict):
         stage.countersign(1)
     with pytest.raises(Conflict):
@@ -241,7 +242,7 @@ def test_a_withdrawal_that_breaks_the_quorum_sends_the_letter_back(stage, counte
     stage.open("1/3")
 
 
-def test_a_withdrawal_that_leaves_the_quorum_changes_nothing_else(stage):
+def test_withdrawal_that_keeps_quorum_preserves_countersignatures(stage):
     stage.open("1/3")
     stage.carry(0, 1)
     stage.countersign()
@@ -250,8 +251,8 @@ def test_a_withdrawal_that_leaves_the_quorum_changes_nothing_else(stage):
     assert stage.freeze().tally.approved == 1
 
 
-def test_after_the_letter_has_its_number_the_count_stays(stage):
-    """A withdrawal is for the register then (tests/letters/register/test_withdrawals.py)."""
+def test_withdrawal_after_numbering_does_not_change_frozen_tally(stage):
+    """The register records such a withdrawal instead (tests/letters/register/test_withdrawals.py)."""
     stage.open()
     stage.carry()
     stage.countersign()
@@ -265,21 +266,21 @@ def test_after_the_letter_has_its_number_the_count_stays(stage):
         )
 
 
-def test_the_freeze_counts_again(stage, monkeypatch):
+def test_freezing_letter_rechecks_quorum(stage, monkeypatch):
     stage.open("2/3")
     stage.carry(0, 1)
     stage.countersign()
-    # As if the withdrawal had forgotten to look at the quorum: the issue looks for itself.
+    # Disable the quorum check on withdrawal, so that only the one in the freeze remains.
     monkeypatch.setattr("portal.signoffs.answers.service.return_if_quorum_lost", lambda *_, **__: None)
     stage.withdraw(0)
     with pytest.raises(Conflict, match="quorum is no longer met"):
         stage.freeze()
 
 
-# --- reservations ---------------------------------------------------------------------------------
+# --- Reservations ---
 
 
-def test_a_reservation_holds_the_vote_until_it_is_lifted(stage):
+def test_held_reservation_blocks_closing_until_lifted(stage):
     stage.open({"condition": {"kind": "share", "at_least": "1"}, "reservations": "hold"})
     stage.sign(0)
     stage.sign(1)
@@ -288,39 +289,41 @@ def test_a_reservation_holds_the_vote_until_it_is_lifted(stage):
     )
     with pytest.raises(Conflict):
         db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
-    one = receipt.signoff.reservation
+    reservation = receipt.signoff.reservation
     answered = db.run(
-        signoffs.answer_reservation, stage.staff, reservation_id=one.id, answer="It is soft already."
+        signoffs.answer_reservation, stage.staff, reservation_id=reservation.id, answer="It is soft already."
     )
     assert answered.state == "answered"
     other = stage.signatories[stage.member_ids[0]]
     with pytest.raises(NotFound):
-        db.run(signoffs.lift_reservation, other, reservation_id=one.id, shown=answered.digest)
-    mine = stage.signatories[stage.member_ids[2]]
+        db.run(signoffs.lift_reservation, other, reservation_id=reservation.id, shown=answered.digest)
+    signatory = stage.signatories[stage.member_ids[2]]
     assert (
-        db.run(signoffs.lift_reservation, mine, reservation_id=one.id, shown=answered.digest).state
+        db.run(
+            signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=answered.digest
+        ).state
         == "lifted"
     )
     with pytest.raises(Conflict):
-        db.run(signoffs.answer_reservation, stage.staff, reservation_id=one.id, answer="Again.")
+        db.run(signoffs.answer_reservation, stage.staff, reservation_id=reservation.id, answer="Again.")
     assert db.run(signoffs.close_round, stage.staff, round_id=stage.round.id).state is RoundState.carried
-    stand = db.read(
+    current = db.read(
         lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
     )
-    assert stand[stage.member_ids[2]].voice is VoteChoice.approve
+    assert current[stage.member_ids[2]].voice is VoteChoice.approve
 
 
-def test_a_reservation_answered_anew_no_longer_stands(lite):
+def test_superseded_reservation_cannot_be_lifted(lite):
     lite.open()
     receipt = lite.sign(2, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     lite.sign(2)
-    mine = lite.signatories[lite.member_ids[2]]
-    one = receipt.signoff.reservation
+    signatory = lite.signatories[lite.member_ids[2]]
+    reservation = receipt.signoff.reservation
     with pytest.raises(Conflict, match="superseded by your company’s later answer"):
-        db.run(signoffs.lift_reservation, mine, reservation_id=one.id, shown=one.digest)
+        db.run(signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=reservation.digest)
 
 
-# --- what is refused ------------------------------------------------------------------------------
+# --- Rejected answers ---
 
 
 @pytest.mark.parametrize(
@@ -350,7 +353,7 @@ def test_a_reservation_answered_anew_no_longer_stands(lite):
     ],
 )
 @pytest.mark.asvs("2.2.3")
-def test_incomplete_decisions_are_refused_and_nothing_is_kept(lite, decision, kw, where):
+def test_incomplete_answer_is_rejected_and_not_stored(lite, decision, kw, where):
     lite.open()
     with pytest.raises(ValidationError) as caught:
         lite.sign(0, decision, **kw)
@@ -360,14 +363,17 @@ def test_incomplete_decisions_are_refused_and_nothing_is_kept(lite, decision, kw
     )
 
 
-def test_only_a_freshly_proven_signatory_of_a_member_on_the_roll_signs(lite):
+def test_signing_needs_signatory_on_roll_with_recent_step_up(lite):
     lite.open()
     member = lite.member_ids[0]
-    good = lite.signatories[member]
+    signatory = lite.signatories[member]
     for act, error in [
-        (replace(good, roles=frozenset({Role.manager})), Forbidden),
-        (replace(good, proof=StepUpProof(None, "", good.at - timedelta(minutes=6))), StepUpRequiredError),
-        (replace(good, proof=None), StepUpRequiredError),
+        (replace(signatory, roles=frozenset({Role.manager})), Forbidden),
+        (
+            replace(signatory, proof=StepUpProof(None, "", signatory.at - timedelta(minutes=6))),
+            StepUpRequiredError,
+        ),
+        (replace(signatory, proof=None), StepUpRequiredError),
         (make_act(Role.signatory, member_id="f" * 32, at=AT), NotFound),
         (lite.staff, Forbidden),
     ]:
@@ -383,7 +389,7 @@ def test_only_a_freshly_proven_signatory_of_a_member_on_the_roll_signs(lite):
     with pytest.raises(NotFound):
         db.run(
             signoffs.submit_signoff,
-            good,
+            signatory,
             round_id="0" * 32,
             decision="abstain",
             shown=lite.shown(member),
@@ -392,29 +398,29 @@ def test_only_a_freshly_proven_signatory_of_a_member_on_the_roll_signs(lite):
 
 
 @pytest.mark.asvs("8.2.3", "15.3.1")
-def test_a_member_sees_its_own_and_nothing_of_the_others(lite):
+def test_member_sees_only_own_answers_by_default(lite):
     lite.open()
     lite.sign(0)
     receipt = lite.sign(1, "decline", reason="Our secret.")
-    me = lite.signatories[lite.member_ids[0]]
-    ballot = db.read(signoffs.get_ballot, me, round_id=lite.round.id)
+    signatory = lite.signatories[lite.member_ids[0]]
+    ballot = db.read(signoffs.get_ballot, signatory, round_id=lite.round.id)
     assert ballot.tally is None
     assert ballot.names == ()
-    assert [one.member_id for one in ballot.acts] == [lite.member_ids[0]]
+    assert [signoff.member_id for signoff in ballot.acts] == [lite.member_ids[0]]
     with pytest.raises(NotFound):
-        db.read(signoffs.get_receipt, me, signoff_id=receipt.signoff.id)
-    stranger = make_act(Role.signatory, member_id="f" * 32, at=AT)
+        db.read(signoffs.get_receipt, signatory, signoff_id=receipt.signoff.id)
+    outsider = make_act(Role.signatory, member_id="f" * 32, at=AT)
     for query, kw in [
         (signoffs.get_round, {"round_id": lite.round.id}),
         (signoffs.get_ballot, {"round_id": lite.round.id}),
     ]:
         with pytest.raises(NotFound):
-            db.read(query, stranger, **kw)
+            db.read(query, outsider, **kw)
 
 
 @pytest.mark.parametrize(("visibility", "tally", "names"), [("counts", True, 0), ("names", True, 1)])
 @pytest.mark.asvs("8.2.3")
-def test_a_round_may_show_more(lite, visibility, tally, names):
+def test_ballot_shows_tally_and_names_according_to_visibility(lite, visibility, tally, names):
     lite.open(visibility=signoffs.Visibility(visibility))
     lite.sign(0)
     lite.sign(1, "decline", reason="No.")
@@ -423,11 +429,11 @@ def test_a_round_may_show_more(lite, visibility, tally, names):
     assert len(ballot.names) == names
 
 
-# --- opening --------------------------------------------------------------------------------------
+# --- Opening ---
 
 
 @pytest.mark.asvs("2.3.1")
-def test_readiness_stops_a_round(lite):
+def test_round_cannot_open_with_invalid_terms_or_discarded_letter(lite):
     for kw, word in [
         ({"deadline": AT + timedelta(minutes=5)}, "at least one hour"),
         ({"rule": "17"}, "cannot be met"),
@@ -445,9 +451,9 @@ def test_readiness_stops_a_round(lite):
         lite.open()
 
 
-def test_members_cannot_open_close_or_cancel(lite):
+def test_member_cannot_open_close_cancel_countersign_or_return_round(lite):
     lite.open()
-    me = lite.signatories[lite.member_ids[0]]
+    signatory = lite.signatories[lite.member_ids[0]]
     for use_case, kw in [
         (signoffs.open_round, {"letter_id": lite.letter_id, "rule": "1", "deadline": DEADLINE}),
         (signoffs.close_round, {"round_id": lite.round.id}),
@@ -463,13 +469,13 @@ def test_members_cannot_open_close_or_cancel(lite):
         (signoffs.return_letter_to_drafting, {"round_id": lite.round.id, "reason": "x"}),
     ]:
         with pytest.raises(Forbidden):
-            db.run(use_case, me, **kw)
+            db.run(use_case, signatory, **kw)
 
 
-# --- officers -------------------------------------------------------------------------------------
+# --- Officers ---
 
 
-def test_an_officer_may_send_it_back(stage):
+def test_officer_returns_letter_to_drafting_with_reason(stage):
     stage.open()
     stage.carry()
     with pytest.raises(ValidationError):
@@ -487,7 +493,7 @@ def test_an_officer_may_send_it_back(stage):
     stage.open()
 
 
-def test_countersigning_shows_the_text_it_is_for(lite):
+def test_countersigning_needs_carried_round_current_digest_and_missing_signature(lite):
     lite.open()
     with pytest.raises(Conflict, match="has not been approved"):
         lite.countersign()
@@ -505,21 +511,21 @@ def test_countersigning_shows_the_text_it_is_for(lite):
         lite.countersign(1)
 
 
-def test_leaving_waits_for_the_end_of_the_vote(lite):
+def test_member_cannot_leave_campaign_during_open_vote(lite):
     lite.open()
-    me = replace(lite.signatories[lite.member_ids[0]], roles=frozenset({Role.signatory, Role.manager}))
+    signatory = replace(lite.signatories[lite.member_ids[0]], roles=frozenset({Role.signatory, Role.manager}))
     with pytest.raises(Conflict, match="open vote"):
-        db.run(signoffs.leave_campaign, me, campaign_id=lite.campaign_id)
+        db.run(signoffs.leave_campaign, signatory, campaign_id=lite.campaign_id)
     db.run(signoffs.cancel_round, lite.staff, round_id=lite.round.id, reason="Done.")
-    assert db.run(signoffs.leave_campaign, me, campaign_id=lite.campaign_id).state == "left"
+    assert db.run(signoffs.leave_campaign, signatory, campaign_id=lite.campaign_id).state == "left"
 
 
-# --- the database itself --------------------------------------------------------------------------
+# --- Database constraints ---
 
 
 @pytest.mark.parametrize("table", ["signoff", "roll_entry", "revision"])
 @pytest.mark.parametrize("verb", ["UPDATE {} SET {} = {}", "DELETE FROM {}"])
-def test_what_was_done_cannot_be_changed(stage, table, verb):
+def test_signoffs_roll_entries_and_revisions_are_append_only(stage, table, verb):
     stage.open()
     stage.sign(0)
     column = "member_id" if table != "revision" else "note"
@@ -527,7 +533,7 @@ def test_what_was_done_cannot_be_changed(stage, table, verb):
         session.execute(sa.text(verb.format(table, column, column)))
 
 
-def test_countersignatures_cannot_be_changed_either(stage):
+def test_countersignatures_cannot_be_deleted(stage):
     stage.open()
     stage.carry()
     stage.countersign()
@@ -537,11 +543,11 @@ def test_countersignatures_cannot_be_changed_either(stage):
         assert session.get(Countersigning, stage.round.id).closed_at == AT
 
 
-# --- receipts -------------------------------------------------------------------------------------
+# --- Receipts ---
 
 
 @pytest.mark.asvs("15.3.1")
-def test_a_receipt_proves_itself_and_tells_nothing_of_others(lite):
+def test_receipt_verifies_records_evidence_and_omits_other_members(lite):
     lite.open()
     lite.sign(1)
     receipt = lite.sign(0)
@@ -563,28 +569,28 @@ def test_a_receipt_proves_itself_and_tells_nothing_of_others(lite):
     assert evidence["address"] == "192.0.2.7"
     assert evidence["proof"]["at"]
     assert evidence["read_at"] is None
-    me = lite.signatories[lite.member_ids[2]]
-    db.run(drafting.confirm_read, me, revision_id=lite.round.revision_id)
+    signatory = lite.signatories[lite.member_ids[2]]
+    db.run(drafting.confirm_read, signatory, revision_id=lite.round.revision_id)
     assert lite.sign(2).document["act"]["evidence"]["read_at"] == "2026-11-21T09:00:00.000000Z"
 
 
-def test_the_log_tells_neither_member_nor_decision(lite):
+def test_signoff_log_entry_omits_member_and_decision(lite):
     from portal.audit import log
 
     lite.open()
     receipt = lite.sign(1, "decline", reason="Secret.")
     (entry,) = [
-        one
-        for one in db.read(log.list_log_entries, lite.staff, kind="signoffs:signoff:placed")
-        if one.subject == receipt.signoff.id
+        candidate
+        for candidate in db.read(log.list_log_entries, lite.staff, kind="signoffs:signoff:placed")
+        if candidate.subject == receipt.signoff.id
     ]
     assert entry.content["payload"] == {"round": lite.round.id, "act": receipt.digest}
-    for told in (entry.data.decode(), str(entry.content)):
-        assert lite.member_ids[1] not in told
-        assert "decline" not in told
+    for logged in (entry.data.decode(), str(entry.content)):
+        assert lite.member_ids[1] not in logged
+        assert "decline" not in logged
 
 
-def test_everybody_who_should_know_is_written_to(lite):
+def test_each_round_event_queues_expected_emails(lite):
     lite.open()
     lite.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     lite.carry(1, 2)
@@ -592,17 +598,24 @@ def test_everybody_who_should_know_is_written_to(lite):
     with db.get_database().readers() as session:
         rows = session.execute(sa.text("SELECT template FROM message")).scalars().all()
     for template, count in [
-        ("signoffs/opened", 3), ("signoffs/receipt", 3), ("signoffs/reserved", 1), ("signoffs/carried", 3),
-        ("signoffs/countersign", 2), ("signoffs/complete", 1),
-    ]:  # fmt: skip
+        ("signoffs/opened", 3),
+        ("signoffs/receipt", 3),
+        ("signoffs/reserved", 1),
+        ("signoffs/carried", 3),
+        ("signoffs/countersign", 2),
+        ("signoffs/complete", 1),
+    ]:
         assert rows.count(template) == count, template
 
 
-def test_policy_asks_fresh_proof_of_every_binding_act():
+def test_binding_actions_require_step_up_within_five_minutes():
     from portal.core.permissions import POLICY
 
     for permission in (
-        Permission.signoff_place, Permission.signoff_withdraw, Permission.reservation_lift,
-        Permission.countersignature_place, Permission.countersignature_refuse,
-    ):  # fmt: skip
+        Permission.signoff_place,
+        Permission.signoff_withdraw,
+        Permission.reservation_lift,
+        Permission.countersignature_place,
+        Permission.countersignature_refuse,
+    ):
         assert POLICY[permission].proof == timedelta(minutes=5)

@@ -1,4 +1,4 @@
-"""Opening a vote: what it would mean is shown first, and only what was shown is opened."""
+"""Opening a vote: staff preview it first, and it opens only as previewed."""
 
 import re
 from dataclasses import replace
@@ -16,43 +16,43 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.shortfall import ApprovalShortfall
 from tests.signoffs.stage import AT, DEADLINE, make_submission
-from tests.signoffs.test_countersign import keep_apart
-from tests.signoffs.views.test_voting import Site, seen, site  # noqa: F401 - a fixture
+from tests.signoffs.test_countersign import enable_separation_of_duties
+from tests.signoffs.views.test_voting import Site, read_preview_digests, site  # noqa: F401 - a fixture
 
 TERMS = signoffs.RoundTerms(DEADLINE)
 
 
-def look(stage, rule="2/3", terms=TERMS):
+def get_preview(stage, rule="2/3", terms=TERMS):
     return db.read(signoffs.preview_round, stage.staff, letter_id=stage.letter_id, rule=rule, terms=terms)
 
 
-# --- what it would mean -----------------------------------------------------------------------------
+# --- Preview ---
 
 
-def test_looking_changes_nothing_and_tells_the_rule_and_the_roll(lite):
-    looked = look(lite)
-    assert looked.may_open
-    assert {item.code for item in looked.items} >= {"revision", "roll", "flagships"}
-    assert "2/3" in str(looked.sentence)
-    assert len(looked.lines) == 3
-    assert [one.lacks for one in looked.roll] == [()] * 3
-    assert look(lite).seen == looked.seen  # the salt of a frozen frame plays no part
+def test_round_preview_shows_rule_and_roll_without_creating_round(lite):
+    preview = get_preview(lite)
+    assert preview.may_open
+    assert {item.code for item in preview.items} >= {"revision", "roll", "flagships"}
+    assert "2/3" in str(preview.sentence)
+    assert len(preview.lines) == 3
+    assert [entry.lacks for entry in preview.roll] == [()] * 3
+    assert get_preview(lite).seen == preview.seen  # Independent of the frame's salt.
     assert not db.read(lambda session, _act: signoffs.list_letter_rounds(session, lite.letter_id), lite.staff)
 
 
-def test_what_members_lack_is_said_with_what_it_means(lite):
+def test_round_preview_reports_missing_works_lists_and_signers(lite):
     first, second, third = lite.member_ids
     del lite.submissions[first]
     lite.submissions[second] = make_submission(state="returned")
     for seat in db.read(lambda session, _act: members.list_active_seats(session, third), lite.staff):
         db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
-    lacks = {one.line.member_id: " ".join(map(str, one.lacks)) for one in look(lite).roll}
+    lacks = {entry.line.member_id: " ".join(map(str, entry.lacks)) for entry in get_preview(lite).roll}
     assert "No works list" in lacks[first]
     assert "Works list returned" in lacks[second]
     assert "No verified signer" in lacks[third]
 
 
-def test_who_was_asked_and_does_not_vote_is_told_with_the_reason(lite):
+def test_round_preview_lists_ineligible_invitees_with_reasons(lite):
     first, second, third = lite.member_ids
     for member_id, reason in ((first, ""), (second, "We settled alone.")):
         db.run(
@@ -63,21 +63,25 @@ def test_who_was_asked_and_does_not_vote_is_told_with_the_reason(lite):
             reason=reason,
         )
     row = members.MemberRow(
-        names={"en": "Late Company, Inc."}, reading="レイト", category="music", slug="late", contact_email="late@example.example",
-    )  # fmt: skip
+        names={"en": "Late Company, Inc."},
+        reading="レイト",
+        category="music",
+        slug="late",
+        contact_email="late@example.example",
+    )
     late = db.run(members.create_member, system_actor(AT), row=row)
     db.run(campaigns.invite_members, lite.staff, campaign_id=lite.campaign_id, member_ids=[late.id])
-    looked = look(lite, "1")
-    assert [line.member_id for line in looked.lines] == [third]
-    told = {str(one.names["en"]): (str(one.why), one.reason) for one in looked.absent}
-    assert told == {
+    preview = get_preview(lite, "1")
+    assert [line.member_id for line in preview.lines] == [third]
+    absent = {str(entry.names["en"]): (str(entry.why), entry.reason) for entry in preview.absent}
+    assert absent == {
         "Company 0, Inc.": ("left the campaign", None),
         "Company 1, Inc.": ("left the campaign", "We settled alone."),
         "Late Company, Inc.": ("has not replied to the invitation", None),
     }
 
 
-def test_whose_approval_stops_counting_is_told_by_name(lite):
+def test_round_preview_lists_earlier_approvals_that_no_longer_count(lite):
     lite.open()
     lite.sign(0)
     lite.sign(1)
@@ -85,39 +89,39 @@ def test_whose_approval_stops_counting_is_told_by_name(lite):
     lite.sign(2)
     lite.withdraw(2)
     db.run(signoffs.cancel_round, lite.staff, round_id=lite.round.id, reason="A mistake.")
-    (one,) = look(lite).earlier
-    assert (one.names["en"], one.revision_number, one.round_number, one.same_text) == (
+    (approval,) = get_preview(lite).earlier
+    assert (approval.names["en"], approval.revision_number, approval.round_number, approval.same_text) == (
         "Company 0, Inc.",
         1,
         1,
         True,
     )
     lite.publish(change=lambda _code, text: text.replace("Fable", "Fable Video", 1))
-    (one,) = look(lite).earlier
-    assert (one.revision_number, one.same_text, one.on_roll) == (1, False, True)
+    (approval,) = get_preview(lite).earlier
+    assert (approval.revision_number, approval.same_text, approval.on_roll) == (1, False, True)
     lite.open()
     lite.sign(0)
     db.run(signoffs.cancel_round, lite.staff, round_id=lite.round.id, reason="Again.")
-    (one,) = look(lite).earlier
-    assert (one.revision_number, one.round_number, one.same_text) == (2, 2, True)
+    (approval,) = get_preview(lite).earlier
+    assert (approval.revision_number, approval.round_number, approval.same_text) == (2, 2, True)
 
 
-def test_the_deadline_is_told_in_the_members_time_zones(lite):
+def test_round_preview_groups_members_by_time_zone(lite):
     act = lite.signatories[lite.member_ids[0]]
 
-    def choose(session, _act):
+    def set_time_zone(session, _act):
         chosen = {"timezone": "Europe/Paris"}
         identity.edit_account(session, act, name="Signatory 0", language="en", preferences=chosen)
 
-    db.run(choose, act)
-    zones = look(lite).zones
+    db.run(set_time_zone, act)
+    zones = get_preview(lite).zones
     assert [names["en"] for names in zones["Europe/Paris"]] == ["Company 0, Inc."]
 
 
-# --- what was seen is what is opened ----------------------------------------------------------------
+# --- Only the previewed vote is opened ---
 
 
-def leaves(stage):
+def remove_member(stage):
     db.run(
         campaigns.end_participation,
         system_actor(AT),
@@ -126,57 +130,71 @@ def leaves(stage):
     )
 
 
-def submits(stage):
+def replace_works_list(stage):
     stage.submissions[stage.member_ids[0]] = make_submission(9, 2)
 
 
-def readdressed(stage):
+def change_addressee(stage):
     campaign = db.read(campaigns.get_campaign, stage.staff, campaign_id=stage.campaign_id)
     db.run(
-        campaigns.update_campaign, stage.staff, campaign_id=campaign.id, title=campaign.title, summary=campaign.summary,
-        order_rule=str(campaign.order_rule), addressee={"names": {"en": "Somebody Else, Inc."}},
-    )  # fmt: skip
+        campaigns.update_campaign,
+        stage.staff,
+        campaign_id=campaign.id,
+        title=campaign.title,
+        summary=campaign.summary,
+        order_rule=str(campaign.order_rule),
+        addressee={"names": {"en": "Somebody Else, Inc."}},
+    )
 
 
-MOVES = {
+CHANGES = {
     "revision": lambda stage: stage.publish(
         change=lambda _code, text: text.replace("Fable", "Fable Video", 1)
     ),
-    "roll": leaves,
-    "works": submits,
-    "frame": readdressed,
+    "roll": remove_member,
+    "works": replace_works_list,
+    "frame": change_addressee,
 }
 
 
-@pytest.mark.parametrize("what", MOVES)
-def test_what_moved_since_it_was_shown_is_not_opened(lite, what):
-    was = look(lite, "1").seen
-    MOVES[what](lite)
+@pytest.mark.parametrize("changed", CHANGES)
+def test_opening_is_rejected_if_content_changed_since_preview(lite, changed):
+    before = get_preview(lite, "1").seen
+    CHANGES[changed](lite)
     with pytest.raises(StaleDataError):
-        lite.open("1", seen=was)
+        lite.open("1", seen=before)
     assert not db.read(lambda session, _act: signoffs.list_letter_rounds(session, lite.letter_id), lite.staff)
-    now = look(lite, "1").seen
-    assert [name for name in vars(now) if getattr(now, name) != getattr(was, name)] == [
-        "roll" if what == "works" else what
+    after = get_preview(lite, "1").seen
+    assert [name for name in vars(after) if getattr(after, name) != getattr(before, name)] == [
+        "roll" if changed == "works" else changed
     ]
-    view = lite.open("1", seen=now)
-    assert (view.revision_digest, view.roll_digest, view.rule_digest) == (now.revision, now.roll, now.rule)
+    view = lite.open("1", seen=after)
+    assert (view.revision_digest, view.roll_digest, view.rule_digest) == (
+        after.revision,
+        after.roll,
+        after.rule,
+    )
 
 
 @pytest.mark.parametrize(
-    "other",
-    [{"rule": "2"}, {"deadline": DEADLINE + timedelta(days=1)}, {"visibility": signoffs.Visibility.names}, {"officers_needed": 2}],
-)  # fmt: skip
-def test_other_terms_than_those_shown_are_not_opened(lite, other):
-    was = look(lite, "1").seen
+    "changes",
+    [
+        {"rule": "2"},
+        {"deadline": DEADLINE + timedelta(days=1)},
+        {"visibility": signoffs.Visibility.names},
+        {"officers_needed": 2},
+    ],
+)
+def test_opening_is_rejected_if_terms_differ_from_preview(lite, changes):
+    previewed = get_preview(lite, "1").seen
     with pytest.raises(StaleDataError):
-        lite.open(**{"rule": "1", "seen": was, **other})
-    lite.open("1", seen=was)
+        lite.open(**{"rule": "1", "seen": previewed, **changes})
+    lite.open("1", seen=previewed)
 
 
-def test_a_vote_that_needs_more_officers_than_there_are_does_not_open(lite):
-    looked = look(lite, "1", signoffs.RoundTerms(DEADLINE, officers_needed=3))
-    assert not looked.may_open
+def test_vote_cannot_open_without_enough_verified_officers(lite):
+    preview = get_preview(lite, "1", signoffs.RoundTerms(DEADLINE, officers_needed=3))
+    assert not preview.may_open
     with pytest.raises(Conflict, match=r"verified signing authority \(2 available"):
         lite.open("1", officers_needed=3)
     (seat, _) = db.read(
@@ -188,30 +206,30 @@ def test_a_vote_that_needs_more_officers_than_there_are_does_not_open(lite):
     lite.open("1", officers_needed=1)
 
 
-def test_officers_who_open_the_vote_themselves_are_told_that_too_few_remain(lite):
-    def told():
-        return [item.standing for item in look(lite, "1", both).items if item.code == "officers"]
+def test_round_preview_warns_if_separation_of_duties_leaves_too_few_officers(lite):
+    def list_severities():
+        return [item.standing for item in get_preview(lite, "1", terms).items if item.code == "officers"]
 
-    both, secretary = signoffs.RoundTerms(DEADLINE, officers_needed=2), lite.staff
+    terms, secretary = signoffs.RoundTerms(DEADLINE, officers_needed=2), lite.staff
     lite.staff = replace(lite.officers[0], roles=lite.officers[0].roles | secretary.roles)
-    assert told() == []
-    keep_apart(lite)
-    assert told() == ["mind"]
-    assert look(lite, "1", both).may_open
+    assert list_severities() == []
+    enable_separation_of_duties(lite)
+    assert list_severities() == ["mind"]
+    assert get_preview(lite, "1", terms).may_open
     lite.staff = secretary
-    assert told() == []
+    assert list_severities() == []
 
 
-def test_only_whoever_may_open_a_vote_looks_ahead(lite):
+def test_round_preview_needs_permission_and_valid_rule(lite):
     member = lite.signatories[lite.member_ids[0]]
     for act in (member, replace(lite.staff, roles=frozenset({Role.auditor}))):
         with pytest.raises(Forbidden):
             db.read(signoffs.preview_round, act, letter_id=lite.letter_id, rule="1", terms=TERMS)
     with pytest.raises(ValidationError):
-        look(lite, {"kind": "must_include", "members": ["nobody"]})
+        get_preview(lite, {"kind": "must_include", "members": ["nobody"]})
 
 
-# --- the page ---------------------------------------------------------------------------------------
+# --- The page ---
 
 
 def path(site):  # noqa: F811
@@ -219,7 +237,7 @@ def path(site):  # noqa: F811
 
 
 def sent(page):
-    """What a browser would send of the page's form, without any button."""
+    """Return the fields that a browser would submit from the page's form, excluding buttons."""
     form = re.search(r'<form method="post" action="/drafts/.*?</form>', page, re.DOTALL).group()
     fields = {}
 
@@ -227,11 +245,11 @@ def sent(page):
         fields.setdefault(name, []).append(value)
 
     for tag in re.findall(r"<input[^>]*>", form):
-        found = dict(re.findall(r'([\w-]+)="([^"]*)"', tag))
-        if found.get("type") == "submit" or "name" not in found:
+        attributes = dict(re.findall(r'([\w-]+)="([^"]*)"', tag))
+        if attributes.get("type") == "submit" or "name" not in attributes:
             continue
-        if found.get("type") not in {"checkbox", "radio"} or re.search(r"\schecked\b", tag):
-            add(found["name"], found.get("value", ""))
+        if attributes.get("type") not in {"checkbox", "radio"} or re.search(r"\schecked\b", tag):
+            add(attributes["name"], attributes.get("value", ""))
     for name, inner in re.findall(r'<select[^>]*name="([^"]*)"[^>]*>(.*?)</select>', form, re.DOTALL):
         chosen = re.search(r'<option (?:selected )?value="([^"]*)"(?: selected)?[^>]*>', inner)
         selected = re.search(r'value="([^"]*)" selected|selected value="([^"]*)"', inner)
@@ -240,35 +258,35 @@ def sent(page):
 
 
 def press(site, page, status=200, **more):  # noqa: F811
-    """The page after a button; *more* is what was typed, and the button."""
+    """Submit the form with the input and button in *more*. Return the next page, or the redirect's URL."""
     fields = {**sent(page), **{name.replace("__", "."): value for name, value in more.items()}}
     response = site.client(site.stage.staff).post(path(site), data=fields)
     assert response.status_code == status, response.get_data(as_text=True)[:6000]
     return response.get_data(as_text=True) if status != 303 else response.location
 
 
-def words(page):
+def get_rule_description(page):
     return re.search(r'<p lang="en">(The vote passes if.*?)</p>', page).group(1)
 
 
-def test_a_rule_is_put_together_with_buttons_alone(site):  # noqa: F811
+def test_open_vote_page_builds_nested_rule_with_buttons(site):  # noqa: F811
     page = site.get(site.stage.staff, path(site))
-    assert "at least 2/3 of all eligible members approve." in words(page)
-    assert "成立" in page or 'lang="ja"' in page
+    assert "at least 2/3 of all eligible members approve." in get_rule_description(page)
+    assert "成立" in page
     page = press(site, page, do="add rule", rule__new="category_at_least")
     page = press(site, page, do="group rule.2")
     page = press(site, page, do="add rule.2", **{"rule.2.new": "count"})
     page = press(site, page, check="1", **{"rule.2.2.at_least": "3", "rule.2.1.category": "music"})
     assert (
         "approve and (at least 1 member in the category “music” approves or at least 3 members "
-        "approve)." in words(page)
+        "approve)." in get_rule_description(page)
     )
-    address = press(site, page, 303, open="1")
-    view = db.read(signoffs.get_round, site.stage.staff, round_id=address.rsplit("/", 1)[1])
+    url = press(site, page, 303, open="1")
+    view = db.read(signoffs.get_round, site.stage.staff, round_id=url.rsplit("/", 1)[1])
     assert view.rule["condition"]["of"][1]["kind"] == "any"
 
 
-def test_what_is_wrong_is_marked_and_what_was_typed_stays(site):  # noqa: F811
+def test_open_vote_page_marks_invalid_rule_field_and_keeps_input(site):  # noqa: F811
     page = press(site, site.get(site.stage.staff, path(site)), do="add rule", rule__new="count")
     page = press(site, page, 422, open="1", **{"rule.1.at_least": "many", "rule.2.at_least": "7"})
     field = re.search(r'<input type="text" id="rule.1.at_least"[^>]*>', page).group()
@@ -278,7 +296,7 @@ def test_what_is_wrong_is_marked_and_what_was_typed_stays(site):  # noqa: F811
     assert 'name="open"' not in page
 
 
-def test_a_rule_that_cannot_be_reached_is_refused(site):  # noqa: F811
+def test_open_vote_page_rejects_unreachable_rule(site):  # noqa: F811
     page = press(site, site.get(site.stage.staff, path(site)), do="add rule", rule__new="count")
     page = press(site, page, check="1", **{"rule.2.at_least": "99"})
     assert "cannot be met" in page
@@ -286,7 +304,7 @@ def test_a_rule_that_cannot_be_reached_is_refused(site):  # noqa: F811
     assert "cannot be met" in press(site, page, 409, open="1", **{"rule.2.at_least": "99"})
 
 
-def test_experts_give_json(site):  # noqa: F811
+def test_open_vote_page_accepts_json_rule_and_redisplays_invalid_json(site):  # noqa: F811
     first = site.get(site.stage.staff, path(site))
     page = press(
         site,
@@ -294,19 +312,21 @@ def test_experts_give_json(site):  # noqa: F811
         own='{"condition": {"kind": "count", "at_least": 2}, "abstentions": "ignored"}',
         check="1",
     )
-    assert words(page).startswith("The vote passes if at least 2 members approve. Abstentions are excluded")
+    assert get_rule_description(page).startswith(
+        "The vote passes if at least 2 members approve. Abstentions are excluded"
+    )
     for text in ("{", "[]", '{"kind": "count", "at_least": "two"}'):
         page = press(site, first, 422, own=text, open="1")
         assert "These changes have not been applied." in page
         assert re.search(r'<textarea[^>]*id="own"[^>]*>\s*([^<]*)</textarea>', page).group(1).strip() != ""
 
 
-def test_the_page_opens_only_what_it_showed(site):  # noqa: F811
+def test_open_vote_page_requires_review_of_changed_roll_or_rule(site):  # noqa: F811
     page = site.get(site.stage.staff, path(site))
-    leaves(site.stage)
+    remove_member(site.stage)
     again = press(site, page, 409, open="1")
     assert "The eligible members or their details have changed." in again
-    assert seen(again)["roll"] != seen(page)["roll"]
+    assert read_preview_digests(again)["roll"] != read_preview_digests(page)["roll"]
     assert re.findall(
         r'<th scope="row">(.*?)</th>', again.split("Invited but not eligible</caption>")[1], re.DOTALL
     )[0].count("Changed")
@@ -315,16 +335,16 @@ def test_the_page_opens_only_what_it_showed(site):  # noqa: F811
     press(site, changed, 303, open="1")
 
 
-def test_what_moved_is_told_at_any_button(site):  # noqa: F811
-    """Else it would slip in with the second press: the page would show, and open, what nobody has read."""
+def test_open_vote_page_reports_changed_roll_on_check_button(site):  # noqa: F811
+    """Otherwise the next press would open the vote with a change that nobody had noticed."""
     page = site.get(site.stage.staff, path(site))
-    leaves(site.stage)
+    remove_member(site.stage)
     again = press(site, page, 409, check="1")
     assert "The eligible members or their details have changed." in again
     assert "The approval rule has changed." not in press(site, again, check="1", **{"rule.1.at_least": "1/2"})
 
 
-def test_what_if_is_counted_and_kept_nowhere(site):  # noqa: F811
+def test_open_vote_page_simulates_approvals_without_creating_round(site):  # noqa: F811
     page = site.get(site.stage.staff, path(site))
     assert "Minimum additional approvals needed: 2." in page
     page = press(site, page, count="1", approves=site.stage.member_ids[:1])
@@ -337,30 +357,30 @@ def test_what_if_is_counted_and_kept_nowhere(site):  # noqa: F811
     )
 
 
-def test_what_if_of_a_running_vote_is_kept_nowhere(lite):
-    """Of three members two are needed: one has approved, one declined."""
+def test_simulating_approvals_is_staff_only_and_changes_nothing(lite):
+    """Two of three approvals are needed. One member has approved and one has declined."""
     lite.open("2")
     lite.sign(0)
     lite.sign(1, "decline", reason="No.")
     first, second, third = lite.member_ids
 
-    def ask(*approving):
+    def simulate(*approving):
         return db.read(signoffs.simulate_approvals, lite.staff, round_id=lite.round.id, approving=approving)
 
-    now = ask()
-    assert (now.verdict.reached, now.fewest) == (False, ApprovalShortfall(1, 1))
-    assert {line.member_id for line, _voice in now.open} == {second, third}
-    assert ask(second).verdict.reached  # even whoever declined may be ticked
-    assert ask(third).verdict.reached
-    assert not ask(first, "nobody").approving
-    assert ask() == now
+    baseline = simulate()
+    assert (baseline.verdict.reached, baseline.fewest) == (False, ApprovalShortfall(1, 1))
+    assert {line.member_id for line, _choice in baseline.open} == {second, third}
+    assert simulate(second).verdict.reached  # A member that declined can be selected too.
+    assert simulate(third).verdict.reached
+    assert not simulate(first, "nobody").approving
+    assert simulate() == baseline
     with pytest.raises(Forbidden):
         db.read(
             signoffs.simulate_approvals, lite.signatories[third], round_id=lite.round.id, approving=[third]
         )
 
 
-def test_an_approval_that_is_held_can_be_ticked_and_one_that_counts_cannot(lite):
+def test_held_approval_can_be_simulated_as_counting(lite):
     lite.open({"condition": {"kind": "count", "at_least": 1}, "reservations": "hold"})
     lite.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     held = db.read(
@@ -370,23 +390,23 @@ def test_an_approval_that_is_held_can_be_ticked_and_one_that_counts_cannot(lite)
     assert len(held.open) == 3
 
 
-def test_staff_asks_what_if_on_the_page_of_a_vote(site):  # noqa: F811
-    address = press(site, site.get(site.stage.staff, path(site)), 303, open="1")
-    assert "/what-if" in site.get(site.stage.staff, address)
-    page = site.get(site.stage.staff, f"{address}/what-if")
+def test_what_if_page_shows_approvals_still_needed(site):  # noqa: F811
+    url = press(site, site.get(site.stage.staff, path(site)), 303, open="1")
+    assert "/what-if" in site.get(site.stage.staff, url)
+    page = site.get(site.stage.staff, f"{url}/what-if")
     assert "Minimum additional approvals needed: 2." in page
-    some = "&".join(f"approves={member}" for member in site.stage.member_ids[:2])
-    page = site.get(site.stage.staff, f"{address}/what-if?{some}")
+    query = "&".join(f"approves={member}" for member in site.stage.member_ids[:2])
+    page = site.get(site.stage.staff, f"{url}/what-if?{query}")
     assert "If the 2 selected members approve:" in page
     assert "Minimum additional approvals" not in page
 
 
-def test_the_page_tells_the_deadline_in_both_time_zones(site):  # noqa: F811
-    def choose(session, act):
+def test_open_vote_page_shows_deadline_in_association_and_user_time_zones(site):  # noqa: F811
+    def set_time_zone(session, act):
         identity.edit_account(session, act, name="S", language="en", preferences={"timezone": "Asia/Kolkata"})
 
-    db.run(choose, site.stage.staff)
+    db.run(set_time_zone, site.stage.staff)
     page = site.get(site.stage.staff, path(site))
-    found = re.findall(r"<dt>([^<]*)</dt><dd><time[^>]*>[^<]*(\d\d:\d\d)", page)
-    assert ("The association (Asia/Tokyo)", "20:30") in found
-    assert ("You (Asia/Kolkata)", "17:00") in found
+    deadlines = re.findall(r"<dt>([^<]*)</dt><dd><time[^>]*>[^<]*(\d\d:\d\d)", page)
+    assert ("The association (Asia/Tokyo)", "20:30") in deadlines
+    assert ("You (Asia/Kolkata)", "17:00") in deadlines

@@ -1,4 +1,4 @@
-"""A round that was sent for signature closes automatically, and staff hear about its milestones."""
+"""A round that was sent for signature closes automatically, and staff are notified of its milestones."""
 
 from datetime import timedelta
 
@@ -47,7 +47,7 @@ def list_mail(template):
         return session.execute(query).all()
 
 
-def test_it_closes_when_everyone_has_answered_even_with_a_decline(stage):
+def test_round_auto_closes_when_all_have_answered_even_with_decline(stage):
     send(stage)
     stage.sign(0)
     stage.sign(1)
@@ -58,7 +58,7 @@ def test_it_closes_when_everyone_has_answered_even_with_a_decline(stage):
     assert len(list_mail("signoffs/countersign")) == 2
 
 
-def test_without_a_quorum_it_stays_open_for_changed_answers(lite):
+def test_fully_answered_round_without_quorum_stays_open(lite):
     send(lite, "unanimity")
     lite.sign(0)
     lite.sign(1)
@@ -69,7 +69,7 @@ def test_without_a_quorum_it_stays_open_for_changed_answers(lite):
     assert run_worker(lite) == "carried"
 
 
-def test_it_waits_for_an_approval_that_a_reservation_holds(lite):
+def test_round_does_not_auto_close_while_reservation_holds_approval(lite):
     condition = {"kind": "count", "at_least": 2}
     send(lite, {"format": "rensho/quorum/1", "reservations": "hold", "condition": condition})
     lite.sign(0)
@@ -78,7 +78,7 @@ def test_it_waits_for_an_approval_that_a_reservation_holds(lite):
     assert run_worker(lite) == "open"
 
 
-def test_a_round_that_a_program_opened_waits_for_that_program(lite):
+def test_round_without_signature_requests_does_not_auto_close(lite):
     lite.open("2/3")
     for member in range(3):
         lite.sign(member)
@@ -86,14 +86,14 @@ def test_a_round_that_a_program_opened_waits_for_that_program(lite):
     assert db.run(signoffs.close_round, lite.staff, round_id=lite.round.id).state == "carried"
 
 
-def test_it_cannot_close_while_missing_answers_could_defeat_it(lite):
+def test_round_cannot_close_while_missing_answers_could_defeat_quorum(lite):
     send(lite, MAJORITY_OF_ANSWERS)
     with pytest.raises(Conflict, match="could change the result"):
         lite.carry(0)
     assert lite.carry(1).state == "carried"
 
 
-def test_a_reminder_goes_to_the_requested_signer_only(lite):
+def test_reminder_goes_only_to_requested_signer_if_there_is_one(lite):
     send(lite)
     result = reminders.send_manual_reminders(lite.staff, round_id=lite.round.id)
     assert result.sent == 3

@@ -1,4 +1,4 @@
-"""What may keep a round from opening, each item broken in turn."""
+"""The readiness checks that can block a round from opening, each failed in turn."""
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -18,7 +18,7 @@ from portal.signoffs.rounds.readiness import (
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
 LATER = AT + timedelta(days=29)
-GOOD = RoundReadinessFacts(
+READY_FACTS = RoundReadinessFacts(
     at=AT,
     deadline=AT + timedelta(days=14),
     abandoned=False,
@@ -39,14 +39,14 @@ GOOD = RoundReadinessFacts(
 )
 
 
-def test_a_ready_letter_may_be_voted_on():
-    items = check_round_readiness(GOOD)
+def test_ready_letter_passes_all_round_readiness_checks():
+    items = check_round_readiness(READY_FACTS)
     assert allows_opening(items)
     assert {item.standing for item in items} == {Severity.good}
 
 
 @pytest.mark.parametrize(
-    ("change", "code", "standing", "word"),
+    ("change", "code", "severity", "message"),
     [
         ({"abandoned": True}, "letter", Severity.stop, "was discarded"),
         ({"revision": None}, "revision", Severity.stop, "no published revision"),
@@ -83,18 +83,20 @@ def test_a_ready_letter_may_be_voted_on():
         ({"roll": (RollFacts({"en": "Company E"}, True, "returned"),)}, "works", Severity.mind, "Company E"),
     ],
 )
-def test_each_item_is_named_with_its_place(change, code, standing, word):
-    items = check_round_readiness(replace(GOOD, **change))
-    found = [item for item in items if item.code == code]
-    assert found, [item.code for item in items]
-    assert found[0].standing is standing
-    assert word in str(found[0].sentence)
-    assert found[0].fix
-    assert allows_opening(items) is (standing is not Severity.stop)
+def test_failed_readiness_check_reports_severity_message_and_fix(change, code, severity, message):
+    items = check_round_readiness(replace(READY_FACTS, **change))
+    matches = [item for item in items if item.code == code]
+    assert matches, [item.code for item in items]
+    assert matches[0].standing is severity
+    assert message in str(matches[0].sentence)
+    assert matches[0].fix
+    assert allows_opening(items) is (severity is not Severity.stop)
 
 
-def test_many_names_are_cut():
+def test_readiness_message_truncates_long_list_of_members():
     roll = tuple(RollFacts({"en": f"Company {n}", "ja": f"第{n}社"}, False, "submitted") for n in range(9))
-    (item,) = [item for item in check_round_readiness(replace(GOOD, roll=roll)) if item.code == "signatories"]
+    (item,) = [
+        item for item in check_round_readiness(replace(READY_FACTS, roll=roll)) if item.code == "signatories"
+    ]
     assert "Company 4 and 4 more" in str(item.sentence)
     assert "第4社" in item.sentence.render("ja")

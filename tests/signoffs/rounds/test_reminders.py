@@ -1,4 +1,4 @@
-"""Members that have not answered are reminded: by the schedule, by hand, never too often, each on record."""
+"""Scheduled and manual reminders for members that have not answered, with their limits and history."""
 
 import threading
 from dataclasses import replace
@@ -19,7 +19,7 @@ from portal.members import service as members
 from portal.notifications import delivery
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import reminder_schedule, reminders
-from tests.signoffs.rounds.test_extension import extend, publish_anew
+from tests.signoffs.rounds.test_extension import extend, publish_new_revision
 from tests.signoffs.stage import AT, DEADLINE
 from tests.signoffs.test_emails import MAIL
 from tests.signoffs.test_races import at_once
@@ -29,20 +29,20 @@ WEEK, THREE, ONE = (DEADLINE - days * DAY for days in (7, 3, 1))
 NOON = datetime(2026, 12, 1, 12, tzinfo=UTC)
 
 
-# --- when: pure -----------------------------------------------------------------------------------
+# --- Schedule computation ---
 
 
 @pytest.mark.parametrize(
     ("last", "due"),
     [
-        (NOON - 14 * DAY, NOON - 7 * DAY),  # from the opening on
-        (NOON - 7 * DAY, NOON - 3 * DAY),  # the first is out
-        (NOON - 2 * DAY, NOON - 1 * DAY),  # stood still over two of them: one late reminder made up for both
+        (NOON - 14 * DAY, NOON - 7 * DAY),  # since the round opened
+        (NOON - 7 * DAY, NOON - 3 * DAY),  # the first was sent
+        (NOON - 2 * DAY, NOON - 1 * DAY),  # one late reminder replaced two missed ones
         (NOON - 1 * DAY - timedelta(hours=5), None),  # too soon after the late one
         (NOON - timedelta(hours=3), None),
     ],
 )
-def test_the_next_reminder(last, due):
+def test_next_reminder_is_computed_from_schedule_and_last_reminder(last, due):
     assert reminder_schedule.compute_next_reminder((7, 3, 1), deadline=NOON, last=last) == due
 
 
@@ -51,108 +51,120 @@ def test_the_next_reminder(last, due):
     st.integers(1, 90 * 24),
     st.lists(st.integers(1, 200), min_size=1, max_size=60),
 )
-def test_whatever_the_portal_was_down_for(days, open_hours, naps):
-    """One reminder at most for each day chosen, all within the vote, none close after another."""
+def test_reminder_schedule_respects_limits_after_any_downtime(days, open_hours, gaps):
+    """At most one reminder is sent per scheduled day, all during the vote and none too close together."""
     opened, sent = NOON - timedelta(hours=open_hours), []
     at = opened
-    for nap in naps:
-        at += timedelta(hours=nap)
+    for gap in gaps:
+        at += timedelta(hours=gap)
         if reminder_schedule.is_reminder_due(days, deadline=NOON, last=(sent or [opened])[-1], at=at):
             sent.append(at)
     assert len(sent) <= len(days)
-    assert all(opened < one < NOON for one in sent)
+    assert all(opened < sent_at < NOON for sent_at in sent)
     assert all(
         b - a >= reminder_schedule.MIN_SCHEDULED_INTERVAL for a, b in zip([opened, *sent], sent, strict=False)
     )
 
 
-# --- by the schedule ------------------------------------------------------------------------------
+# --- Scheduled reminders ---
 
 
-def work(at):
-    """What the worker does at this time: how many members were reminded."""
+def send_due(at):
+    """Run the worker's reminder job at this time and return the number of members reminded."""
     return reminders.send_due_reminders(system_actor(at))
 
 
-def record(stage):
-    found = db.read(lambda session, _act: signoffs.get_reminder_history(session, stage.round.id), stage.staff)
-    return {stage.member_ids.index(member_id): ones for member_id, ones in found.items()}
+def get_history(stage):
+    result = db.read(
+        lambda session, _act: signoffs.get_reminder_history(session, stage.round.id), stage.staff
+    )
+    return {stage.member_ids.index(member_id): entries for member_id, entries in result.items()}
 
 
-def mails():
+def list_reminder_emails():
     with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         query = sa.select(table.c.recipient, table.c.context).where(table.c.template == "signoffs/reminder")
         return session.execute(query.order_by(table.c.id)).all()
 
 
-def choose(stage, **choices):
+def set_choices(stage, **choices):
     def change(session, act):
         view = members.find_association(session, act)
         members.set_association(
-            session, act, names=view.names, code=view.code, address=view.address, contact=view.contact,
+            session,
+            act,
+            names=view.names,
+            code=view.code,
+            address=view.address,
+            contact=view.contact,
             choices=choices,
-        )  # fmt: skip
+        )
 
     db.run(change, system_actor(AT))
 
 
-def test_who_has_not_answered_is_reminded_on_three_days(stage):
+def test_unanswered_members_are_reminded_7_3_and_1_days_before_deadline(stage):
     stage.open()
     stage.sign(0)
-    assert [work(at) for at in (AT, WEEK - timedelta(minutes=1), WEEK, WEEK + DAY)] == [0, 0, 2, 0]
+    assert [send_due(at) for at in (AT, WEEK - timedelta(minutes=1), WEEK, WEEK + DAY)] == [0, 0, 2, 0]
     stage.sign(1, "decline", reason="No.")
-    assert [work(at) for at in (THREE, THREE + timedelta(minutes=10), ONE, DEADLINE)] == [1, 0, 1, 0]
-    assert {n: [one.at for one in ones] for n, ones in record(stage).items()} == {
-        1: [WEEK], 2: [WEEK, THREE, ONE],
-    }  # fmt: skip
-    assert all(one.by is None and one.people == 1 for ones in record(stage).values() for one in ones)
-    assert len(mails()) == 4
+    assert [send_due(at) for at in (THREE, THREE + timedelta(minutes=10), ONE, DEADLINE)] == [1, 0, 1, 0]
+    assert {n: [reminder.at for reminder in entries] for n, entries in get_history(stage).items()} == {
+        1: [WEEK],
+        2: [WEEK, THREE, ONE],
+    }
+    assert all(
+        reminder.by is None and reminder.people == 1
+        for entries in get_history(stage).values()
+        for reminder in entries
+    )
+    assert len(list_reminder_emails()) == 4
 
 
-def test_days_that_passed_while_the_portal_stood_still_are_made_up_for_once(lite):
+def test_reminders_missed_during_downtime_are_sent_once(lite):
     lite.open()
-    assert [work(THREE + timedelta(hours=n)) for n in (5, 6, 30)] == [3, 0, 0]
-    assert work(ONE) == 3
+    assert [send_due(THREE + timedelta(hours=n)) for n in (5, 6, 30)] == [3, 0, 0]
+    assert send_due(ONE) == 3
 
 
-def test_a_later_deadline_moves_the_schedule(lite):
+def test_extending_deadline_shifts_reminder_schedule(lite):
     lite.open()
-    assert work(WEEK) == 3
+    assert send_due(WEEK) == 3
     extend(lite, DEADLINE + 7 * DAY, at=THREE - DAY)
-    assert [work(at) for at in (THREE, ONE, DEADLINE - timedelta(minutes=1))] == [0, 0, 0]
-    assert [work(at + 7 * DAY) for at in (WEEK, THREE, ONE)] == [3, 3, 3]
+    assert [send_due(at) for at in (THREE, ONE, DEADLINE - timedelta(minutes=1))] == [0, 0, 0]
+    assert [send_due(at + 7 * DAY) for at in (WEEK, THREE, ONE)] == [3, 3, 3]
 
 
-def test_the_association_chooses_the_days_and_how_many(lite):
-    choose(lite, vote_reminders=[5], vote_reminders_most=5)
+def test_association_settings_control_reminder_days_and_maximum(lite):
+    set_choices(lite, vote_reminders=[5], vote_reminders_most=5)
     lite.open()
-    assert [work(DEADLINE - days * DAY) for days in (7, 5, 3, 1)] == [0, 3, 0, 0]
-    choose(lite, vote_reminders=[5, 4, 3, 2, 1], vote_reminders_most=2)
-    assert [work(DEADLINE - days * DAY) for days in (4, 3, 2, 1)] == [3, 0, 0, 0]
-    choose(lite, vote_reminders=[], vote_reminders_most=9)
-    assert work(ONE) == 0
+    assert [send_due(DEADLINE - days * DAY) for days in (7, 5, 3, 1)] == [0, 3, 0, 0]
+    set_choices(lite, vote_reminders=[5, 4, 3, 2, 1], vote_reminders_most=2)
+    assert [send_due(DEADLINE - days * DAY) for days in (4, 3, 2, 1)] == [3, 0, 0, 0]
+    set_choices(lite, vote_reminders=[], vote_reminders_most=9)
+    assert send_due(ONE) == 0
 
 
-def test_two_workers_at_once_remind_once(stage):
+def test_concurrent_workers_send_each_reminder_once(stage):
     stage.open()
-    results = at_once(*[lambda: work(WEEK)] * 4)
+    results = at_once(*[lambda: send_due(WEEK)] * 4)
     assert sum(results) == 3
-    assert len(mails()) == 3
-    assert {n: len(ones) for n, ones in record(stage).items()} == {0: 1, 1: 1, 2: 1}
+    assert len(list_reminder_emails()) == 3
+    assert {n: len(entries) for n, entries in get_history(stage).items()} == {0: 1, 1: 1, 2: 1}
 
 
-def test_nobody_is_reminded_of_what_is_over(lite):
+def test_no_reminders_are_sent_for_superseded_vote(lite):
     lite.open()
-    publish_anew(lite)
-    assert work(WEEK) == 0
+    publish_new_revision(lite)
+    assert send_due(WEEK) == 0
 
 
-# --- the round's row is held ----------------------------------------------------------------------
+# --- Locking ---
 
 
 def unlock(database, monkeypatch):
-    """Takes the lock out of what the thread “reminding” does; on SQLite the write transaction is the lock."""
+    """Disable locking for the “reminding” thread. On SQLite, the write transaction is the lock."""
     if database.is_sqlite:
         monkeypatch.setattr(database, "begin_write", "SELECT 1")
         return
@@ -166,22 +178,24 @@ def unlock(database, monkeypatch):
     monkeypatch.setattr(db, "lock_row", unlocked)
 
 
-@pytest.mark.parametrize("by_hand", [True, False])
+@pytest.mark.parametrize("is_manual", [True, False])
 @pytest.mark.parametrize("locked", [True, False])
-def test_who_answers_at_that_moment_is_not_reminded_after_it(database, stage, monkeypatch, locked, by_hand):
-    """The reminding reads who is missing and pauses; a member answers. Without the lock it is reminded still."""
+def test_round_lock_prevents_reminder_after_concurrent_answer(
+    database, stage, monkeypatch, locked, is_manual
+):
+    """The reminder job pauses after reading who is missing, and a member answers. Only the lock orders them."""
     stage.open()
-    read, answered, people = threading.Event(), threading.Event(), reminders._find_recipients
+    read, answered, find_recipients = threading.Event(), threading.Event(), reminders._find_recipients
 
     def pausing(*arguments):
         read.set()
         answered.wait(1 if locked else 30)
-        return people(*arguments)
+        return find_recipients(*arguments)
 
     monkeypatch.setattr(reminders, "_find_recipients", pausing)
     if not locked:
         unlock(database, monkeypatch)
-    job = (lambda: remind(stage, at=WEEK)) if by_hand else (lambda: work(WEEK))
+    job = (lambda: remind(stage, at=WEEK)) if is_manual else (lambda: send_due(WEEK))
     thread = threading.Thread(target=job, name="reminding")
     thread.start()
     assert read.wait(20)
@@ -190,12 +204,12 @@ def test_who_answers_at_that_moment_is_not_reminded_after_it(database, stage, mo
     thread.join(60)
     with db.get_database().readers() as session:
         kinds = list(session.scalars(sa.text("SELECT kind FROM log_entry ORDER BY position")))
-    assert len(mails()) == 3
+    assert len(list_reminder_emails()) == 3
     reminded = kinds.index("signoffs:round:reminded")
     assert (reminded < kinds.index("signoffs:signoff:placed")) is locked
 
 
-# --- by hand --------------------------------------------------------------------------------------
+# --- Manual reminders ---
 
 
 def remind(stage, *who, at=AT):
@@ -205,46 +219,47 @@ def remind(stage, *who, at=AT):
     )
 
 
-def test_by_hand_one_some_or_all_who_are_missing(stage):
+def test_manual_reminders_skip_answered_and_recently_reminded_members(stage):
     stage.open()
     stage.sign(0)
     reader = stage.signatories[stage.member_ids[1]]
     db.run(drafting.confirm_read, reader, revision_id=stage.round.revision_id)
     assert remind(stage, 1).sent == 1
-    found = remind(stage, 0, 1, at=AT + timedelta(hours=23))
-    assert (found.sent, found.answered, found.recent) == (0, 1, 1)  # never twice within a day
+    result = remind(stage, 0, 1, at=AT + timedelta(hours=23))
+    assert (result.sent, result.answered, result.recent) == (0, 1, 1)  # never twice within a day
     assert remind(stage, at=AT + timedelta(hours=23)).sent == 1  # all: only member 2 is left
     assert remind(stage, at=AT + 2 * DAY).sent == 2
-    kept = record(stage)
-    assert {n: [one.stage for one in ones] for n, ones in kept.items()} == {
-        1: ["read", "read"], 2: ["unread", "unread"],
-    }  # fmt: skip
+    history = get_history(stage)
+    assert {n: [reminder.stage for reminder in entries] for n, entries in history.items()} == {
+        1: ["read", "read"],
+        2: ["unread", "unread"],
+    }
     name = db.read(lambda s, _a: members.list_active_seats(s, None), stage.staff)[0].person_name
-    assert {one.by for ones in kept.values() for one in ones} == {name}
+    assert {reminder.by for entries in history.values() for reminder in entries} == {name}
 
 
-def test_many_press_the_button_at_once(stage):
+def test_concurrent_manual_reminders_are_sent_once(stage):
     stage.open()
-    assert sum(one.sent for one in at_once(*[lambda: remind(stage)] * 4)) == 3
-    assert len(mails()) == 3
+    assert sum(result.sent for result in at_once(*[lambda: remind(stage)] * 4)) == 3
+    assert len(list_reminder_emails()) == 3
 
 
-def test_by_hand_and_by_the_schedule_share_the_limit(lite):
-    choose(lite, vote_reminders=[7, 3, 1], vote_reminders_most=2)
+def test_manual_and_scheduled_reminders_share_maximum(lite):
+    set_choices(lite, vote_reminders=[7, 3, 1], vote_reminders_most=2)
     lite.open()
     assert remind(lite, at=AT + DAY).sent == 3
-    assert work(WEEK) == 3
+    assert send_due(WEEK) == 3
     assert remind(lite, at=THREE).spent == 3
-    assert work(THREE) == 0
+    assert send_due(THREE) == 0
 
 
-def test_a_reminder_by_hand_keeps_the_schedule_quiet_that_day(lite):
+def test_manual_reminder_suppresses_scheduled_one_on_same_day(lite):
     lite.open()
     assert remind(lite, at=WEEK - timedelta(hours=2)).sent == 3
-    assert [work(at) for at in (WEEK, WEEK + DAY, THREE)] == [0, 0, 3]
+    assert [send_due(at) for at in (WEEK, WEEK + DAY, THREE)] == [0, 0, 3]
 
 
-def test_what_cannot_be_reminded_of(lite):
+def test_manual_reminder_is_rejected_for_unknown_member_expired_vote_or_officer(lite):
     lite.open()
     with pytest.raises(NotFound):
         reminders.send_manual_reminders(lite.staff, round_id=lite.round.id, member_ids=["0" * 32])
@@ -255,27 +270,32 @@ def test_what_cannot_be_reminded_of(lite):
         remind(lite)
 
 
-def test_where_nobody_can_sign_managers_are_written_to(lite):
-    def others(session, act):
+def test_reminder_goes_to_managers_if_company_has_no_signer(lite):
+    def change_seats(session, act):
         for n, role in ((0, Role.manager), (1, Role.manager), (1, Role.viewer)):
             person = identity.create_person(
                 session, act, email=f"{role}{n}@example.example", name="X", language="ja"
             )
             members.add_seat(session, act, person_id=person.id, member_id=lite.member_ids[n], roles=[role])
         for n in (1, 2):
-            seat = next(one for one in members.list_active_seats(session, lite.member_ids[n], Role.signatory))
+            seat = next(
+                item for item in members.list_active_seats(session, lite.member_ids[n], Role.signatory)
+            )
             members.end_seat(session, act, seat_id=seat.id)
 
-    db.run(others, system_actor(AT))
+    db.run(change_seats, system_actor(AT))
     lite.open()
-    found = remind(lite)
-    assert (found.sent, found.alone) == (2, 1)
-    (first, of_first), (second, of_second) = mails()
+    result = remind(lite)
+    assert (result.sent, result.alone) == (2, 1)
+    (first, first_context), (second, second_context) = list_reminder_emails()
     assert {first, second} >= {"manager1@example.example"}
-    for context in (of_first, of_second):
+    for context in (first_context, second_context):
         for language, until in (("en", "Answer due: Sat"), ("ja", "ご回答期限：")):
             _subject, text = delivery.render_email("signoffs/reminder", language, context, MAIL)
             assert until in text
             assert f"/rounds/{lite.round.id}/sign" in text
-    texts = [delivery.render_email("signoffs/reminder", "en", one, MAIL)[1] for one in (of_first, of_second)]
+    texts = [
+        delivery.render_email("signoffs/reminder", "en", item, MAIL)[1]
+        for item in (first_context, second_context)
+    ]
     assert sum("Your company has no signer" in text for text in texts) == 1

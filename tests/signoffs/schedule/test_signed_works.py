@@ -1,4 +1,4 @@
-"""A letter lists what was signed, less what its owners took back, and does not change unnoticed."""
+"""A letter lists the signed works, less any that their owners removed, and every change is displayed."""
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -21,7 +21,7 @@ from tests.application.html_checks import ValidatingClient
 from tests.faults.clients import hidden_fields
 from tests.identity.pages import small_app
 from tests.letters.world import open_test_installation
-from tests.signoffs.corrections.test_service import amend, second
+from tests.signoffs.corrections.test_service import add_second_staff_user, amend
 from tests.signoffs.rounds.test_progress import OUTSIDER, list_mail, run_worker, send
 from tests.signoffs.stage import build_scenario
 from tests.signoffs.views.test_voting import Site
@@ -51,11 +51,11 @@ def site(tmp_path, stage):
 @pytest.fixture
 def draft(tmp_path, stage):
     """Return a function that builds the letter's record and works as issuing would."""
-    house = open_test_installation(tmp_path / "house")
+    installation = open_test_installation(tmp_path / "house")
 
     def build(session, act):
         return build_round_record(
-            session, act, preview_issuance(session, act, round_id=stage.round.id), None, house
+            session, act, preview_issuance(session, act, round_id=stage.round.id), None, installation
         )
 
     return lambda: db.read(build, stage.staff)
@@ -104,7 +104,7 @@ def run_jobs(stage):
     registry.create_worker(Lane.fast).drain(stage.staff.at)
 
 
-def test_a_removed_work_is_left_out_and_an_added_one_waits_for_the_new_signature(stage, schedule):
+def test_removed_work_is_omitted_and_added_work_needs_new_signature(stage, schedule):
     submit(stage, 0, OLD, SECRET)
     stage.open()
     stage.sign(0)
@@ -116,7 +116,7 @@ def test_a_removed_work_is_left_out_and_an_added_one_waits_for_the_new_signature
     assert list(schedule()) == [OLD.title, NEW.title]
 
 
-def test_a_removed_title_is_left_out_of_the_exhibits(stage, draft):
+def test_removed_work_title_is_redacted_from_exhibits(stage, draft):
     exhibit = db.read(lambda session, _act: evidence.load_exhibits(session, stage.campaign_id), stage.staff)[
         0
     ]
@@ -131,7 +131,7 @@ def test_a_removed_title_is_left_out_of_the_exhibits(stage, draft):
     assert [exhibit.number, "title"] in draft()[0]["redacted"]["public"]
 
 
-def test_a_later_list_only_restricts_the_signed_one(stage, schedule):
+def test_later_works_list_can_only_restrict_signed_list(stage, schedule):
     submit(stage, 0, replace(OLD, title_ja="旧作"), SECRET, replace(NEW, consent=WorkListing.addressee))
     stage.open()
     stage.sign(0)
@@ -141,7 +141,7 @@ def test_a_later_list_only_restricts_the_signed_one(stage, schedule):
     assert listed == [(OLD.title, "withheld", {}, None), (NEW.title, "addressee", {}, 2020)]
 
 
-def test_the_member_is_asked_to_confirm_and_the_vote_waits_for_it(site, stage):
+def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, stage):
     submit(stage, 2, OLD, SECRET)
     send(stage)
     for member in range(3):
@@ -150,9 +150,9 @@ def test_the_member_is_asked_to_confirm_and_the_vote_waits_for_it(site, stage):
     run_jobs(stage)
     assert OUTSIDER in [recipient for recipient, _ in list_mail("signoffs/works_replaced")]
     assert run_worker(stage) == "open"
-    path, me = f"/rounds/{stage.round.id}", site.member(2)
-    assert "signature covers submission 1 of its list (2 works)" in site.get(me, f"{path}/sign")
-    assert "Review the list and sign again" in site.client(me).get("/", follow_redirects=True).text
+    path, signatory = f"/rounds/{stage.round.id}", site.member(2)
+    assert "signature covers submission 1 of its list (2 works)" in site.get(signatory, f"{path}/sign")
+    assert "Review the list and sign again" in site.client(signatory).get("/", follow_redirects=True).text
     assert "Signed: submission 1. Not signed: submission 2." in site.get(stage.staff, path)
     stage.sign(2)
     assert run_worker(stage) == "carried"
@@ -163,11 +163,11 @@ def test_changed_list_warning_stays_during_an_objection_period(site, stage):
     send(stage)
     stage.sign(2)
     submit(stage, 2, OLD)
-    amend(stage, act=second(stage, stage.staff.at))
+    amend(stage, act=add_second_staff_user(stage, stage.staff.at))
     assert "List changed after signing" in site.get(stage.staff, f"/rounds/{stage.round.id}")
 
 
-def test_an_identical_list_needs_no_confirmation(stage):
+def test_resubmitting_identical_works_list_sends_no_request_to_sign_again(stage):
     submit(stage, 0, OLD)
     stage.open()
     stage.sign(0)
@@ -194,7 +194,7 @@ def test_removed_works_count_for_the_quorum_only_if_removed_after_closing(site, 
     assert stage.freeze().verdict.reached
 
 
-def test_a_late_list_does_not_change_the_schedule(stage, schedule):
+def test_works_list_submitted_after_closing_does_not_change_schedule(stage, schedule):
     submit(stage, 0, OLD, NEW)
     stage.open(TWO_WORKS)
     stage.sign(2, "decline", reason="No.")
@@ -204,7 +204,7 @@ def test_a_late_list_does_not_change_the_schedule(stage, schedule):
     assert list(schedule()) == [OLD.title, NEW.title]
 
 
-def test_a_late_answer_to_a_claim_does_not_change_the_schedule(stage, schedule):
+def test_claim_answered_after_closing_does_not_add_work_to_schedule(stage, schedule):
     for member in (0, 1):
         submit(stage, member, OLD)
     stage.open("1")
@@ -231,7 +231,7 @@ def test_a_signatory_can_disclaim_a_work_after_closing(stage, schedule):
     assert not any(stage.member_ids[1] in work.owners for work in schedule().values())
 
 
-def test_changes_are_shown_before_countersigning_and_issuing(site, stage):
+def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_issue(site, stage):
     submit(stage, 0, OLD, SECRET)
     stage.open()
     stage.carry()

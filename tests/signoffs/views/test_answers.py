@@ -1,4 +1,4 @@
-"""The sign-off page: what is new to this company, its own line and nobody else's, who may sign, two people."""
+"""The signing page: changes since the last revision, privacy, who can sign, the two-person rule and withdrawal."""
 
 import re
 from datetime import UTC, datetime
@@ -23,10 +23,14 @@ from tests.signoffs.views.test_voting import SIGN, Site, open_vote
 site = test_voting.site  # the fixture
 
 
-def colleague(site: Site, *roles: Role):
+def add_colleague(site: Site, *roles: Role):
     person = db.run(
-        identity.create_person, system_actor(datetime.now(UTC)), email=f"{new_id()}@example.example", name="Clerk", language="en"
-    )  # fmt: skip
+        identity.create_person,
+        system_actor(datetime.now(UTC)),
+        email=f"{new_id()}@example.example",
+        name="Clerk",
+        language="en",
+    )
     member_id = site.stage.member_ids[0]
     db.run(
         members.add_seat,
@@ -38,16 +42,21 @@ def colleague(site: Site, *roles: Role):
     return make_act(*roles, person_id=person.id, person_name="Clerk", member_id=member_id)
 
 
-def want_two() -> None:
+def enable_two_person_rule() -> None:
     system = system_actor(datetime.now(UTC))
-    one = db.read(lambda session, _act: members.get_association(session), system)
+    association = db.read(lambda session, _act: members.get_association(session), system)
     db.run(
-        members.set_association, system, names=one.names, code=one.code, address=one.address, contact=one.contact,
+        members.set_association,
+        system,
+        names=association.names,
+        code=association.code,
+        address=association.address,
+        contact=association.contact,
         choices={"two_people": True},
-    )  # fmt: skip
+    )
 
 
-def test_it_shows_the_own_line_and_nobody_elses(site):
+def test_signing_page_shows_only_own_company_entry(site):
     round_id = open_vote(site)
     page = site.get(site.member(1), f"/rounds/{round_id}/sign")
     assert "株式会社第1社" in page
@@ -63,12 +72,14 @@ def test_it_shows_the_own_line_and_nobody_elses(site):
             assert canary not in page
 
 
-def test_what_is_new_is_told_from_what_was_read_and_then_from_what_was_signed(site):
+def test_signing_page_shows_changes_since_revision_last_read_approved_or_requested(site):
     first, member = open_vote(site), site.member(0)
     path = f"/rounds/{first}/sign"
     assert "The letter has been revised" not in site.get(member, path)
-    known = db.read(drafting.get_letter, site.stage.staff, letter_id=site.stage.letter_id).revisions[-1].id
-    site.post(member, f"/revisions/{known}/read", page=f"/revisions/{known}")
+    revision_id = (
+        db.read(drafting.get_letter, site.stage.staff, letter_id=site.stage.letter_id).revisions[-1].id
+    )
+    site.post(member, f"/revisions/{revision_id}/read", page=f"/revisions/{revision_id}")
     assert "The letter has been revised" not in site.get(member, path)
     site.post(site.member(1), path, **SIGN)
     db.run(signoffs.cancel_round, site.stage.staff, round_id=first, reason="A clearer text.")
@@ -82,37 +93,37 @@ def test_what_is_new_is_told_from_what_was_read_and_then_from_what_was_signed(si
     assert "since your company was asked to sign revision 1" in site.get(site.member(2), path)
 
 
-def test_a_colleague_prepares_and_the_signatory_confirms(site):
-    want_two()
+def test_colleague_prepares_answer_and_signatory_confirms_on_signing_page(site):
+    enable_two_person_rule()
     path = f"/rounds/{open_vote(site)}/sign"
-    me, clerk = site.member(0), colleague(site, Role.contributor)
-    alone = site.get(me, path)
-    assert "Approve and sign" not in alone  # it would be refused
-    assert "Send to signer" in alone
-    asked = site.get(clerk, path)
-    assert "Approve and sign" not in asked
-    assert "Signatory 0" in asked  # who can sign
+    signatory, clerk = site.member(0), add_colleague(site, Role.contributor)
+    signatory_page = site.get(signatory, path)
+    assert "Approve and sign" not in signatory_page  # Signing would be rejected.
+    assert "Send to signer" in signatory_page
+    clerk_page = site.get(clerk, path)
+    assert "Approve and sign" not in clerk_page
+    assert "Signatory 0" in clerk_page  # who can sign
     site.post(clerk, path, **{**SIGN, "naming": "addressee"}, do="prepare")
-    review = site.get(me, path)
+    review = site.get(signatory, path)
     assert "Clerk prepared this answer on" in review
     assert "Approve and sign" in review
     assert re.search(r'<input[^>]*checked[^>]*value="addressee"', review)
-    receipt = site.post(me, path, **{**SIGN, "naming": "addressee"}).location
-    assert "Clerk" in site.get(me, receipt)
+    receipt = site.post(signatory, path, **{**SIGN, "naming": "addressee"}).location
+    assert "Clerk" in site.get(signatory, receipt)
 
 
-def test_whoever_cannot_sign_is_told_whom_to_ask(site):
+def test_signing_page_shows_non_signers_whom_to_contact(site):
     path = f"/rounds/{open_vote(site)}/sign"
     assert "Send to" not in site.get(site.member(0), path)  # there is nobody else
-    viewer = site.get(colleague(site, Role.viewer), path)
+    viewer = site.get(add_colleague(site, Role.viewer), path)
     assert "Signatory 0" in viewer
     assert "To add a signer, contact the association" in viewer
-    manager = site.get(colleague(site, Role.manager), path)
+    manager = site.get(add_colleague(site, Role.manager), path)
     assert f"/members/{site.stage.member_ids[0]}/invite" in manager
 
 
 @pytest.mark.parametrize(
-    ("rule", "reading", "told"),
+    ("rule", "reading", "expected"),
     [
         (
             "gojuon",
@@ -125,12 +136,12 @@ def test_whoever_cannot_sign_is_told_whom_to_ask(site):
         ("associations_first", "ガクエン", "Listed under “カ” (phonetic name: ガクエン)."),
     ],
 )
-def test_where_a_company_is_listed(rule, reading, told):
-    member = naming_of(reading)
-    assert str(names.describe_list_position(member, rule).render("en")) == told
+def test_list_position_is_described_for_each_order_rule(rule, reading, expected):
+    member = make_member(reading)
+    assert str(names.describe_list_position(member, rule).render("en")) == expected
 
 
-def naming_of(reading):
+def make_member(reading):
     from types import SimpleNamespace
 
     return SimpleNamespace(
@@ -141,15 +152,15 @@ def naming_of(reading):
     )
 
 
-# --- what the others see ----------------------------------------------------------------------------------
+# --- Visibility ---
 
 
-def test_other_members_read_only_the_names_that_may_be_public(site):
+def test_ballot_shows_other_members_only_publicly_named_approvers(site):
     path = f"/rounds/{open_vote(site, visibility='names')}/sign"
     for n, naming_ in enumerate(("public", "unnamed", "addressee")):
         site.post(site.member(n), path, **{**SIGN, "naming": naming_})
     ballot = db.read(signoffs.get_ballot, site.member(1), round_id=path.split("/")[2])
-    assert [one["en"] for one in ballot.names] == ["Company 0, Inc."]
+    assert [entry["en"] for entry in ballot.names] == ["Company 0, Inc."]
     assert ballot.tally.approved == 3  # the others are counted
     for reader in (0, 1, 2):
         page = site.get(site.member(reader), path)
@@ -158,121 +169,122 @@ def test_other_members_read_only_the_names_that_may_be_public(site):
 
 
 @pytest.mark.parametrize(
-    ("visibility", "told"),
+    ("visibility", "expected"),
     [
         ("nothing", "Other members cannot see your answer or how many members have answered."),
         ("counts", "have yet to answer. No names are shown"),
         ("names", "name only if you approve and agree to be named publicly"),
     ],
 )
-def test_it_says_before_the_decision_what_others_see(site, visibility, told):
+def test_signing_page_explains_visibility_before_sign_button(site, visibility, expected):
     page = site.get(site.member(0), f"/rounds/{open_vote(site, visibility=visibility)}/sign")
     assert "What other members see before the letter is issued" in page
-    assert told in page
-    assert page.index(told) < page.index("Approve and sign")
+    assert expected in page
+    assert page.index(expected) < page.index("Approve and sign")
 
 
-# --- what can be changed, and until when -----------------------------------------------------------------------
+# --- Changing and withdrawing ---
 
 
-def test_it_promises_changes_until_the_vote_ends_and_withdrawing_until_the_number(site):
+def test_signing_page_explains_until_when_answer_can_be_changed_or_withdrawn(site):
     round_id = open_vote(site)
-    path, me, staff = f"/rounds/{round_id}/sign", site.member(0), site.stage.staff
-    page = site.get(me, path)
+    path, signatory, staff = f"/rounds/{round_id}/sign", site.member(0), site.stage.staff
+    page = site.get(signatory, path)
     assert "can change or withdraw" not in page
     assert "You can change your answer until the vote closes, and withdraw it until the letter" in page
-    site.post(me, path, **SIGN)
-    page = site.get(me, path)
+    site.post(signatory, path, **SIGN)
+    page = site.get(signatory, path)
     assert "You can change your answer below until the vote closes." in page
-    assert "Withdraw answer</a></p>" in page  # a link of its own, no piece of a sentence
+    assert "Withdraw answer</a></p>" in page  # A standalone link, not part of a sentence.
     site.post(site.member(1), path, **SIGN)
-    assert "you cannot sign again after withdrawing" not in site.get(me, f"/rounds/{round_id}/withdraw")
+    assert "you cannot sign again after withdrawing" not in site.get(
+        signatory, f"/rounds/{round_id}/withdraw"
+    )
     site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
-    page = site.get(me, path)
+    page = site.get(signatory, path)
     assert "You can change your answer below" not in page
     assert "You can change your answer" not in page
     assert "You can withdraw your answer until the letter is given a reference number." in page
-    assert "you cannot sign again after withdrawing" in site.get(me, f"/rounds/{round_id}/withdraw")
+    assert "you cannot sign again after withdrawing" in site.get(signatory, f"/rounds/{round_id}/withdraw")
 
 
-def test_a_refused_change_leaves_the_earlier_answer(site):
-    path, me = f"/rounds/{open_vote(site)}/sign", site.member(0)
-    page = site.post(me, path, 422, decision="decline").get_data(as_text=True)
+def test_rejected_answer_notes_that_earlier_answer_still_applies(site):
+    path, signatory = f"/rounds/{open_vote(site)}/sign", site.member(0)
+    page = site.post(signatory, path, 422, decision="decline").get_data(as_text=True)
     assert "Your answer was not sent." in page
     assert "Your earlier answer still applies." not in page
-    site.post(me, path, **SIGN)
-    page = site.post(me, path, 422, decision="decline").get_data(as_text=True)
+    site.post(signatory, path, **SIGN)
+    page = site.post(signatory, path, 422, decision="decline").get_data(as_text=True)
     assert "Your answer was not sent." in page
     assert "Your earlier answer still applies." in page
 
 
-def test_a_letter_that_went_back_is_not_called_carried(site):
-    round_id, me = open_vote(site), site.member(0)
+def test_returned_letter_is_shown_to_member_as_being_revised(site):
+    round_id, signatory = open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/sign"
     for n in range(2):
         site.post(site.member(n), path, **SIGN)
     site.post(site.stage.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     steps = f"/campaigns/{site.stage.campaign_id}/steps"
-    assert "An officer of the association will countersign" in site.get(me, path)
-    assert "Your company has answered." in site.get(me, steps)
+    assert "An officer of the association will countersign" in site.get(signatory, path)
+    assert "Your company has answered." in site.get(signatory, steps)
     db.run(
         signoffs.return_letter_to_drafting,
         site.stage.officers[0],
         round_id=round_id,
         reason="Not for members.",
     )
-    page = site.get(me, path)
+    page = site.get(signatory, path)
     assert "the officers did not countersign" in page
-    for untrue in (
+    for unexpected in (
         "Not for members.",
         "An officer of the association will countersign",
         "can withdraw",
     ):
-        assert untrue not in page
-    page = site.get(me, steps)
+        assert unexpected not in page
+    page = site.get(signatory, steps)
     assert "The letter is being revised." in page
     assert "Your company has answered." not in page
 
 
-@pytest.mark.parametrize("moves", ["closed", "numbered"])
-def test_nobody_withdraws_in_a_way_that_the_page_did_not_tell(site, moves):
-    stage, round_id, me = site.stage, open_vote(site), site.member(0)
+@pytest.mark.parametrize("event", ["closed", "numbered"])
+def test_withdrawal_is_rejected_if_consequences_changed_since_display(site, event):
+    stage, round_id, signatory = site.stage, open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/withdraw"
     for n in range(3):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
-    shown = site.get(me, path)
+    page = site.get(signatory, path)
     stage.round = db.run(signoffs.close_round, stage.staff, round_id=round_id)
-    if moves == "numbered":
-        shown = site.get(me, path)
+    if event == "numbered":
+        page = site.get(signatory, path)
         stage.countersign()
         stage.freeze()
-    fields = dict(re.findall(r'name="(csrf_token|key|shown)" type="hidden" value="([^"]*)"', shown))
+    fields = dict(re.findall(r'name="(csrf_token|key|shown)" type="hidden" value="([^"]*)"', page))
     assert set(fields) == {"csrf_token", "key", "shown"}
-    refused = site.client(me).post(path, data=fields)
-    assert refused.status_code == 422
-    assert "consequences of withdrawing have changed" in refused.text
-    assert len(db.read(signoffs.get_ballot, me, round_id=round_id).acts) == 1
-    site.post(me, path)  # read again, it is what the person wants
-    assert len(db.read(signoffs.get_ballot, me, round_id=round_id).acts) == 2
+    response = site.client(signatory).post(path, data=fields)
+    assert response.status_code == 422
+    assert "consequences of withdrawing have changed" in response.text
+    assert len(db.read(signoffs.get_ballot, signatory, round_id=round_id).acts) == 1
+    site.post(signatory, path)  # Accepted from the reloaded page.
+    assert len(db.read(signoffs.get_ballot, signatory, round_id=round_id).acts) == 2
 
 
-def test_an_answer_that_may_be_placed_is_not_said_not_to_be(site, monkeypatch):
-    """The database has committed, and was lost before it said so. The same form again gives the receipt."""
+def test_lost_commit_acknowledgement_reports_unknown_outcome_and_retry_gives_receipt(site, monkeypatch):
     member, path = site.client(site.member(0)), f"/rounds/{open_vote(site)}/sign"
     fields, commit = hidden_fields(member.get(path).text) | APPROVE, db.transactions._commit
 
-    def unheard(session):
+    def commit_then_disconnect(session):
         commit(session)
         raise DatabaseUnreachableError
 
     with monkeypatch.context() as patch:
-        patch.setattr(db.transactions, "_commit", unheard)
-        answer = member.post(path, data=fields)
-    assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
-    assert "check whether it was processed" in answer.text
-    assert not re.search("not placed|Not done", answer.text)
-    assert "<dt>Your company’s answer</dt><dd>Approve</dd>" in answer.text
-    assert "<dd>Name us publicly</dd>" in answer.text
+        patch.setattr(db.transactions, "_commit", commit_then_disconnect)
+        response = member.post(path, data=fields)
+    assert (response.status_code, response.headers["Retry-After"]) == (503, "10")
+    assert "check whether it was processed" in response.text
+    assert not re.search("not placed|Not done", response.text)
+    assert "<dt>Your company’s answer</dt><dd>Approve</dd>" in response.text
+    assert "<dd>Name us publicly</dd>" in response.text
     receipt = member.post(path, data=fields).location
     assert (
         db.read(signoffs.get_receipt, site.member(0), signoff_id=receipt.rpartition("/")[2]).signoff.sequence

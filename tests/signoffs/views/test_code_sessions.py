@@ -1,4 +1,4 @@
-"""Code sessions in one browser: side by side, after they have ended, and their CSRF protection."""
+"""Code sessions in one browser: parallel sessions, expiry and CSRF protection."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -26,11 +26,11 @@ def ask_other(site, round_id, member=1):
     db.run(requests.request_signature, site.stage.staff, **target, name="Oda Jun", email=OTHER, language="en")
 
 
-def enter(page, **address):
+def start_session(page, **address):
     return page.press("View your company’s answer").enter_code("Continue", **address)
 
 
-def time_out(site):
+def expire_sessions(site):
     update = sa.update(SignInSession).values(last_seen_at=datetime.now(UTC) - timedelta(hours=1))
     db.run(lambda session, _act: session.execute(update).close(), site.stage.staff)
 
@@ -41,7 +41,7 @@ def copy_cookie(site, page):
     return client
 
 
-def test_two_letters_are_signed_side_by_side_and_signing_out_ends_both(site, round_id):
+def test_one_browser_signs_two_letters_and_sign_out_ends_both_code_sessions(site, round_id):
     stage = site.stage
     ask(site, round_id)
     stage.campaign_id, stage.letter_id = db.run(
@@ -51,7 +51,7 @@ def test_two_letters_are_signed_side_by_side_and_signing_out_ends_both(site, rou
     ask_other(site, other_round_id := open_vote(site), 0)
     first = open_link(site)
     second = open_link(site, OTHER, beside=first).press("Approve and sign", title="Director")
-    first = enter(first)
+    first = start_session(first)
     assert first.open(f"/rounds/{other_round_id}/sign").path == "/sign-in"
     receipt = second.enter_code(email=OTHER)
     assert RECEIPT in receipt.text
@@ -60,15 +60,15 @@ def test_two_letters_are_signed_side_by_side_and_signing_out_ends_both(site, rou
 
     stolen = copy_cookie(site, first)
     first.press("Sign out")
-    for one in (round_id, other_round_id):
-        assert stolen.get(f"/rounds/{one}/sign").status_code == 303
+    for signed_round_id in (round_id, other_round_id):
+        assert stolen.get(f"/rounds/{signed_round_id}/sign").status_code == 303
 
 
-def test_each_form_and_receipt_stays_with_its_company(site, round_id):
+def test_parallel_code_sessions_keep_forms_and_receipts_per_company(site, round_id):
     ask(site, round_id)
     ask_other(site, round_id)
-    first = enter(open_link(site))
-    second = enter(open_link(site, OTHER, beside=first), email=OTHER)
+    first = start_session(open_link(site))
+    second = start_session(open_link(site, OTHER, beside=first), email=OTHER)
     receipt = first.press("Approve and sign", title="Counsel", naming="unnamed")
     assert get_answer(site, round_id, 1) is None
     second.press("Approve and sign", title="Director")
@@ -76,22 +76,22 @@ def test_each_form_and_receipt_stays_with_its_company(site, round_id):
     assert "Counsel" in second.open(receipt.path).text
 
 
-def test_oldest_session_ends_when_the_cookie_is_full(site, round_id, monkeypatch):
+def test_oldest_code_session_ends_when_cookie_limit_is_reached(site, round_id, monkeypatch):
     monkeypatch.setattr(code_sessions, "MAX_CODE_SESSIONS", 1)
     ask(site, round_id)
     ask_other(site, round_id)
-    first = enter(open_link(site))
+    first = start_session(open_link(site))
     stolen = copy_cookie(site, first)
-    enter(open_link(site, OTHER, beside=first), email=OTHER)
+    start_session(open_link(site, OTHER, beside=first), email=OTHER)
     assert stolen.get(first.path).status_code == 303
 
 
-def test_session_survives_a_step_up_and_a_visit_to_another(site, round_id):
+def test_code_session_survives_step_up_and_use_of_another_session(site, round_id):
     restore_step_up(site.app)
     ask(site, round_id)
     ask_other(site, round_id)
-    first = enter(open_link(site))
-    second = enter(open_link(site, OTHER, beside=first), email=OTHER)
+    first = start_session(open_link(site))
+    second = start_session(open_link(site, OTHER, beside=first), email=OTHER)
 
     def age_codes(session, _act):
         at = (datetime.now(UTC) - timedelta(minutes=20)).isoformat()
@@ -99,17 +99,17 @@ def test_session_survives_a_step_up_and_a_visit_to_another(site, round_id):
             row.factors = [factor | {"at": at} for factor in row.factors]
 
     db.run(age_codes, site.stage.staff)
-    asked = first.press("Approve and sign", title="Counsel")
-    receipt = asked.press("Approve and sign", code=read_secrets("signoffs/code")[-1]["code"])
+    step_up_page = first.press("Approve and sign", title="Counsel")
+    receipt = step_up_page.press("Approve and sign", code=read_secrets("signoffs/code")[-1]["code"])
     second.press("Decline")
     assert "Counsel" in receipt.open(receipt.path).text
 
 
-def test_token_from_before_the_code_carries_no_authority(site, round_id):
+def test_csrf_token_issued_before_code_is_not_valid_for_code_session(site, round_id):
     ask(site, round_id)
     link = open_link(site)
     planted = link.html.xpath("//input[@name='csrf_token']/@value")[0]
-    page = enter(link)
+    page = start_session(link)
     for stale in (
         link.press("Approve and sign", title="A"),
         page.press("Approve and sign", title="A", csrf_token=planted),
@@ -128,33 +128,33 @@ def test_token_from_before_the_code_carries_no_authority(site, round_id):
         {"headers": {"Referer": "http://elsewhere.example/"}},
     ],
 )
-def test_stale_token_is_accepted_only_from_the_portals_own_form(site, round_id, forged):
+def test_stale_csrf_token_is_rejected_from_other_origin_or_if_missing(site, round_id, forged):
     ask(site, round_id)
     link = open_link(site)
     assert link.press("Approve and sign", title="A", **{"csrf_token": "stale"} | forged).status == 400
     assert not read_secrets("signoffs/code")
 
 
-def test_stale_token_needs_a_named_source_over_https(site, round_id):
+def test_stale_csrf_token_over_https_needs_origin_header(site, round_id):
     signer, data = ask(site, round_id), {"csrf_token": "stale", "task": "view"}
     url, headers = f"https://localhost{signer.path}", {"Origin": "https://localhost"}
     assert signer.client.post(url, data=data).status_code == 400
     assert signer.client.post(url, data=data, headers=headers).status_code == 200
 
 
-def test_ended_session_signs_with_a_new_code_and_what_was_typed(site, round_id):
+def test_expired_code_session_signs_with_new_code_and_keeps_input(site, round_id):
     ask(site, round_id)
-    page = enter(link := open_link(site))
-    time_out(site)
+    page = start_session(link := open_link(site))
+    expire_sessions(site)
     assert page.open(page.path).path == link.path
     assert RECEIPT in sign(page, title="Director", naming="unnamed").text
     assert get_answer(site, round_id).consents.naming == "unnamed"
 
 
-def test_ended_session_returns_to_its_page_or_form(site, round_id):
+def test_expired_code_session_resumes_page_or_form_after_new_code(site, round_id):
     ask(site, round_id)
     receipt = sign(open_link(site))
-    time_out(site)
+    expire_sessions(site)
     ended = receipt.open(receipt.path)
     assert len(read_secrets("signoffs/code")) == 1
     ended = ended.press("Send a new code").press("Continue", email_code="wrong")
@@ -162,7 +162,7 @@ def test_ended_session_returns_to_its_page_or_form(site, round_id):
     assert ended.enter_code("Continue").path == receipt.path
 
     form = receipt.open(f"/rounds/{round_id}/withdraw")
-    time_out(site)
+    expire_sessions(site)
     ended = form.press("Withdraw", reason="The board objects.")
     assert "The board objects." in ended.text
     assert "The board objects." in ended.enter_code("Continue").press("Resubmit form").text

@@ -35,7 +35,7 @@ def revise(site, round_id):
     return open_vote(site)
 
 
-def test_submitted_list_is_confirmed_with_one_press_and_nothing_is_lost(site, round_id):
+def test_works_list_is_confirmed_after_code_and_answer_input_is_kept(site, round_id):
     ask(site, round_id)
     submit_list(site, round_id)
     page = open_link(site)
@@ -54,7 +54,7 @@ def test_submitted_list_is_confirmed_with_one_press_and_nothing_is_lost(site, ro
 
 
 @pytest.mark.parametrize("choice", [{"naming": "unnamed"}, {"listing": "withheld"}, {"corrections": None}])
-def test_defaults_keep_a_narrower_choice_even_after_a_decline(site, round_id, choice):
+def test_default_consents_do_not_widen_earlier_choice_even_after_decline(site, round_id, choice):
     ask(site, round_id)
     sign(open_link(site), **choice)
     chosen = get_answer(site, round_id).consents
@@ -66,15 +66,15 @@ def test_defaults_keep_a_narrower_choice_even_after_a_decline(site, round_id, ch
     assert get_answer(site, round_id).consents == chosen
 
 
-def test_revision_keeps_choices_and_job_title_and_widening_is_explicit(site, round_id):
+def test_new_revision_keeps_consents_and_job_title_unless_explicitly_changed(site, round_id):
     ask(site, round_id)
     sign(open_link(site), naming="unnamed")
     round_id = revise(site, round_id)
     page = open_link(site)
-    places = [
+    offsets = [
         page.text.index(text) for text in ("revised", "A new name.", "Newcomer", "works list", "Deadline")
     ]
-    assert places == sorted(places)
+    assert offsets == sorted(offsets)
     page = sign(page, title="")
     assert (page.value("naming"), page.value("title")) == ("unnamed", "General Counsel")
     page.press("Confirm and sign", naming="public")
@@ -83,7 +83,7 @@ def test_revision_keeps_choices_and_job_title_and_widening_is_explicit(site, rou
     assert "General Counsel" in sign(open_link(site), title="", listing="withheld").text
 
 
-def test_confirmation_asks_for_a_job_title_that_was_never_given(site, round_id):
+def test_confirmation_page_requires_job_title_if_none_was_given(site, round_id):
     ask(site, round_id)
     revise(site, round_id)
     page = sign(open_link(site), title="")
@@ -92,7 +92,7 @@ def test_confirmation_asks_for_a_job_title_that_was_never_given(site, round_id):
     assert RECEIPT in page.press("Confirm and sign", title="Director").text
 
 
-def test_open_form_does_not_undo_a_colleagues_narrower_choice(site, round_id):
+def test_stale_form_does_not_widen_colleagues_narrower_consent(site, round_id):
     client = site.client(site.member(0))
     page = Page(client, client.get(f"/rounds/{round_id}/sign"))
     site.post(site.member(0), page.path, **SIGN | {"naming": "unnamed"})
@@ -101,7 +101,7 @@ def test_open_form_does_not_undo_a_colleagues_narrower_choice(site, round_id):
     assert (answer.sequence, answer.consents.naming) == (2, "unnamed")
 
 
-def test_voided_approval_does_not_widen_the_choice_before_it(site, round_id):
+def test_voided_approval_does_not_widen_earlier_naming_choice(site, round_id):
     for naming in ("unnamed", "public"):
         site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN | {"naming": naming})
     target = {"round_id": round_id, "signoff_id": get_answer(site, round_id).id}
@@ -110,7 +110,7 @@ def test_voided_approval_does_not_widen_the_choice_before_it(site, round_id):
     assert sign(open_link(site)).value("naming") == "unnamed"
 
 
-def test_decline_leads_to_the_reason_and_needs_neither_job_title_nor_list(site, round_id):
+def test_declining_asks_for_reason_but_not_job_title_or_works_list(site, round_id):
     ask(site, round_id)
     submit_list(site, round_id)
     page = open_link(site).press("Decline")
@@ -123,7 +123,7 @@ def test_decline_leads_to_the_reason_and_needs_neither_job_title_nor_list(site, 
     assert (evidence["authority"], evidence["signature_request"]["declared_at"]) == ("", None)
 
 
-def test_lone_signer_is_told_that_a_colleague_must_prepare_the_answer(site, round_id):
+def test_two_person_rule_notice_is_shown_to_signer_without_colleague(site, round_id):
     ask(site, round_id)
     configure(two_people=True)
     explanation = "A colleague must prepare the answer before you can sign it."
@@ -139,7 +139,7 @@ def test_lone_signer_is_told_that_a_colleague_must_prepare_the_answer(site, roun
     assert f"{explanation} Invite a colleague" in page.open(page.path).text
 
 
-def test_link_looks_the_same_whatever_the_company_has_done(site, round_id):
+def test_link_page_does_not_reveal_company_answer_or_works_list(site, round_id):
     signer = ask(site, round_id)
 
     def read():
@@ -153,7 +153,7 @@ def test_link_looks_the_same_whatever_the_company_has_done(site, round_id):
     assert read() == before
 
 
-def test_stale_forms_show_the_current_stage_with_what_was_typed(site, round_id):
+def test_stale_signing_forms_show_current_round_and_keep_input(site, round_id):
     ask(site, round_id)
     in_session = open_link(site).press("View your company’s answer").enter_code("Continue")
     link = open_link(site)
@@ -179,7 +179,7 @@ def test_stale_forms_show_the_current_stage_with_what_was_typed(site, round_id):
     assert in_session.press("Comment on the letter").status == 200
 
 
-def test_withheld_list_does_not_follow_a_wider_name_on_the_confirmation_page(site, round_id):
+def test_withheld_list_stays_withheld_when_naming_is_widened_on_confirmation(site, round_id):
     ask(site, round_id)
     submit_list(site, round_id)
     sign(open_link(site), listing="withheld").press("Confirm and sign")

@@ -1,20 +1,20 @@
-"""A correction on the pages: nothing typed is lost, the second person ticks what may carry meaning, a member objects."""
+"""The correction pages: proposing, confirming the flagged changes and objecting."""
 
 import re
 from datetime import UTC, datetime, timedelta
 
-from tests.signoffs.corrections.test_service import second, texts
+from tests.signoffs.corrections.test_service import add_second_staff_user, texts
 from tests.signoffs.stage import CONSENTS
 from tests.signoffs.views.test_voting import site  # noqa: F401 - a fixture
 
 
-def test_from_the_slip_to_the_objection(site):  # noqa: F811
+def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  # noqa: F811
     stage, staff, now = site.stage, site.stage.staff, datetime.now(UTC)
     stage.open("1/3", deadline=now + timedelta(days=14))
     stage.sign(0)
     stage.sign(1, consents={**CONSENTS, "corrections": False})
-    vote, other = f"/rounds/{stage.round.id}", second(stage, now)
-    sent = {f"text_{code}": text for code, text in texts(stage, _noticed).items()}
+    vote, other = f"/rounds/{stage.round.id}", add_second_staff_user(stage, now)
+    sent = {f"text_{code}": text for code, text in texts(stage, _reword).items()}
 
     wrong = {name: text.replace("do not oppose", "oppose") for name, text in sent.items()}
     page = site.post(staff, f"{vote}/correct", 422, **wrong, reason="A <comma>.").get_data(as_text=True)
@@ -27,19 +27,19 @@ def test_from_the_slip_to_the_objection(site):  # noqa: F811
     page = site.get(other, f"{vote}/correction")
     keys = re.findall(r'name="accepted" value="(\w+)"', page)
     assert len(keys) == 1
-    here = {"page": f"{vote}/correction"}
-    site.post(other, f"{vote}/correction/confirm", 422, **here)
-    site.post(other, f"{vote}/correction/confirm", **here, accepted=keys)
+    options = {"page": f"{vote}/correction"}
+    site.post(other, f"{vote}/correction/confirm", 422, **options)
+    site.post(other, f"{vote}/correction/confirm", **options, accepted=keys)
 
-    allowed, careful = site.member(0), site.member(1)
+    allowed, disallowed = site.member(0), site.member(1)
     assert "unless you object by" in site.get(allowed, f"{vote}/sign")
-    assert "answer again below" in site.get(careful, f"{vote}/sign")
+    assert "answer again below" in site.get(disallowed, f"{vote}/sign")
     assert "was corrected after" not in site.get(site.member(2), f"{vote}/sign")
-    assert "There are no corrections you can object to." in site.get(careful, f"{vote}/object")
+    assert "There are no corrections you can object to." in site.get(disallowed, f"{vote}/object")
     site.post(allowed, f"{vote}/object", reason="Not ours.")
     assert "answer again below" in site.get(allowed, f"{vote}/sign")
     assert re.search("Outdated approvals</dt>\\s*<dd>2", site.get(staff, vote))
 
 
-def _noticed(_code, text):
+def _reword(_code, text):
     return text.replace("repeatedly generated", "repeatedly created")

@@ -61,9 +61,15 @@ class Signer:
 
 def ask(site, round_id):
     db.run(
-        requests.request_signature, site.stage.staff, round_id=round_id, member_id=site.stage.member_ids[0],
-        name="Aoki Ren", email=EMAIL, language="en", message="Thank you for your help.",
-    )  # fmt: skip
+        requests.request_signature,
+        site.stage.staff,
+        round_id=round_id,
+        member_id=site.stage.member_ids[0],
+        name="Aoki Ren",
+        email=EMAIL,
+        language="en",
+        message="Thank you for your help.",
+    )
     return Signer(site)
 
 
@@ -74,15 +80,20 @@ def round_id(site, monkeypatch):
     system = system_actor(site.stage.staff.at)
     old = db.read(lambda session, _act: members.get_association(session), system)
     db.run(
-        members.set_association, system, names=old.names, code=old.code, address=old.address,
-        contact=old.contact, choices={"assurance": "standard"},
-    )  # fmt: skip
+        members.set_association,
+        system,
+        names=old.names,
+        code=old.code,
+        address=old.address,
+        contact=old.contact,
+        choices={"assurance": "standard"},
+    )
     opened = open_vote(site, visibility="names")
     set_invited(site)
     return opened
 
 
-def test_link_then_code_then_receipt_and_a_wrong_code_keeps_the_answer(site, round_id):
+def test_signing_by_link_keeps_answer_after_wrong_code_and_ends_at_receipt(site, round_id):
     signer = ask(site, round_id)
     assert "Enter your job title." in signer.start(422, title=" ")
     assert not read_secrets("signoffs/code")
@@ -94,15 +105,19 @@ def test_link_then_code_then_receipt_and_a_wrong_code_keeps_the_answer(site, rou
     assert "This is your receipt." in receipt.text
     assert "General Counsel" in receipt.text
     assert get_answer(site, round_id).consents.as_json() == {
-        "text": True, "mandate": True, "naming": "unnamed", "listing": "withheld", "corrections": False,
-    }  # fmt: skip
+        "text": True,
+        "mandate": True,
+        "naming": "unnamed",
+        "listing": "withheld",
+        "corrections": False,
+    }
     page = signer.client.get(signer.path, follow_redirects=True).text
     for text in (receipt.text, page):
         for link in set(re.findall(r'href="(/[^"#]*)', text.partition("<main")[2].partition("</main")[0])):
             assert signer.client.get(link).status_code == 200, link
 
 
-def test_repeating_the_last_answer_after_a_lost_response_leads_to_its_receipt(site, round_id):
+def test_resubmitting_final_answer_after_lost_response_returns_receipt(site, round_id):
     for n in (1, 2):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
     signer = ask(site, round_id)
@@ -118,7 +133,7 @@ def test_repeating_the_last_answer_after_a_lost_response_leads_to_its_receipt(si
     assert signer.confirm(signer.confirm(again.text, do="resend").text).request.path == receipt.request.path
 
 
-def test_the_link_alone_shows_the_letter_and_no_answers(site, round_id):
+def test_link_without_code_shows_letter_but_no_answers(site, round_id):
     for n in range(2):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **{**SIGN, "naming": ("unnamed", "public")[n]})
     signer = ask(site, round_id)
@@ -133,7 +148,7 @@ def test_the_link_alone_shows_the_letter_and_no_answers(site, round_id):
     assert not read_secrets("signoffs/code")
 
 
-def test_the_code_does_not_sign_content_that_was_not_shown(site, round_id):
+def test_entering_code_does_not_sign_undisplayed_text_or_works_list(site, round_id):
     signer = ask(site, round_id)
     page = signer.start()
     assert "The text has changed. Read it again" in signer.confirm(page, revision="sha256:other").text
@@ -157,7 +172,7 @@ def test_a_signer_uploads_works_and_signs_with_one_code(site, round_id):
     assert len(read_secrets("signoffs/code")) == 1
 
 
-def test_a_signer_passes_the_list_and_the_signature_on(site, round_id):
+def test_signer_delegates_works_list_and_forwards_signature_request(site, round_id):
     signer, vote = ask(site, round_id), f"/rounds/{round_id}"
     page = signer.confirm(signer.start(task="delegate"))
     signer.send(page, f"{vote}/works/request", name="Mori Yui", email="rights@company.example")
@@ -176,10 +191,13 @@ def test_a_signer_passes_the_list_and_the_signature_on(site, round_id):
     assert "This is your receipt." in successor.confirm(successor.start()).text
 
 
-def test_a_returning_signer_sees_the_changes_first_and_can_comment(site, round_id):
+def test_returning_signer_sees_changes_first_and_can_comment(site, round_id):
     db.run(signoffs.cancel_round, site.stage.staff, round_id=round_id, reason="A clearer text.")
     site.stage.publish(change=lambda _code, text: text.replace("Service", "Newcomer"))
-    db.run(lambda s, act: campaigns.ensure_joined(s, act, site.stage.campaign_id, site.stage.member_ids[0]), site.stage.staff)  # fmt: skip
+    db.run(
+        lambda s, act: campaigns.ensure_joined(s, act, site.stage.campaign_id, site.stage.member_ids[0]),
+        site.stage.staff,
+    )
     signer = ask(site, open_vote(site))
     page = signer.client.get(signer.path).text
     assert page.index("<ins>Newcomer</ins>") < page.index("Full letter")
@@ -188,7 +206,7 @@ def test_a_returning_signer_sees_the_changes_first_and_can_comment(site, round_i
     assert comments.status_code == 200
 
 
-def test_at_strict_the_link_leads_to_signing_in(site):
+def test_link_at_strict_leads_to_account_setup_instead_of_code(site):
     signer = ask(site, open_vote(site))
     page = signer.client.get(signer.path).text
     assert "Set up your account" in page

@@ -66,21 +66,23 @@ def sign(site, round_id, n, **fields):
     site.post(me, path, **read_defaults(site.get(me, path)) | fields)
 
 
-def get_house(site):
+def get_installation(site):
     return site.app.extensions["rensho-house"]
 
 
 def project(site, round_id, edition):
     def build(session, act):
         frozen = closing.preview_issuance(session, act, round_id=round_id)
-        frozen = replace(frozen, signoffs=tuple(replace(one, submission_id=None) for one in frozen.signoffs))
-        return snapshot.build_round_record(session, act, frozen, None, get_house(site))[0]
+        frozen = replace(
+            frozen, signoffs=tuple(replace(signoff, submission_id=None) for signoff in frozen.signoffs)
+        )
+        return snapshot.build_round_record(session, act, frozen, None, get_installation(site))[0]
 
     return project_record(db.read(build, site.stage.staff), EditionKind(edition), [])
 
 
-def test_a_logo_is_bound_to_the_signoff_and_stays_out_of_editions_that_do_not_name_the_member(site):
-    round_id, files = open_with(site, "logos"), get_house(site).files
+def test_logo_is_bound_to_signoff_and_printed_only_where_member_is_named(site):
+    round_id, files = open_with(site, "logos"), get_installation(site).files
     logos = [upload(site, n, colour) for n, colour in enumerate(("red", "green", "blue"))]
     assert (logos[0]["width"], logos[0]["height"]) == (480, 160)
     for n, naming in enumerate(("public", "addressee", "unnamed")):
@@ -104,7 +106,7 @@ def test_a_logo_is_bound_to_the_signoff_and_stays_out_of_editions_that_do_not_na
         assert [image.lines in pdf for image in printed] == [n < count for n in range(3)]
 
 
-def test_a_logo_that_changed_after_the_page_was_opened_must_be_seen_first(site):
+def test_signoff_is_rejected_if_logo_changed_since_display(site):
     round_id, me = open_with(site, "logos"), site.member(0)
     path = f"/rounds/{round_id}/sign"
     old = upload(site, 0, "red")
@@ -119,7 +121,7 @@ def test_a_logo_that_changed_after_the_page_was_opened_must_be_seen_first(site):
     assert get_answer(site, round_id).printed == {}
 
 
-def test_only_the_member_and_staff_reach_a_logo_and_only_images_are_accepted(site):
+def test_logo_is_private_to_member_and_upload_must_be_valid_image(site):
     upload(site, 0, "red")
     path, me, other = f"/members/{site.stage.member_ids[0]}/logo", site.member(0), site.member(1)
     site.get(other, f"{path}.png", 404)
@@ -134,7 +136,7 @@ def test_only_the_member_and_staff_reach_a_logo_and_only_images_are_accepted(sit
     assert load_member(site).logo is None
 
 
-def test_a_requested_signer_uploads_a_logo_with_a_code(site):
+def test_requested_signer_uploads_logo_in_code_session(site):
     round_id = open_with(site, "logos")
     signer = ask(site, round_id)
     page = signer.confirm(signer.start(task="logo"))
@@ -185,6 +187,6 @@ def test_signers_and_legal_names_are_printed_only_where_the_member_is_named(site
     assert describe_signer(offline, {}, "UTC") is None
 
 
-def test_a_name_that_the_fonts_lack_is_left_out_rather_than_blocking_the_letter():
+def test_signer_name_with_unsupported_glyphs_is_omitted_from_entry():
     entry = build_entry(None, SIGNERS, "", "𠀀 Ren", {"en": "Counsel", "ja": "𠀀"})
     assert (entry.signer, entry.title) == ("", {"en": "Counsel"})

@@ -42,86 +42,97 @@ def has_joined(site, n=0):
 
 def upload(site, round_id, text="Title\nCloud Station\nPaper Moon"):
     """Upload a list and return the fields of its preview."""
-    me = site.member(0)
-    preview = site.post(me, f"/rounds/{round_id}/works", file=(io.BytesIO(text.encode()), "works.csv"))
-    return hidden_fields(site.get(me, preview.location))
+    signatory = site.member(0)
+    preview = site.post(signatory, f"/rounds/{round_id}/works", file=(io.BytesIO(text.encode()), "works.csv"))
+    return hidden_fields(site.get(signatory, preview.location))
 
 
-def test_one_press_records_each_consent_and_the_choice_is_remembered(site):
-    round_id, me = open_vote(site), site.member(0)
+def test_signing_with_defaults_records_all_consents_and_page_keeps_last_choice(site):
+    round_id, signatory = open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/sign"
-    site.post(me, path, **read_defaults(site.get(me, path)))
+    site.post(signatory, path, **read_defaults(site.get(signatory, path)))
     assert get_answer(site, round_id).consents.as_json() == {
-        "text": True, "mandate": True, "naming": "public", "listing": "public", "corrections": True,
-    }  # fmt: skip
-    site.post(me, path, **{**read_defaults(site.get(me, path)), "naming": "unnamed"})
+        "text": True,
+        "mandate": True,
+        "naming": "public",
+        "listing": "public",
+        "corrections": True,
+    }
+    site.post(signatory, path, **{**read_defaults(site.get(signatory, path)), "naming": "unnamed"})
     assert get_answer(site, round_id).consents.listing == "withheld"
-    assert read_defaults(site.get(me, path))["naming"] == "unnamed"
+    assert read_defaults(site.get(signatory, path))["naming"] == "unnamed"
 
 
-def test_the_letter_is_shown_in_one_language(site):
-    path, me = f"/rounds/{open_vote(site)}/sign", site.member(0)
+def test_signing_page_shows_letter_in_one_language(site):
+    path, signatory = f"/rounds/{open_vote(site)}/sign", site.member(0)
     for query, language in (("", "en"), ("?text=ja", "ja"), ("?text=xx", "en")):
-        assert re.findall(r'<article class="paper" lang="(\w+)"', site.get(me, path + query)) == [language]
+        assert re.findall(r'<article class="paper" lang="(\w+)"', site.get(signatory, path + query)) == [
+            language
+        ]
 
 
-def test_an_invited_member_reads_without_joining_and_joins_by_signing(site):
-    path, me = f"/rounds/{open_vote(site)}/sign", site.member(0)
+def test_invited_member_reads_without_joining_and_joins_by_signing(site):
+    path, signatory = f"/rounds/{open_vote(site)}/sign", site.member(0)
     set_invited(site)
     for link in set(
-        re.findall(r'href="(/[^"#]*)', site.get(me, path).partition("<main")[2].partition("</main")[0])
+        re.findall(r'href="(/[^"#]*)', site.get(signatory, path).partition("<main")[2].partition("</main")[0])
     ):
-        assert site.client(me).get(link).status_code == 200, link
+        assert site.client(signatory).get(link).status_code == 200, link
     assert not has_joined(site)
-    site.get(me, site.post(me, path, **SIGN).location)
+    site.get(signatory, site.post(signatory, path, **SIGN).location)
     assert has_joined(site)
 
 
-def test_an_invited_member_can_comment(site):
-    round_id, me = open_vote(site), site.member(0)
+def test_invited_member_can_open_comment_page_from_signing_page(site):
+    round_id, signatory = open_vote(site), site.member(0)
     set_invited(site)
-    site.get(me, site.post(me, f"/rounds/{round_id}/comment", page=f"/rounds/{round_id}/sign").location)
+    site.get(
+        signatory,
+        site.post(signatory, f"/rounds/{round_id}/comment", page=f"/rounds/{round_id}/sign").location,
+    )
 
 
-def test_replacing_the_list_after_signing_asks_for_a_new_signature(site, monkeypatch):
+def test_replacing_works_list_after_signing_asks_for_new_signature(site, monkeypatch):
     monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # The stage fakes it.
-    round_id, me = open_vote(site), site.member(0)
+    round_id, signatory = open_vote(site), site.member(0)
     path, warning = f"/rounds/{round_id}/sign", "Your works list has changed since your company signed."
-    site.client(me).post(f"/rounds/{round_id}/works/confirm", data=upload(site, round_id, "Title\nFirst"))
-    site.post(me, path, **SIGN)
+    site.client(signatory).post(
+        f"/rounds/{round_id}/works/confirm", data=upload(site, round_id, "Title\nFirst")
+    )
+    site.post(signatory, path, **SIGN)
     signed = get_answer(site, round_id).submission_id
     fields = upload(site, round_id)
-    assert warning not in site.get(me, path)  # A preview changes nothing.
-    assert site.client(me).post(f"/rounds/{round_id}/works/confirm", data=fields).location == path
-    assert warning in site.get(me, path)
+    assert warning not in site.get(signatory, path)  # A preview changes nothing.
+    assert site.client(signatory).post(f"/rounds/{round_id}/works/confirm", data=fields).location == path
+    assert warning in site.get(signatory, path)
     assert get_answer(site, round_id).submission_id == signed
     message = db.Base.metadata.tables["message"].c
     mails = sa.select(sa.func.count()).where(message.template == "signoffs/works_replaced")
-    assert db.read(lambda session, _act: session.scalar(mails), me) == 1
-    site.post(me, path, **SIGN)
+    assert db.read(lambda session, _act: session.scalar(mails), signatory) == 1
+    site.post(signatory, path, **SIGN)
     assert get_answer(site, round_id).works == 2
-    assert warning not in site.get(me, path)
+    assert warning not in site.get(signatory, path)
 
 
-def test_an_uploaded_list_shows_its_notices_before_it_can_be_used(site):
-    round_id, me = open_vote(site), site.member(0)
+def test_uploaded_works_list_shows_notices_before_submit_button(site):
+    round_id, signatory = open_vote(site), site.member(0)
     set_invited(site)
     upload_file = (io.BytesIO(b"Title,Year\nQuiet Pier,2019\nTotal,\n"), "works.csv")
-    page = site.get(me, site.post(me, f"/rounds/{round_id}/works", file=upload_file).location)
+    page = site.get(signatory, site.post(signatory, f"/rounds/{round_id}/works", file=upload_file).location)
     assert page.index("Check before you continue") < page.index("Submit this list")
 
 
-def test_the_list_cannot_be_replaced_after_the_vote(site):
-    round_id, me = open_vote(site), site.member(0)
+def test_works_list_cannot_be_replaced_after_vote_is_cancelled(site):
+    round_id, signatory = open_vote(site), site.member(0)
     set_invited(site)
     fields = upload(site, round_id)
     db.run(signoffs.cancel_round, site.stage.staff, round_id=round_id, reason="A clearer text.")
-    assert site.client(me).post(f"/rounds/{round_id}/works/confirm", data=fields).status_code == 409
-    site.get(me, f"/rounds/{round_id}/works", 409)
+    assert site.client(signatory).post(f"/rounds/{round_id}/works/confirm", data=fields).status_code == 409
+    site.get(signatory, f"/rounds/{round_id}/works", 409)
 
 
 @pytest.mark.integration
-def test_the_pdf_preview_holds_the_letter_and_no_member(site):
+def test_pdf_preview_is_marked_draft_and_names_no_other_member(site):
     round_id = open_vote(site, visibility="names")
     site.post(site.member(1), f"/rounds/{round_id}/sign", **SIGN)
     pdf = site.client(site.member(0)).get(f"/rounds/{round_id}/preview.pdf").data

@@ -8,7 +8,7 @@ from tests.signoffs.views.test_voting import site
 __all__ = ["site"]
 
 
-def test_staff_remind_resend_and_change_the_signer(site):
+def test_staff_resend_request_and_change_signer_on_status_page(site):
     stage, staff = site.stage, site.stage.staff
     send(stage, MAJORITY_OF_ANSWERS)
     stage.sign(0)
@@ -31,7 +31,7 @@ def test_staff_remind_resend_and_change_the_signer(site):
     site.get(site.member(2), signer, 403)
 
 
-def test_what_the_quorum_still_needs_is_translated(site):
+def test_missing_quorum_conditions_are_translated_on_status_page(site):
     stage = site.stage
     send(stage, MAJORITY_OF_ANSWERS)
     site.post(stage.staff, "/language", page="/account", language="ja")
@@ -40,7 +40,7 @@ def test_what_the_quorum_still_needs_is_translated(site):
     assert not re.search("[a-z]", needed)
 
 
-def test_an_officer_issues_from_the_status_page(site):
+def test_officer_countersigns_and_issues_from_status_page(site):
     stage, staff = site.stage, site.stage.staff
     send(stage)
     for member in range(3):

@@ -1,7 +1,6 @@
-"""The pages of drafting and of the vote, walked through as the people would."""
+"""End-to-end tests of the drafting and voting pages."""
 
 import re
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -18,13 +17,13 @@ from tests.support.sessions import client_for, ensure_authenticator, restore_ste
 
 
 class Site:
-    """The portal with a stage in it; a client per person."""
+    """The application and a scenario, with one test client per user."""
 
     def __init__(self, app, stage):
         self.app, self.stage, self.clients = app, stage, {}
 
     def client(self, act):
-        """Signed in as the act's person, freshly proven."""
+        """Return a client that is signed in as the actor's user, with a recent step-up."""
         if act.person_id not in self.clients:
             self.clients[act.person_id] = client_for(self.app, act.person_id)
         return self.clients[act.person_id]
@@ -60,8 +59,8 @@ def site(tmp_path, database, stage_of):
 SIGN = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}
 
 
-def seen(page):
-    """The digests that a page of opening showed."""
+def read_preview_digests(page):
+    """Return the digests that the "Open a vote" page displayed."""
     names = ("revision", "roll", "rule", "frame", "consents", "terms")
     return {name: re.search(rf'name="{name}" type="hidden" value="([^"]*)"', page).group(1) for name in names}
 
@@ -70,19 +69,25 @@ def open_vote(site, **data):
     deadline = (datetime.now(UTC) + timedelta(days=20)).strftime("%Y-%m-%dT%H:%M")
     path = f"/drafts/{site.stage.letter_id}/rounds/new"
     fields = {
-        "abstentions": "against", "reservations": "count", "deadline": deadline,
-        "visibility": "nothing", "officers_needed": "1", **data,
-    }  # fmt: skip
+        "abstentions": "against",
+        "reservations": "count",
+        "deadline": deadline,
+        "visibility": "nothing",
+        "officers_needed": "1",
+        **data,
+    }
     page = site.post(site.stage.staff, path, 200, **fields, check="1").get_data(as_text=True)
     assert "2/3" in page
-    response = site.post(site.stage.staff, path, **fields, **seen(page), open="1")
+    response = site.post(site.stage.staff, path, **fields, **read_preview_digests(page), open="1")
     return re.search(r"/rounds/(\w+)", response.location).group(1)
 
 
-def test_titles_that_nobody_has_settled_are_named_before_the_vote(site, monkeypatch):
-    asked = []
+def test_open_vote_page_warns_of_unresolved_ownership_claims(site, monkeypatch):
+    calls = []
     monkeypatch.setattr(
-        works, "list_unsettled_claims", lambda _s, _c, given: asked.append(given) or (None, None)
+        works,
+        "list_unsettled_claims",
+        lambda _s, _c, submission_ids: calls.append(submission_ids) or (None, None),
     )
     fields = {
         "abstentions": "against",
@@ -91,15 +96,15 @@ def test_titles_that_nobody_has_settled_are_named_before_the_vote(site, monkeypa
     }
     deadline = (datetime.now(UTC) + timedelta(days=20)).strftime("%Y-%m-%dT%H:%M")
     path = f"/drafts/{site.stage.letter_id}/rounds/new"
-    answer = site.post(
+    page = site.post(
         site.stage.staff, path, 200, **fields, deadline=deadline, officers_needed="1", check="1"
     ).get_data(as_text=True)
-    assert "2 works have unresolved ownership claims and will not be listed in the letter." in answer
-    assert re.search(r'href="/campaigns/\w+/works/claims"', answer)
-    assert asked[0] == {member_id: one.id for member_id, one in site.stage.submissions.items()}
+    assert "2 works have unresolved ownership claims and will not be listed in the letter." in page
+    assert re.search(r'href="/campaigns/\w+/works/claims"', page)
+    assert calls[0] == {member_id: submission.id for member_id, submission in site.stage.submissions.items()}
 
 
-def test_from_the_brief_to_the_carried_letter(site):
+def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     stage, staff = site.stage, site.stage.staff
     response = site.post(staff, f"/campaigns/{stage.campaign_id}/letters/new", text=EXAMPLE)
     draft = re.search(r"/drafts/(\w+)/edit", response.location).group(1)
@@ -124,7 +129,7 @@ def test_from_the_brief_to_the_carried_letter(site):
     site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     officer = stage.officers[0]
     page = site.get(officer, f"/rounds/{round_id}/countersign")
-    for said in (
+    for expected in (
         "Countersign",
         "Preview letter (PDF)",
         "2 (2 required)",
@@ -132,11 +137,11 @@ def test_from_the_brief_to_the_carried_letter(site):
         "株式会社第0社",
         'id="your-countersignature"',
     ):
-        assert said in page
+        assert expected in page
     for edition in ("addressee", "public"):
-        answer = site.client(officer).get(f"/rounds/{round_id}/draft/{edition}")
-        assert answer.data.startswith(b"%PDF-")
-        assert f"draft.revision-1.{edition}.pdf" in answer.headers["Content-Disposition"]
+        pdf = site.client(officer).get(f"/rounds/{round_id}/draft/{edition}")
+        assert pdf.data.startswith(b"%PDF-")
+        assert f"draft.revision-1.{edition}.pdf" in pdf.headers["Content-Disposition"]
     assert site.client(site.member(0)).get(f"/rounds/{round_id}/draft/public").status_code == 403
     site.post(officer, f"/rounds/{round_id}/countersign")
     page = site.get(officer, f"/rounds/{round_id}/countersign")
@@ -151,7 +156,7 @@ def test_from_the_brief_to_the_carried_letter(site):
     site.get(staff, f"/rounds/{round_id}")
 
 
-def test_reading_and_comparing(site):
+def test_member_can_read_and_compare_revisions_but_not_edit(site):
     stage = site.stage
     view = stage.publish(change=lambda code, text: text.replace(DUE, LATER))
     first = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).revisions[-1]
@@ -162,28 +167,27 @@ def test_reading_and_comparing(site):
     site.get(stage.staff, f"/drafts/{stage.letter_id}")
     site.post(site.member(0), f"{path}/read", page=path)
     assert "Marked as read" in site.get(site.member(0), path)
-    stranger = replace(stage.staff)
-    assert site.get(stranger, "/revisions/" + "0" * 32, 404)
+    assert site.get(stage.staff, "/revisions/" + "0" * 32, 404)
     site.get(site.member(0), f"/drafts/{stage.letter_id}/edit", 403)
 
 
-def test_two_editors_cannot_overwrite_each_other(site):
+def test_conflicting_draft_edit_is_rejected_and_both_versions_are_shown(site):
     stage, path = site.stage, f"/drafts/{site.stage.letter_id}/edit"
     copy = db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
-    texts = {f"text_{code}": one.text for code, one in copy.items()}
-    versions = {f"version_{code}": str(one.version) for code, one in copy.items()}
+    texts = {f"text_{code}": draft.text for code, draft in copy.items()}
+    versions = {f"version_{code}": str(draft.version) for code, draft in copy.items()}
     site.post(stage.staff, path, **{**texts, "text_en": texts["text_en"] + "\nMine.\n"}, **versions)
-    clash = site.post(
+    conflict_page = site.post(
         stage.staff, path, 409, **{**texts, "text_en": texts["text_en"] + "\nYours.\n"}, **versions
     ).get_data(as_text=True)
-    assert "Mine." in clash
-    assert "Yours." in clash
-    # The form still says what it began from; to replace what was saved since takes a button of its own.
-    assert re.search(r'name="version_en"[^>]*value="1"', clash)
-    assert 'name="replace" value="en:2"' in clash
+    assert "Mine." in conflict_page
+    assert "Yours." in conflict_page
+    # The form keeps its base version. Overwriting the newer text needs a separate button.
+    assert re.search(r'name="version_en"[^>]*value="1"', conflict_page)
+    assert 'name="replace" value="en:2"' in conflict_page
 
 
-def test_what_cannot_be_published_says_why(site):
+def test_invalid_draft_or_brief_shows_error_location(site):
     stage, path = site.stage, f"/drafts/{site.stage.letter_id}"
     copy = db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
     texts = {"text_en": "nonsense", "text_ja": copy["ja"].text}
@@ -199,7 +203,7 @@ def test_what_cannot_be_published_says_why(site):
     assert "languages" in page.get_data(as_text=True)
 
 
-def test_the_form_is_kept_and_says_what_is_missing(site):
+def test_incomplete_answer_is_redisplayed_with_error(site):
     round_id = open_vote(site)
     page = site.post(site.member(0), f"/rounds/{round_id}/sign", 422, decision="decline").get_data(
         as_text=True
@@ -208,20 +212,20 @@ def test_the_form_is_kept_and_says_what_is_missing(site):
     assert re.search(r'<input[^>]* checked[^>]*value="decline"', page)
 
 
-def test_a_moved_works_list_is_read_again(site):
+def test_signing_page_rejects_stale_works_list_and_clears_consent(site):
     from tests.signoffs.stage import make_submission
 
     round_id = open_vote(site)
     path, member = f"/rounds/{round_id}/sign", site.member(0)
-    shown = site.get(member, path)
-    old = re.search(r'name="submission"[^>]*value="([^"]*)"', shown).group(1)
+    old_page = site.get(member, path)
+    old = re.search(r'name="submission"[^>]*value="([^"]*)"', old_page).group(1)
     site.stage.submissions[member.member_id] = make_submission(9, 2)
     page = site.post(member, path, 422, **SIGN, submission=old).get_data(as_text=True)
     assert "Your works list has changed. Check it before answering." in page
     assert not re.search(r'<input checked[^>]*name="text"', page)
 
 
-def test_withdraw_reservation_cancel_refuse(site):
+def test_reservation_withdrawal_return_and_cancellation_work_through_pages(site):
     round_id, staff = open_vote(site), site.stage.staff
     path = f"/rounds/{round_id}"
     site.post(
@@ -231,13 +235,13 @@ def test_withdraw_reservation_cancel_refuse(site):
         section="law",
         reservation="Softer.",
     )
-    stand = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), staff)
-    (one,) = stand.values()
+    current = db.read(lambda session, act: signoffs.current_signoffs(session, round_id, act.at), staff)
+    (signoff,) = current.values()
     page = site.get(staff, path)
     assert "Softer." in page
-    site.post(staff, f"{path}/reservations/{one.reservation.id}/answer", page=path, answer="It is soft.")
+    site.post(staff, f"{path}/reservations/{signoff.reservation.id}/answer", page=path, answer="It is soft.")
     assert "It is soft." in site.get(site.member(0), f"{path}/sign")
-    site.post(site.member(0), f"{path}/reservations/{one.reservation.id}/lift")
+    site.post(site.member(0), f"{path}/reservations/{signoff.reservation.id}/lift")
     site.post(site.member(0), f"{path}/withdraw")
     for n in range(3):
         site.post(site.member(n), f"{path}/sign", **SIGN)
@@ -251,7 +255,7 @@ def test_withdraw_reservation_cancel_refuse(site):
     site.get(site.member(0), f"/rounds/{second}/sign")
 
 
-def test_a_stale_proof_is_asked_for_in_the_form(site):
+def test_signing_page_prompts_for_step_up_when_proof_is_stale(site):
     round_id, member = open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/sign"
     ensure_authenticator(member.person_id)
@@ -265,7 +269,7 @@ def test_a_stale_proof_is_asked_for_in_the_form(site):
     )
 
 
-def test_other_companies_see_nothing(site):
+def test_member_cannot_access_other_members_receipt_or_countersign_page(site):
     round_id = open_vote(site)
     receipt = site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN).location
     for path in (receipt, receipt + "/receipt.json", receipt + "/receipt.tlog-proof"):

@@ -1,4 +1,4 @@
-"""Doubtful approvals are pointed out, and can be voided from the status page."""
+"""Doubtful approvals are flagged, and can be voided from the status page."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -12,7 +12,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 from portal.signoffs.voiding.review import review_approvals
 from tests.members.invitations.test_handover import _newest_token, hand_over
-from tests.signoffs.offline.test_service import somebody
+from tests.signoffs.offline.test_service import add_user
 from tests.signoffs.requests.conftest import draft, vote
 from tests.signoffs.requests.helpers import (
     EMAIL,
@@ -25,7 +25,7 @@ from tests.signoffs.requests.helpers import (
     manage,
     visitor,
 )
-from tests.signoffs.requests.test_access import signer
+from tests.signoffs.requests.test_access import get_signer_actor
 from tests.signoffs.rounds.test_progress import list_mail
 from tests.signoffs.views.test_voting import site
 from tests.signoffs.voiding.test_service import REASON, void
@@ -42,7 +42,7 @@ def list_changes(stage):
     return [change.kind for change in review.signer_changes]
 
 
-def test_an_approval_without_authority_is_pointed_out_and_voided(site):
+def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
     stage, staff, officer = site.stage, site.stage.staff, site.stage.officers[0]
     stage.open(deadline=stage.staff.at + timedelta(days=14))
     stage.sign(0, "decline", reason="No.")
@@ -68,7 +68,7 @@ def test_an_approval_without_authority_is_pointed_out_and_voided(site):
         lambda s, _: signoffs.list_signoff_history(s, stage.round.id, approval.member_id), staff
     )[-1]
     reader = create_account()
-    colleague = somebody(reader.name, approval.member_id, roles=[Role.viewer], person_id=reader.id)
+    colleague = add_user(reader.name, approval.member_id, roles=[Role.viewer], person_id=reader.id)
     for page in (f"{status}/sign", f"/signoffs/{approval.id}", f"/signoffs/{voiding.id}"):
         text = site.get(colleague, page)
         assert REASON in text
@@ -77,7 +77,7 @@ def test_an_approval_without_authority_is_pointed_out_and_voided(site):
     assert "no longer" in site.get(staff, path)
 
 
-def test_an_ended_seat_is_doubtful_and_a_leaver_is_only_noted(site):
+def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
     stage = site.stage
     stage.open(deadline=stage.staff.at + timedelta(days=14))
     stage.carry()
@@ -93,12 +93,12 @@ def test_an_ended_seat_is_doubtful_and_a_leaver_is_only_noted(site):
 
 def sign_by_link(app, stage):
     token = ask(stage)
-    act = signer(app, stage, token)
+    act = get_signer_actor(app, stage, token)
     db.run(requests.declare_authority, act, round_id=stage.round.id, title="General Counsel")
     return token, act, db.run(signoffs.submit_signoff, act, **answer(stage)).signoff
 
 
-def test_a_replaced_signer_is_doubtful_but_a_resent_link_is_not(app, vote):
+def test_approval_is_flagged_if_signer_is_replaced_but_not_if_link_is_resent(app, vote):
     sign_by_link(app, vote)
     manage(vote, requests.resend_request)
     assert list_changes(vote) == []
@@ -106,7 +106,7 @@ def test_a_replaced_signer_is_doubtful_but_a_resent_link_is_not(app, vote):
     assert list_changes(vote) == ["removed"]
 
 
-def test_the_link_and_code_session_of_the_voided_signer_stop_working(app, vote):
+def test_voiding_approval_revokes_signers_link_and_code_session(app, vote):
     token, _act, approval = sign_by_link(app, vote)
     client, page = client_with(app, enter(token)), f"/rounds/{vote.round.id}/sign"
     assert client.get(page).status_code == 200
@@ -118,7 +118,7 @@ def test_the_link_and_code_session_of_the_voided_signer_stop_working(app, vote):
 
 
 @pytest.mark.parametrize("is_passed_on", [True, False])
-def test_a_successor_keeps_the_link_unless_the_voided_signer_chose_them(app, vote, is_passed_on):
+def test_voiding_revokes_successors_link_only_if_voided_signer_chose_them(app, vote, is_passed_on):
     _token, act, approval = sign_by_link(app, vote)
     ask(vote, "next@company.example", act=act if is_passed_on else None)
     void(vote, approval)

@@ -26,7 +26,7 @@ from portal.signoffs.receipts.verification import verify_logged, verify_proof_do
 from portal.signoffs.voiding.service import VOID_LOG_KIND, void_approval
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.signoffs.offline.test_service import LATER, confirm, enter, standing, voting
+from tests.signoffs.offline.test_service import LATER, confirm, get_current_signoffs, record_answer, voting
 from tests.signoffs.receipts.test_pdf import key
 from tests.signoffs.rounds.test_progress import MAJORITY_OF_ANSWERS, list_mail
 from tests.signoffs.test_emails import MAIL
@@ -44,13 +44,13 @@ def void(stage, signoff, *, act=None, reason=REASON):
 
 
 def get_answer(stage, member=0):
-    return standing(stage)[stage.member_ids[member]]
+    return get_current_signoffs(stage)[stage.member_ids[member]]
 
 
-def test_a_voided_approval_does_not_count_and_the_company_can_answer_again(voting):
+def test_voided_approval_does_not_count_and_company_can_answer_again(voting):
     approval = voting.sign(0).signoff
     voiding = void(voting, approval).signoff
-    assert standing(voting) == {}
+    assert get_current_signoffs(voting) == {}
     assert voiding.voided == {"id": approval.id, "digest": approval.digest}
     assert voiding.act["evidence"]["person"]["id"] == voting.staff.person_id
     assert db.read(lambda s, _: log.find_entry_position(s, VOID_LOG_KIND, approval.id), voting.staff)
@@ -65,19 +65,21 @@ def test_a_voided_approval_does_not_count_and_the_company_can_answer_again(votin
     assert get_answer(voting).id == again.id
 
 
-def test_an_answer_given_by_telephone_before_the_voiding_can_be_recorded(voting):
+def test_offline_answer_dated_before_voiding_can_be_recorded(voting):
     approval = voting.sign(0, at=LATER - timedelta(minutes=5)).signoff
     void(voting, approval, act=voting.second)
-    confirm(voting, enter(voting, decision="decline", reason="We never agreed."))
+    confirm(voting, record_answer(voting, decision="decline", reason="We never agreed."))
     assert get_answer(voting).decision == "decline"
 
 
-def test_the_emails_render_and_those_to_staff_name_no_company(voting):
+def test_voiding_and_withdrawal_emails_render_and_staff_copy_names_no_company(voting):
     void(voting, voting.sign(0).signoff)
     voting.sign(1)
-    confirm(voting, enter(voting, 1, "withdraw"))
+    confirm(voting, record_answer(voting, 1, "withdraw"))
     for name in ("voided", "withdrawal_recorded", "approval_removed"):
-        for _recipient, context in list_mail(f"signoffs/{name}"):
+        emails = list_mail(f"signoffs/{name}")
+        assert emails, name
+        for _recipient, context in emails:
             for language in ("ja", "en"):
                 _subject, text = render_email(f"signoffs/{name}", language, context, MAIL)
                 assert "\n\n\n" not in text
@@ -85,7 +87,7 @@ def test_the_emails_render_and_those_to_staff_name_no_company(voting):
             assert ("Company " in text) is (name != "approval_removed")
 
 
-def test_only_case_staff_void_with_a_step_up_and_a_reason(voting):
+def test_voiding_needs_case_staff_step_up_and_reason(voting):
     approval = voting.sign(0).signoff
     for act in (voting.officers[0], voting.signatories[voting.member_ids[1]]):
         with pytest.raises(Forbidden):
@@ -110,7 +112,7 @@ def test_only_the_current_approval_can_be_voided(voting):
         void(voting, approval)
 
 
-def test_voiding_cannot_raise_the_share_of_answers(lite):
+def test_voiding_that_would_raise_approval_rate_is_rejected(lite):
     condition = {"kind": "any", "of": [MAJORITY_OF_ANSWERS, {"kind": "count", "at_least": 3}]}
     lite.open(
         {
@@ -126,7 +128,7 @@ def test_voiding_cannot_raise_the_share_of_answers(lite):
         void(lite, held)  # 1 of 2 would become 1 of 1.
 
 
-def test_the_letter_goes_back_when_the_quorum_is_lost(voting):
+def test_voiding_that_breaks_quorum_returns_letter_to_drafting(voting):
     voting.carry()
     voting.countersign()
     void(voting, get_answer(voting, 0))
@@ -137,7 +139,7 @@ def test_the_letter_goes_back_when_the_quorum_is_lost(voting):
         void(voting, get_answer(voting, 2))
 
 
-def test_an_overdue_vote_is_closed_first(voting):
+def test_voiding_after_deadline_closes_overdue_vote_first(voting):
     approval = voting.sign(0).signoff
     voting.sign(1)
     void(voting, approval, act=voting.at(voting.staff, voting.round.deadline))
@@ -145,13 +147,13 @@ def test_an_overdue_vote_is_closed_first(voting):
 
 
 @pytest.mark.integration
-def test_the_letter_omits_the_company_and_the_certificate_says_why(lite, tmp_path):
+def test_letter_omits_voided_company_and_certificate_gives_reason(lite, tmp_path):
     lite.open()
     lite.carry()
     lite.countersign()
     void(lite, get_answer(lite, 0))
-    house = open_test_installation(tmp_path)
-    issue = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
+    installation = open_test_installation(tmp_path)
+    issue = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=installation)
     record = db.read(letters.get_full_record, lite.staff, issue.id)
     for edition in EditionKind:
         projected = json.dumps(project_record(record, edition, [])[0])
@@ -164,7 +166,7 @@ def test_the_letter_omits_the_company_and_the_certificate_says_why(lite, tmp_pat
 
 
 @pytest.mark.integration
-def test_the_receipts_say_that_it_was_voided_and_verify(lite, key):
+def test_receipts_of_voided_approval_are_marked_void_and_verify(lite, key):
     def get_proof(signoff):
         return db.read(signoffs.get_proof_document, lite.staff, signoff_id=signoff.id, vkey=key.vkey)
 
