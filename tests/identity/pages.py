@@ -92,18 +92,18 @@ class Browser:
         self.client: FlaskClient = app.test_client()
 
     def get(self, path: str, status: int = 200) -> str:
-        answer = self.client.get(path)
-        text = answer.get_data(as_text=True)
-        assert answer.status_code == status, (answer.status_code, text[-2_000:])
-        if status != 303 and answer.mimetype == "text/html":
+        response = self.client.get(path)
+        text = response.get_data(as_text=True)
+        assert response.status_code == status, (response.status_code, text[-2_000:])
+        if status != 303 and response.mimetype == "text/html":
             PageValidator(text)
         return text
 
     def where(self, path: str) -> str:
         """Return the redirect target of a GET request."""
-        answer = self.client.get(path)
-        assert answer.status_code == 303, answer.status_code
-        return answer.headers["Location"]
+        response = self.client.get(path)
+        assert response.status_code == 303, response.status_code
+        return response.headers["Location"]
 
     def token(self, path: str) -> str:
         match = re.search(
@@ -115,11 +115,11 @@ class Browser:
     def post(self, path: str, status: int = 303, *, page: str | None = None, **fields) -> str:
         """POST to *path* with the CSRF token from *page* (default *path*). Return the location or body."""
         token = self.token(page or path)
-        answer = self.client.post(path, data={"csrf_token": token, **fields})
-        text = answer.get_data(as_text=True)
-        assert answer.status_code == status, (answer.status_code, text[-2_000:])
+        response = self.client.post(path, data={"csrf_token": token, **fields})
+        text = response.get_data(as_text=True)
+        assert response.status_code == status, (response.status_code, text[-2_000:])
         if status == 303:
-            return answer.headers["Location"]
+            return response.headers["Location"]
         PageValidator(text)
         return text
 
@@ -138,7 +138,7 @@ class Browser:
         fields = dict(re.findall(r'name="(csrf_token|step|next|kept)"[^>]*value="([^"]*)"', page))
         return self.sent("/sign-in/second", status, **fields, **given)
 
-    def sets_up_a_second_factor(self, path: str = "/account/second-factor") -> str:
+    def set_up_second_factor(self, path: str = "/account/second-factor") -> str:
         """Enrol an authenticator app through the setup page."""
         page = self.get(path)
         fields = dict(re.findall(r'name="(csrf_token|next|kept|sealed)"[^>]*value="([^"]*)"', page))
@@ -150,7 +150,7 @@ class Browser:
 
     def sent(self, path: str, status: int = 303, **fields: str) -> str:
         """POST exactly these fields and return the redirect location or the body."""
-        answer = self.client.post(path, data=fields)
-        text = answer.get_data(as_text=True)
-        assert answer.status_code == status, (answer.status_code, text[-2_000:])
-        return answer.headers["Location"] if status == 303 else text
+        response = self.client.post(path, data=fields)
+        text = response.get_data(as_text=True)
+        assert response.status_code == status, (response.status_code, text[-2_000:])
+        return response.headers["Location"] if status == 303 else text

@@ -1,4 +1,4 @@
-"""Another address, mail about one's account, and that nobody learns whether an address has one."""
+"""Email address changes, account notifications, and protection against account enumeration."""
 
 import re
 from datetime import UTC, datetime, timedelta
@@ -36,72 +36,74 @@ OTHER = "aya@yamazaki.example"
 
 
 @pytest.fixture
-def who(database):
-    """Somebody of a member: what needs a proof needs a seat too."""
-    one, member = make_account(), make_member()
-    db.run(members.add_seat, make_system_actor(), person_id=one.id, member_id=member.id, roles=[Role.viewer])
-    return one
+def user(database):
+    """A user with a seat at a member, because actions that need a step-up also need a seat."""
+    account, member = make_account(), make_member()
+    db.run(
+        members.add_seat, make_system_actor(), person_id=account.id, member_id=member.id, roles=[Role.viewer]
+    )
+    return account
 
 
 @pytest.fixture
-def app(who, tmp_path):
-    made = small_app(tmp_path)
-    restore_step_up(made)
-    return made
+def app(user, tmp_path):
+    application = small_app(tmp_path)
+    restore_step_up(application)
+    return application
 
 
 @pytest.fixture
 def browser(app):
-    one = Browser(app)
-    one.sign_in(EMAIL, PASSWORD)
-    return one
+    signed_in = Browser(app)
+    signed_in.sign_in(EMAIL, PASSWORD)
+    return signed_in
 
 
-def asked(browser, email=OTHER) -> str:
-    """Ask for another address; the path in the mail to it."""
+def request_email_change(browser, email=OTHER) -> str:
+    """Request an email address change and return the path in the email to the new address."""
     browser.post("/account/email", email=email, password=PASSWORD)
     return next((mail.link for mail in reversed(list_identity_mails()) if mail.to == email), "")
 
 
-# --- another address ------------------------------------------------------------------------------
+# --- email address change -------------------------------------------------------------------------
 
 
 @pytest.mark.asvs("7.5.1")
-def test_an_address_is_changed_by_a_link_to_it_and_the_old_one_is_told(app, browser):
-    elsewhere = Browser(app)
-    elsewhere.sign_in(EMAIL, PASSWORD)
+def test_email_change_is_confirmed_by_link_and_notifies_old_address(app, browser):
+    other_browser = Browser(app)
+    other_browser.sign_in(EMAIL, PASSWORD)
     browser.get("/account/email")
     browser.post("/account/email", 422, email=OTHER)  # without a proof
     assert list_identity_mails() == []
-    link = asked(browser)
+    link = request_email_change(browser)
     assert {(mail.to, mail.template) for mail in list_identity_mails()} == {
         (OTHER, "email_confirm"),
         (EMAIL, "email_asked"),
     }
     assert OTHER in browser.get(link)
-    elsewhere.get("/account")
+    other_browser.get("/account")
     assert browser.post(link) == "/account"
     assert OTHER in browser.get("/account")
     assert (list_identity_mails()[-1].to, list_identity_mails()[-1].template) == (EMAIL, "email_changed")
-    assert "/sign-in" in elsewhere.where("/account")
+    assert "/sign-in" in other_browser.where("/account")
     Browser(app).post("/sign-in", 422, email=EMAIL, password=PASSWORD)
     Browser(app).sign_in(OTHER, PASSWORD)
-    found = db.read(lambda s, _a: identity.find_person(s, OTHER), make_system_actor())
-    assert found.email == OTHER
+    person = db.read(lambda s, _a: identity.find_person(s, OTHER), make_system_actor())
+    assert person.email == OTHER
 
 
 @pytest.mark.hostile("reset")
-def test_the_link_works_once_and_only_the_newest(app, browser):
-    older = asked(browser)
-    newer = asked(browser)
+def test_only_newest_email_change_link_works_and_only_once(app, browser):
+    older = request_email_change(browser)
+    newer = request_email_change(browser)
     browser.get(older, 404)
     browser.post(newer)
     browser.get(newer, 404)
 
 
 @pytest.mark.hostile("reset")
-def test_the_link_is_for_who_asked_and_signed_in(app, browser):
-    link = asked(browser)
+def test_email_change_link_works_only_for_signed_in_requester(app, browser):
+    link = request_email_change(browser)
     assert "/sign-in" in Browser(app).where(link)
     make_account("eve@yamazaki.example", "Eve")
     eve = Browser(app)
@@ -113,22 +115,22 @@ def test_the_link_is_for_who_asked_and_signed_in(app, browser):
 
 @pytest.mark.hostile("reset")
 @pytest.mark.parametrize("method", ["get", "head"])
-def test_a_scanner_changes_no_address(browser, method):
-    link = asked(browser)
+def test_mail_scanner_request_does_not_consume_email_change_link(browser, method):
+    link = request_email_change(browser)
     getattr(browser.client, method)(link)
     browser.post(link)
 
 
 @pytest.mark.hostile("reset")
-def test_the_link_expires(browser, who):
-    token = asked(browser).rpartition("/")[2]
-    begun = db.read(
+def test_email_change_link_expires(browser, user):
+    token = request_email_change(browser).rpartition("/")[2]
+    created_at = db.read(
         lambda s, _a: s.scalar(sa.select(Challenge.created_at).where(Challenge.kind == "email")),
         make_system_actor(),
     )
-    for late, fine in ((timedelta(minutes=59), True), (accounts.EMAIL_LINK_LIFETIME, False)):
-        act = make_act(person_id=who.id, at=begun + late)
-        if fine:
+    for age, is_valid in ((timedelta(minutes=59), True), (accounts.EMAIL_LINK_LIFETIME, False)):
+        act = make_act(person_id=user.id, at=created_at + age)
+        if is_valid:
             assert db.read(identity.read_pending_email, act, token=token) == OTHER
         else:
             with pytest.raises(NotFound):
@@ -136,32 +138,35 @@ def test_the_link_expires(browser, who):
 
 
 @pytest.mark.hostile("reset")
-def test_nobody_learns_that_another_address_has_an_account(app, browser):
-    """The page is the same; the mailbox is told, which is its owner's."""
+def test_email_change_does_not_reveal_that_address_has_account(app, browser):
+    """The page is identical. Only the owner of the mailbox is notified."""
     make_account("ken@yamazaki.example", "Ken")
-    told = []
+    pages = []
     for email in ("ken@yamazaki.example", "bob@yamazaki.example"):
         assert browser.post("/account/email", email=email, password=PASSWORD) == "/account"
         page = browser.get("/account").partition("<table")[0]
-        told.append(re.sub(r'(name="(?:csrf_token|form_id)"[^>]*value=")[^"]+|<time.*?</time>', r"\1", page))
-    assert told[0] == told[1]
-    assert [(mail.to, mail.template, bool(mail.link)) for mail in list_identity_mails() if mail.to != EMAIL] == [
-        ("ken@yamazaki.example", "email_taken", False), ("bob@yamazaki.example", "email_confirm", True),
-    ]  # fmt: skip
+        pages.append(re.sub(r'(name="(?:csrf_token|form_id)"[^>]*value=")[^"]+|<time.*?</time>', r"\1", page))
+    assert pages[0] == pages[1]
+    assert [
+        (mail.to, mail.template, bool(mail.link)) for mail in list_identity_mails() if mail.to != EMAIL
+    ] == [
+        ("ken@yamazaki.example", "email_taken", False),
+        ("bob@yamazaki.example", "email_confirm", True),
+    ]
 
 
 @pytest.mark.hostile("reset")
-def test_an_address_taken_meanwhile_is_refused(app, browser):
-    link = asked(browser)
+def test_email_change_is_rejected_if_address_was_taken_meanwhile(app, browser):
+    link = request_email_change(browser)
     make_account(OTHER, "Somebody")
     assert "Another account" in browser.post(link, 422)
     assert db.read(lambda s, _a: identity.find_person(s, EMAIL), make_system_actor()) is not None
 
 
 @pytest.mark.hostile("reset")
-def test_a_reset_link_to_the_old_address_is_worth_nothing_after_the_change(app, browser):
+def test_email_change_invalidates_reset_link_sent_to_old_address(app, browser):
     old = request_reset_link(Browser(app), EMAIL)
-    browser.post(asked(browser))
+    browser.post(request_email_change(browser))
     Browser(app).get(old, 404)
     Browser(app).post("/reset", email=EMAIL)
     run_reset_jobs()
@@ -171,85 +176,84 @@ def test_a_reset_link_to_the_old_address_is_worth_nothing_after_the_change(app, 
 @pytest.mark.parametrize(
     "bad", ["no address", EMAIL, "AYA@mizuki.example", "a@b.example\r\nBcc: eve@evil.example"]
 )
-def test_bad_addresses_are_refused_and_nothing_is_mailed(browser, bad):
+def test_change_to_invalid_or_current_email_address_sends_no_email(browser, bad):
     browser.client.post(
         "/account/email",
         data={"csrf_token": browser.token("/account/email"), "email": bad, "password": PASSWORD},
     )
-    assert not [
-        mail for mail in list_identity_mails() if mail.to not in {EMAIL, "a@b.exampleBcc: eve@evil.example"}
-    ]
-    assert [mail for mail in list_identity_mails() if "evil" in mail.to] == []
+    assert list_identity_mails() == []
 
 
-def test_many_addresses_are_too_many(who):
+def test_email_change_is_rate_limited_and_requires_step_up(user):
     for number in range(5):
         db.run(
             identity.request_email_change,
-            make_stepped_up_actor(who, Role.viewer),
+            make_stepped_up_actor(user, Role.viewer),
             email=f"a{number}@yamazaki.example",
         )
     with pytest.raises(RateLimitExceeded):
         db.run(
-            identity.request_email_change, make_stepped_up_actor(who, Role.viewer), email="b@yamazaki.example"
+            identity.request_email_change,
+            make_stepped_up_actor(user, Role.viewer),
+            email="b@yamazaki.example",
         )
     with pytest.raises(StepUpRequiredError):
         db.run(
-            identity.request_email_change, make_act(Role.viewer, person_id=who.id, proof=None), email=OTHER
+            identity.request_email_change, make_act(Role.viewer, person_id=user.id, proof=None), email=OTHER
         )
 
 
-# --- mail about one's account ---------------------------------------------------------------------
+# --- account notifications ---------------------------------------------------------------------
 
 
-def test_a_sign_in_from_a_new_place_is_told(app, who):
-    def signs_in(address, agent):
-        one = Browser(app)
-        one.client.environ_base.update(REMOTE_ADDR=address, HTTP_USER_AGENT=agent)
-        one.sign_in(EMAIL, PASSWORD)
+def test_sign_in_from_new_ip_or_browser_sends_notification(app, user):
+    def sign_in_from(address, agent):
+        browser = Browser(app)
+        browser.client.environ_base.update(REMOTE_ADDR=address, HTTP_USER_AGENT=agent)
+        browser.sign_in(EMAIL, PASSWORD)
         return [mail.text for mail in list_identity_mails("signed_in")]
 
     firefox = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"
     newer = firefox.replace("140.0", "141.0")
     iphone = "Mozilla/5.0 (iPhone; CPU iPhone OS 19_0 like Mac OS X) AppleWebKit/605.1.15 Version/19.0 Mobile/15E148 Safari/604.1"
-    assert signs_in("192.0.2.7", firefox) == []  # the very first
-    assert signs_in("192.0.2.7", newer) == []  # the same browser, a version later
-    assert len(signs_in("203.0.113.9", firefox)) == 1
-    assert len(signs_in("203.0.113.9", firefox)) == 1
-    texts = signs_in("192.0.2.7", iphone)
+    assert sign_in_from("192.0.2.7", firefox) == []  # the very first
+    assert sign_in_from("192.0.2.7", newer) == []  # the same browser, a version later
+    assert len(sign_in_from("203.0.113.9", firefox)) == 1
+    assert len(sign_in_from("203.0.113.9", firefox)) == 1
+    texts = sign_in_from("192.0.2.7", iphone)
     assert len(texts) == 2
     assert "Safari, iPhone" in texts[1]
     assert "203.0.113.9" in texts[0]
 
 
-def test_a_changed_password_is_told(browser):
+def test_password_change_sends_notification(browser):
     browser.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
     (mail,) = list_identity_mails("password_changed")
     assert mail.to == EMAIL
     assert "using an emailed link" not in mail.text
 
 
-def test_seats_that_others_give_change_and_end_are_told(who):
+def test_user_is_notified_when_seat_is_added_changed_or_ended(user):
     member = make_member("b", "Kaze Ltd.", "", "")
     boss = make_account("boss@alliance.example", "Boss")
     act = make_stepped_up_actor(boss, Role.administrator, Role.case_manager)
-    seat = db.run(members.add_seat, act, person_id=who.id, member_id=member.id, roles=[Role.viewer])
+    seat = db.run(members.add_seat, act, person_id=user.id, member_id=member.id, roles=[Role.viewer])
     db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.viewer], title={"en": "Clerk"})
     db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.contributor])
     db.run(members.end_seat, act, seat_id=seat.id)
-    told = list_identity_mails("seat")
-    assert [mail.subject for mail in told] == [
+    mails = list_identity_mails("seat")
+    assert [mail.subject for mail in mails] == [
         "You have been added as a user",
         "Your roles have changed",
         "Your access has been removed",
     ]
-    assert all("Kaze Ltd." in mail.text for mail in told)
-    kinds = [one.kind.value for one in db.read(identity.account_events, make_act(person_id=who.id))]
+    assert all("Kaze Ltd." in mail.text for mail in mails)
+    kinds = [event.kind.value for event in db.read(identity.account_events, make_act(person_id=user.id))]
     assert kinds[:3] == ["seat_ended", "seat_changed", "seat_given"]
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_every_mail_reads_well_in_both_languages(app, browser, who, language):
+def test_account_emails_render_in_recipients_language(app, browser, user, language):
     db.run(lambda s, _a: s.execute(sa.update(Person).values(language=language)), make_system_actor())
     browser.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
     make_account("ken@yamazaki.example", "Ken")
@@ -270,48 +274,50 @@ def _newest_link(browser) -> str:
     return next(mail.link for mail in reversed(list_identity_mails()) if mail.link)
 
 
-# --- nobody learns whether an address has an account ----------------------------------------------
+# --- account enumeration --------------------------- ----------------------------------------------
 
 
 @pytest.mark.hostile("invitation")
-def test_a_manager_does_not_learn_whom_the_portal_knows(who, tmp_path):
+def test_invitation_does_not_reveal_existing_account_to_manager(user, tmp_path):
     """Inviting an address that has an account at another company looks like inviting any other."""
     small_app(tmp_path)  # the mailer
     member = make_member("b", "Kaze Ltd.", "", "")
     boss = make_account("boss@kaze.example", "Boss")
     act = make_act(Role.manager, person_id=boss.id, member_id=member.id)
-    seen = []
+    views = []
     for email in (EMAIL, "bob@mizuki.example"):
         sent = db.run(
             members.invite_person, act, email=email, name="X", roles=[Role.viewer], member_id=member.id
         )
         (listed,) = [
-            one for one in db.read(members.list_invitations, act, member_id=member.id) if one.email == email
+            invitation
+            for invitation in db.read(members.list_invitations, act, member_id=member.id)
+            if invitation.email == email
         ]
-        for one in (sent, listed):
-            seen.append({**one.__dict__, "id": "", "email": "", "sent_at": "", "expires_at": ""})
-    assert seen[0] == seen[2]
-    assert seen[1] == seen[3]
-    assert not any(one["has_account"] for one in seen)
+        for invitation in (sent, listed):
+            views.append({**invitation.__dict__, "id": "", "email": "", "sent_at": "", "expires_at": ""})
+    assert views[0] == views[2]
+    assert views[1] == views[3]
+    assert not any(invitation["has_account"] for invitation in views)
 
 
-def test_the_holder_of_the_link_is_told_to_sign_in(who, tmp_path):
+def test_invitation_page_asks_existing_user_to_sign_in(user, tmp_path):
     app = small_app(tmp_path)
     token = db.run(members.create_first_administrator, make_system_actor(), email=EMAIL, name="Aya")
     assert db.read(members.read_invitation, make_system_actor(), token=token).has_account
     assert "Sign in to accept" in Browser(app).get(f"/invitation/{token}")
 
 
-def test_links_of_a_disabled_person_are_worth_nothing(app, browser, who):
-    link = asked(browser)
-    db.run(identity.disable_account, make_system_actor(), person_id=who.id)
-    db.run(identity.enable_account, make_system_actor(), person_id=who.id)
-    again = Browser(app)
-    again.sign_in(EMAIL, PASSWORD)
-    again.get(link, 404)
+def test_disabling_account_invalidates_email_change_link(app, browser, user):
+    link = request_email_change(browser)
+    db.run(identity.disable_account, make_system_actor(), person_id=user.id)
+    db.run(identity.enable_account, make_system_actor(), person_id=user.id)
+    new_browser = Browser(app)
+    new_browser.sign_in(EMAIL, PASSWORD)
+    new_browser.get(link, 404)
 
 
-def test_a_job_done_twice_mails_once(app, who):
+def test_repeated_reset_job_sends_one_email(app, user):
     identity.request_password_reset(make_act(person_id=None), email=EMAIL)
     payload = db.read(
         lambda s, _a: s.execute(sa.text("SELECT payload FROM job WHERE kind = 'identity.reset'")).scalar(),

@@ -1,4 +1,4 @@
-"""Accounts, sign-in, sessions, proofs: what works, and what must not."""
+"""The identity service: accounts, sign-in, sessions and step-up proofs."""
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -20,11 +20,11 @@ AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 PASSWORD = "four ginkgo leaves on my desk"
 
 
-def stranger(at=AT, address="192.0.2.7"):
+def anonymous(at=AT, address="192.0.2.7"):
     return make_act(at=at, address=address, person_id=None)
 
 
-def person(email="aya@mizuki.example", password=PASSWORD):
+def make_person(email="aya@mizuki.example", password=PASSWORD):
     return db.run(
         identity.create_person,
         system_actor(AT),
@@ -35,28 +35,28 @@ def person(email="aya@mizuki.example", password=PASSWORD):
     )
 
 
-def load(token, at=AT):
+def load_session(token, at=AT):
     return db.read(lambda session, act: identity.load_session(session, token, at), system_actor(at))
 
 
-def act_of(view, at=AT):
+def actor_for(view, at=AT):
     return make_act(Role.viewer, member_id="m", person_id=view.id, at=at)
 
 
 def sign_in(at=AT, email="aya@mizuki.example", password=PASSWORD, address="192.0.2.7"):
-    return identity.sign_in(replace(stranger(at, address), person_id=None), email=email, password=password)
+    return identity.sign_in(replace(anonymous(at, address), person_id=None), email=email, password=password)
 
 
-def test_an_account_is_made_once(database):
-    person()
+def test_account_email_address_is_unique_ignoring_case(database):
+    make_person()
     with pytest.raises(Conflict):
-        person("AYA@mizuki.example")
-    found = db.read(lambda session, act: identity.find_person(session, " Aya@Mizuki.Example"), stranger())
-    assert (found.name, found.has_password) == ("水城 彩", True)
+        make_person("AYA@mizuki.example")
+    stored = db.read(lambda session, act: identity.find_person(session, " Aya@Mizuki.Example"), anonymous())
+    assert (stored.name, stored.has_password) == ("水城 彩", True)
 
 
 @pytest.mark.parametrize(
-    ("values", "where"),
+    ("values", "field"),
     [
         ({"email": "no"}, "email"),
         ({"name": " "}, "name"),
@@ -64,32 +64,32 @@ def test_an_account_is_made_once(database):
         ({"name": "x" * 201}, "name"),
     ],
 )
-def test_bad_accounts_are_refused_with_the_field(database, values, where):
+def test_invalid_account_is_rejected_with_field_error(database, values, field):
     good = {"email": "a@b.example", "name": "A", "language": "en", "password": PASSWORD}
-    with pytest.raises(ValidationError) as refusal:
+    with pytest.raises(ValidationError) as caught:
         db.run(identity.create_person, system_actor(AT), **{**good, **values})
-    assert [problem.where for problem in refusal.value.problems] == [where]
+    assert [problem.where for problem in caught.value.problems] == [field]
 
 
-def test_sign_in_gives_a_session_that_only_its_token_opens(database):
-    view = person()
-    entered = sign_in()
-    assert load(entered.token).person_id == view.id
-    assert load(entered.session_id) is None
-    assert load("x") is None
-    stored = db.read(lambda session, act: session.scalars(select(SignInSession)).one(), stranger())
-    assert entered.token not in (stored.id, str(stored.user_agent))
+def test_sign_in_creates_session_that_loads_only_by_token(database):
+    view = make_person()
+    grant = sign_in()
+    assert load_session(grant.token).person_id == view.id
+    assert load_session(grant.session_id) is None
+    assert load_session("x") is None
+    stored = db.read(lambda session, act: session.scalars(select(SignInSession)).one(), anonymous())
+    assert grant.token not in (stored.id, str(stored.user_agent))
     assert stored.address == "192.0.2.7"
 
 
-def test_every_wrong_sign_in_has_the_same_answer(database):
-    person()
-    view = person("off@mizuki.example")
-    person("invited@mizuki.example", password=None)
+def test_all_failed_sign_ins_give_same_error_message(database):
+    make_person()
+    view = make_person("off@mizuki.example")
+    make_person("invited@mizuki.example", password=None)
     db.run(
         lambda session, act: setattr(session.get(Person, view.id), "disabled_at", act.at), system_actor(AT)
     )
-    sentences = set()
+    messages = set()
     for number, (email, password) in enumerate(
         [
             ("aya@mizuki.example", "wrong"),
@@ -99,15 +99,15 @@ def test_every_wrong_sign_in_has_the_same_answer(database):
             ("aya@mizuki.example", "x" * 4_000),
         ]
     ):
-        with pytest.raises(Forbidden) as refusal:
+        with pytest.raises(Forbidden) as caught:
             sign_in(email=email, password=password, address=f"192.0.2.{number}")
-        sentences.add(str(refusal.value.sentence))
-    assert len(sentences) == 1
+        messages.add(str(caught.value.sentence))
+    assert len(messages) == 1
 
 
 @pytest.mark.parametrize("email", ["aya@mizuki.example", "nobody@mizuki.example"])
-def test_guessing_is_slowed_down_for_known_and_unknown_alike(database, email):
-    person()
+def test_password_guessing_is_rate_limited_for_known_and_unknown_accounts(database, email):
+    make_person()
     for _ in range(5):
         with pytest.raises(Forbidden):
             sign_in(email=email, password="wrong")
@@ -117,8 +117,8 @@ def test_guessing_is_slowed_down_for_known_and_unknown_alike(database, email):
         sign_in(email=email, password=PASSWORD)
 
 
-def test_an_attacker_elsewhere_shuts_nobody_out(database):
-    person()
+def test_failed_sign_ins_from_another_ip_do_not_lock_out_user(database):
+    make_person()
     for _ in range(5):
         with pytest.raises(Forbidden):
             sign_in(password="wrong", address="203.0.113.9")
@@ -127,7 +127,7 @@ def test_an_attacker_elsewhere_shuts_nobody_out(database):
     assert sign_in(address="192.0.2.7")
 
 
-def test_many_accounts_from_one_address_are_slowed_down(database, monkeypatch):
+def test_failed_sign_ins_to_many_accounts_from_one_ip_are_rate_limited(database, monkeypatch):
     monkeypatch.setattr(passwords, "verify_password", lambda *_: False)
     for number in range(50):
         with pytest.raises(Forbidden):
@@ -136,8 +136,8 @@ def test_many_accounts_from_one_address_are_slowed_down(database, monkeypatch):
         sign_in(email="one-more@mizuki.example", password="wrong")
 
 
-def test_success_starts_the_count_anew(database):
-    person()
+def test_successful_sign_in_resets_failure_count(database):
+    make_person()
     for _ in range(3):
         for _ in range(4):
             with pytest.raises(Forbidden):
@@ -145,175 +145,182 @@ def test_success_starts_the_count_anew(database):
         sign_in()
 
 
-def test_a_session_ends_when_idle_and_after_twelve_hours(database):
-    person()
+def test_session_expires_when_idle_and_after_twelve_hours(database):
+    make_person()
     token = sign_in().token
-    assert load(token, AT + timedelta(minutes=30)) is not None
-    assert load(token, AT + timedelta(minutes=61)) is None
+    assert load_session(token, AT + timedelta(minutes=30)) is not None
+    assert load_session(token, AT + timedelta(minutes=61)) is None
     token = sign_in().token
     at = AT
     while at < AT + timedelta(hours=12):
-        assert load(token, at) is not None
+        assert load_session(token, at) is not None
         at += timedelta(minutes=25)
-    assert load(token, AT + timedelta(hours=12, minutes=1)) is None
+    assert load_session(token, AT + timedelta(hours=12, minutes=1)) is None
 
 
-def test_last_seen_is_noted_at_most_once_a_minute(database):
-    person()
+def test_session_last_seen_is_updated_at_most_once_a_minute(database):
+    make_person()
     token = sign_in().token
 
-    def seen():
+    def get_last_seen():
         return db.read(
-            lambda session, act: session.scalars(select(SignInSession)).one().last_seen_at, stranger()
+            lambda session, act: session.scalars(select(SignInSession)).one().last_seen_at, anonymous()
         )
 
-    load(token, AT + timedelta(seconds=59))
-    assert seen() == AT
-    load(token, AT + timedelta(seconds=60))
-    assert seen() == AT + timedelta(seconds=60)
+    load_session(token, AT + timedelta(seconds=59))
+    assert get_last_seen() == AT
+    load_session(token, AT + timedelta(seconds=60))
+    assert get_last_seen() == AT + timedelta(seconds=60)
 
 
-def test_a_copied_token_is_worthless_after_sign_out(database):
-    view = person()
-    entered = sign_in()
-    token = entered.token
-    db.run(identity.sign_out, act_of(view), token=token)
-    assert load(token) is None
-    db.run(identity.sign_out, act_of(view), token=token)  # again: silently
-    db.run(sessions._touch, system_actor(AT + timedelta(minutes=5)), session_id=entered.session_id)
-    assert load(token, AT + timedelta(minutes=5)) is None
+def test_sign_out_invalidates_session_token(database):
+    view = make_person()
+    grant = sign_in()
+    token = grant.token
+    db.run(identity.sign_out, actor_for(view), token=token)
+    assert load_session(token) is None
+    db.run(identity.sign_out, actor_for(view), token=token)  # Signing out twice is not an error.
+    db.run(sessions._touch, system_actor(AT + timedelta(minutes=5)), session_id=grant.session_id)
+    assert load_session(token, AT + timedelta(minutes=5)) is None
 
 
-def test_a_disabled_person_is_out_at_once(database):
-    view = person()
+def test_session_of_disabled_user_is_invalid_immediately(database):
+    view = make_person()
     token = sign_in().token
     db.run(
         lambda session, act: setattr(session.get(Person, view.id), "disabled_at", act.at), system_actor(AT)
     )
-    assert load(token) is None
+    assert load_session(token) is None
 
 
-def prove(token, act, password=PASSWORD, permission=Permission.signoff_place, about="sha256:a"):
+def step_up(token, act, password=PASSWORD, permission=Permission.signoff_place, about="sha256:a"):
     return identity.perform_step_up(token, permission, about, identity.SubmittedCredentials(password), act)
 
 
-def standing(token, act, permission=Permission.signoff_place, about="sha256:a"):
+def get_current_proof(token, act, permission=Permission.signoff_place, about="sha256:a"):
     return db.read(identity.get_current_proof, act, token=token, permission=permission, about=about)
 
 
 @pytest.mark.asvs("7.5.3")
-def test_a_proof_is_good_for_one_act_on_one_thing_and_five_minutes(database):
-    view = person()
+def test_step_up_proof_covers_one_action_and_object_for_five_minutes(database):
+    view = make_person()
     token = sign_in().token
     later = AT + timedelta(minutes=20)
-    act = act_of(view, later)
-    assert standing(token, act) is None  # signing in is no proof of any act
-    proof, entered = prove(token, act)
+    act = actor_for(view, later)
+    assert get_current_proof(token, act) is None  # Signing in is not a step-up.
+    proof, grant = step_up(token, act)
     assert (proof.at, proof.permission, proof.about) == (later, Permission.signoff_place, "sha256:a")
-    assert [one.kind for one in proof.factors] == ["password"]
-    token = entered.token
-    assert standing(token, act) == proof
-    assert standing(token, act, permission=Permission.signoff_withdraw) is None
-    assert standing(token, act, about="sha256:b") is None
-    assert standing(sign_in(later).token, act) is None  # another browser of the same person
-    assert standing(token, act_of(view, later + timedelta(seconds=299))) == proof
-    assert standing(token, act_of(view, later + timedelta(seconds=300))) is None
+    assert [factor.kind for factor in proof.factors] == ["password"]
+    token = grant.token
+    assert get_current_proof(token, act) == proof
+    assert get_current_proof(token, act, permission=Permission.signoff_withdraw) is None
+    assert get_current_proof(token, act, about="sha256:b") is None
+    assert get_current_proof(sign_in(later).token, act) is None  # another browser of the same person
+    assert get_current_proof(token, actor_for(view, later + timedelta(seconds=299))) == proof
+    assert get_current_proof(token, actor_for(view, later + timedelta(seconds=300))) is None
     with pytest.raises(ValidationError):
-        prove(token, act, "wrong")
+        step_up(token, act, "wrong")
     with pytest.raises(NotFound):
-        prove("another token", act)
+        step_up("another token", act)
 
 
 @pytest.mark.asvs("7.2.4")
-def test_a_copied_token_is_worthless_after_a_proof(database):
-    view = person()
+def test_step_up_invalidates_previous_session_token(database):
+    view = make_person()
     copied = sign_in().token
-    _, entered = prove(copied, act_of(view))
-    assert load(copied) is None
-    assert load(entered.token).id == entered.session_id
+    _, grant = step_up(copied, actor_for(view))
+    assert load_session(copied) is None
+    assert load_session(grant.token).id == grant.session_id
     with pytest.raises(NotFound):
-        prove(copied, act_of(view))
+        step_up(copied, actor_for(view))
 
 
-def test_proof_cannot_be_guessed(database):
-    view = person()
+def test_step_up_password_guessing_is_rate_limited(database):
+    view = make_person()
     token = sign_in().token
     for _ in range(5):
         with pytest.raises(ValidationError):
-            prove(token, act_of(view), "wrong")
+            step_up(token, actor_for(view), "wrong")
     with pytest.raises(RateLimitExceeded):
-        prove(token, act_of(view))
+        step_up(token, actor_for(view))
 
 
-def test_a_new_password_ends_all_other_sessions(database):
-    view = person()
+def test_password_change_ends_all_other_sessions(database):
+    view = make_person()
     mine, other = sign_in().token, sign_in().token
     new = "seven crows above the harbour"
-    entered = identity.change_password(act_of(view), token=mine, old=PASSWORD, new=new)
-    assert load(mine) is None
-    assert load(entered.token) is not None
-    assert load(other) is None
+    grant = identity.change_password(actor_for(view), token=mine, old=PASSWORD, new=new)
+    assert load_session(mine) is None
+    assert load_session(grant.token) is not None
+    assert load_session(other) is None
     with pytest.raises(Forbidden):
         sign_in()
     assert sign_in(password=new)
 
 
-@pytest.mark.parametrize(("old", "new", "where"), [("wrong", "seven crows above the harbour", "password"), (PASSWORD, "short", "new"), (PASSWORD, PASSWORD, "new")])  # fmt: skip
-def test_bad_changes_of_password(database, old, new, where):
-    view = person()
+@pytest.mark.parametrize(
+    ("old", "new", "field"),
+    [
+        ("wrong", "seven crows above the harbour", "password"),
+        (PASSWORD, "short", "new"),
+        (PASSWORD, PASSWORD, "new"),
+    ],
+)
+def test_invalid_password_change_is_rejected_with_field_error(database, old, new, field):
+    view = make_person()
     token = sign_in().token
-    with pytest.raises(ValidationError) as refusal:
-        identity.change_password(act_of(view), token=token, old=old, new=new)
-    assert refusal.value.problems[0].where == where
+    with pytest.raises(ValidationError) as caught:
+        identity.change_password(actor_for(view), token=token, old=old, new=new)
+    assert caught.value.problems[0].where == field
     assert sign_in()
 
 
-def test_one_sees_and_ends_only_ones_own_sessions(database):
-    mine, other = person(), person("ken@yamazaki.example")
+def test_user_can_list_and_revoke_only_own_sessions(database):
+    mine, other = make_person(), make_person("ken@yamazaki.example")
     first, second = sign_in(), sign_in()
     theirs = sign_in(email="ken@yamazaki.example")
-    assert {view.id for view in db.read(identity.list_sessions, act_of(mine))} == {
+    assert {view.id for view in db.read(identity.list_sessions, actor_for(mine))} == {
         first.session_id,
         second.session_id,
     }
     with pytest.raises(NotFound):
-        db.run(identity.revoke_session, act_of(mine), session_id=theirs.session_id)
-    db.run(identity.revoke_session, act_of(mine), session_id=second.session_id)
-    assert load(second.token) is None
-    assert load(theirs.token).person_id == other.id
-    assert load(first.token) is not None
+        db.run(identity.revoke_session, actor_for(mine), session_id=theirs.session_id)
+    db.run(identity.revoke_session, actor_for(mine), session_id=second.session_id)
+    assert load_session(second.token) is None
+    assert load_session(theirs.token).person_id == other.id
+    assert load_session(first.token) is not None
 
 
-def test_account_changes(database):
-    view = person()
-    changed = db.run(identity.edit_account, act_of(view), name=" 水城 彩子 ", language="en")
+def test_edit_account_trims_name_and_validates_name_and_language(database):
+    view = make_person()
+    changed = db.run(identity.edit_account, actor_for(view), name=" 水城 彩子 ", language="en")
     assert (changed.name, changed.language) == ("水城 彩子", "en")
-    assert db.run(identity.edit_account, act_of(view), name="x", language="zz").language == "en"
+    assert db.run(identity.edit_account, actor_for(view), name="x", language="zz").language == "en"
     with pytest.raises(ValidationError):
-        db.run(identity.edit_account, act_of(view), name=" ", language="en")
+        db.run(identity.edit_account, actor_for(view), name=" ", language="en")
 
 
-def test_a_password_changed_during_sign_in_is_not_let_in(database, monkeypatch):
-    view = person()
-    right = passwords.verify_password
+def test_sign_in_fails_if_password_changes_during_verification(database, monkeypatch):
+    view = make_person()
+    verify_password = passwords.verify_password
 
-    def slow(stored, given):
-        answer = right(stored, given)
+    def verify_then_change(stored, password):
+        is_valid = verify_password(stored, password)
         db.run(
             lambda session, act: setattr(session.get(Person, view.id), "password_hash", "changed"),
             system_actor(AT),
         )
-        return answer
+        return is_valid
 
-    monkeypatch.setattr(passwords, "verify_password", slow)
+    monkeypatch.setattr(passwords, "verify_password", verify_then_change)
     with pytest.raises(Forbidden):
         sign_in()
 
 
-def test_the_log_knows_of_it_without_names(database):
+def test_account_creation_and_sign_in_are_logged_without_email_address(database):
     from portal.audit import log
 
-    person()
+    make_person()
     sign_in()
     entries = db.read(log.list_log_entries, make_act(Role.auditor))
     assert [entry.kind for entry in entries] == ["identity:session:begun", "identity:account:made"]

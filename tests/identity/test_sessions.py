@@ -1,4 +1,4 @@
-"""A copied cookie is worth nothing after what ends or renews a session; and what else holds of sessions."""
+"""Sessions: what invalidates a copied cookie, cookie attributes, token rotation, expiry and administration."""
 
 import threading
 from datetime import UTC, datetime, timedelta
@@ -33,14 +33,14 @@ from tests.support.sessions import next_code, restore_step_up
 EMAIL = "aya@alliance.example"
 
 
-class House:
-    """The portal with one administrator besides the person whose cookie is copied."""
+class Scenario:
+    """A portal with a signed-in user, whose cookie gets copied, and a second administrator."""
 
     def __init__(self, tmp_path):
-        self.boss, self.boss_seat = make_staff_account(
+        self.admin, self.admin_seat = make_staff_account(
             "boss@alliance.example", Role.administrator, Role.case_manager
         )
-        self.who, self.seat = make_staff_account(EMAIL, Role.administrator, Role.case_manager, Role.counsel)
+        self.user, self.seat = make_staff_account(EMAIL, Role.administrator, Role.case_manager, Role.counsel)
         self.app = small_app(tmp_path)
         restore_step_up(self.app)
         self.browser = Browser(self.app)
@@ -48,97 +48,111 @@ class House:
 
     @property
     def act(self):
-        return make_stepped_up_actor(self.boss, Role.administrator, Role.case_manager)
+        return make_stepped_up_actor(self.admin, Role.administrator, Role.case_manager)
 
     def copy(self) -> Browser:
-        """Another browser with a copy of the cookie, which works."""
+        """Return another browser with a working copy of the session cookie."""
         other = Browser(self.app)
         other.client.set_cookie("rensho", self.browser.client.get_cookie("rensho").value)
-        assert "Account" in other.get("/account") or "account" in other.get("/account")
+        assert EMAIL in other.get("/account")
         other.client.set_cookie("rensho", self.browser.client.get_cookie("rensho").value)
         return other
 
-    def ends(self, use_case, **values):
+    def run_as_admin(self, use_case, **values):
         db.run(use_case, self.act, **values)
 
     def session_id(self) -> str:
-        rows = db.read(identity.list_sessions, make_act(person_id=self.who.id))
+        rows = db.read(identity.list_sessions, make_act(person_id=self.user.id))
         return rows[0].id
 
 
 @pytest.fixture
-def house(database, tmp_path):
-    return House(tmp_path)
+def scenario(database, tmp_path):
+    return Scenario(tmp_path)
 
 
-def _past(house, **values):
-    update_row(SignInSession, house.session_id(), **values)
+def _update_session(scenario, **values):
+    update_row(SignInSession, scenario.session_id(), **values)
 
 
-def _signs_in_again(house):
-    """The page of signing in leads on who is signed in; what is sent to it is taken all the same."""
-    token = house.browser.token("/account")
+def _sign_in_again(scenario):
+    """The sign-in page redirects a signed-in user, but it still processes a submitted form."""
+    token = scenario.browser.token("/account")
     fields = {"csrf_token": token, "email": EMAIL, "password": PASSWORD}
-    page = house.browser.client.post("/sign-in", data=fields).text
-    house.browser.second_step(page, code=next_code(EMAIL))
+    page = scenario.browser.client.post("/sign-in", data=fields).text
+    scenario.browser.second_step(page, code=next_code(EMAIL))
 
 
-def _steps_up(house):
-    house.browser.post("/account/email", email="aya.new@alliance.example", password=PASSWORD)
+def _step_up(scenario):
+    scenario.browser.post("/account/email", email="aya.new@alliance.example", password=PASSWORD)
 
 
-def _changes_the_password_elsewhere(house):
-    other = Browser(house.app)
+def _change_password_elsewhere(scenario):
+    other = Browser(scenario.app)
     other.sign_in(EMAIL, PASSWORD)
     other.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
 
 
-def _ends_it_elsewhere(house, path):
-    other = Browser(house.app)
+def _revoke_elsewhere(scenario, path):
+    other = Browser(scenario.app)
     other.sign_in(EMAIL, PASSWORD)
     other.post(path, page="/account", password=PASSWORD)
 
 
-def _resets(house):
-    link = request_reset_link(Browser(house.app), EMAIL)
-    Browser(house.app).post(link, new=NEW_PASSWORD)
+def _reset_password(scenario):
+    link = request_reset_link(Browser(scenario.app), EMAIL)
+    Browser(scenario.app).post(link, new=NEW_PASSWORD)
 
 
 EVENTS = {
     "signing out": lambda h: h.browser.post("/sign-out", page="/account"),
-    "signing in again in the same browser": _signs_in_again,
-    "a step-up": _steps_up,
+    "signing in again in the same browser": _sign_in_again,
+    "a step-up": _step_up,
     "choosing a seat": lambda h: h.browser.post("/seats", seat=h.seat.id, next="/account"),
-    "a change of the password, here": lambda h: h.browser.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD),
-    "a change of the password, elsewhere": _changes_the_password_elsewhere,
-    "a reset of the password": _resets,
+    "a change of the password, here": lambda h: h.browser.post(
+        "/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD
+    ),
+    "a change of the password, elsewhere": _change_password_elsewhere,
+    "a reset of the password": _reset_password,
     "ending it, here": lambda h: h.browser.post(f"/account/sessions/{h.session_id()}/end", page="/account"),
-    "ending it, elsewhere": lambda h: _ends_it_elsewhere(h, f"/account/sessions/{h.session_id()}/end"),
-    "ending all others, elsewhere": lambda h: _ends_it_elsewhere(h, "/account/sessions/end"),
-    "an administrator who ends them": lambda h: h.ends(members.revoke_person_sessions, person_id=h.who.id),
-    "the command line that ends them": lambda h: db.run(members.revoke_person_sessions, make_system_actor(), person_id=h.who.id),
-    "the account's being disabled": lambda h: h.ends(members.disable_person, person_id=h.who.id),
-    "a role less": lambda h: h.ends(members.grant_roles, seat_id=h.seat.id, roles=[Role.counsel]),
-    "a role more": lambda h: h.ends(members.grant_roles, seat_id=h.seat.id, roles=[Role.administrator, Role.case_manager, Role.counsel, Role.auditor]),
-    "the end of the seat": lambda h: h.ends(members.end_seat, seat_id=h.seat.id),
-    "half an hour without use": lambda h: _past(h, last_seen_at=datetime.now(UTC) - timedelta(minutes=31)),
-    "twelve hours": lambda h: _past(h, created_at=datetime.now(UTC) - timedelta(hours=12, seconds=1)),
-}  # fmt: skip
+    "ending it, elsewhere": lambda h: _revoke_elsewhere(h, f"/account/sessions/{h.session_id()}/end"),
+    "ending all others, elsewhere": lambda h: _revoke_elsewhere(h, "/account/sessions/end"),
+    "revocation by an administrator": lambda h: h.run_as_admin(
+        members.revoke_person_sessions, person_id=h.user.id
+    ),
+    "revocation from the command line": lambda h: db.run(
+        members.revoke_person_sessions, make_system_actor(), person_id=h.user.id
+    ),
+    "disabling the account": lambda h: h.run_as_admin(members.disable_person, person_id=h.user.id),
+    "removing a role": lambda h: h.run_as_admin(members.grant_roles, seat_id=h.seat.id, roles=[Role.counsel]),
+    "adding a role": lambda h: h.run_as_admin(
+        members.grant_roles,
+        seat_id=h.seat.id,
+        roles=[Role.administrator, Role.case_manager, Role.counsel, Role.auditor],
+    ),
+    "the end of the seat": lambda h: h.run_as_admin(members.end_seat, seat_id=h.seat.id),
+    "half an hour without use": lambda h: _update_session(
+        h, last_seen_at=datetime.now(UTC) - timedelta(minutes=31)
+    ),
+    "twelve hours": lambda h: _update_session(
+        h, created_at=datetime.now(UTC) - timedelta(hours=12, seconds=1)
+    ),
+}
 
 
 @pytest.mark.asvs("7.2.1", "7.2.4", "7.3.1", "7.3.2", "7.4.1", "7.4.2", "7.4.3", "7.4.5")
 @pytest.mark.hostile("session")
 @pytest.mark.parametrize("event", EVENTS)
-def test_a_copied_cookie_fails_after(house, event):
-    copied = house.copy()
-    EVENTS[event](house)
+def test_copied_cookie_is_invalid_after_session_ends_or_rotates(scenario, event):
+    copied = scenario.copy()
+    EVENTS[event](scenario)
     assert "/sign-in" in copied.where("/account"), event
     assert "/sign-in" in copied.where("/seats"), event
-    answer = copied.client.post(
+    response = copied.client.post(
         "/account/password", data={"csrf_token": "x", "old": PASSWORD, "new": NEW_PASSWORD}
     )
-    assert answer.status_code in {400, 401, 409}
-    assert "/sign-in" in copied.where("/account"), event  # nor does it come back to life
+    assert response.status_code in {400, 401, 409}
+    assert "/sign-in" in copied.where("/account"), event  # The cookie stays invalid.
 
 
 @pytest.mark.parametrize(
@@ -150,30 +164,32 @@ def test_a_copied_cookie_fails_after(house, event):
         "signing in again in the same browser",
     ],
 )
-def test_the_browser_that_did_it_goes_on(house, event):
-    EVENTS[event](house)
-    house.browser.get("/account")
-    house.browser.get("/")
+def test_browser_that_rotated_session_token_stays_signed_in(scenario, event):
+    EVENTS[event](scenario)
+    scenario.browser.get("/account")
+    scenario.browser.get("/")
 
 
 @pytest.mark.parametrize("roles_stay", [True, False])
-def test_a_title_that_is_changed_signs_nobody_out(house, roles_stay):
+def test_editing_seat_ends_session_only_if_roles_change(scenario, roles_stay):
     roles = [Role.administrator, Role.case_manager, Role.counsel] if roles_stay else [Role.counsel]
-    house.ends(members.grant_roles, seat_id=house.seat.id, roles=roles, title={"en": "Head of Legal"})
-    assert (house.browser.client.get("/account").status_code == 200) is roles_stay
+    scenario.run_as_admin(
+        members.grant_roles, seat_id=scenario.seat.id, roles=roles, title={"en": "Head of Legal"}
+    )
+    assert (scenario.browser.client.get("/account").status_code == 200) is roles_stay
 
 
-def test_a_chosen_seat_ends_with_its_roles_and_the_other_seats_sessions_stay(house):
-    house.browser.post("/seats", seat=house.seat.id, next="/account")
-    house.ends(members.grant_roles, seat_id=house.seat.id, roles=[Role.counsel])
-    assert "/sign-in" in house.browser.where("/account")
+def test_changing_roles_ends_session_that_chose_the_seat(scenario):
+    scenario.browser.post("/seats", seat=scenario.seat.id, next="/account")
+    scenario.run_as_admin(members.grant_roles, seat_id=scenario.seat.id, roles=[Role.counsel])
+    assert "/sign-in" in scenario.browser.where("/account")
 
 
 # --- the cookie -----------------------------------------------------------------------------------
 
 
 @pytest.mark.asvs("3.3.1", "3.3.2", "3.3.3", "3.3.4", "7.2.2", "7.2.3")
-def test_over_https_the_cookie_has_the_host_prefix(database, tmp_path):
+def test_https_session_cookie_has_host_prefix_and_secure_attributes(database, tmp_path):
     make_account()
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
     browser = Browser(app)
@@ -182,48 +198,51 @@ def test_over_https_the_cookie_has_the_host_prefix(database, tmp_path):
     referer = {"Referer": "https://portal.alliance.example/sign-in"}
     page = browser.client.get("/sign-in", base_url="https://portal.alliance.example").text
     token = page.split('name="csrf_token"')[1].split('value="')[1].split('"')[0]
-    answer = browser.client.post(
-        "/sign-in", base_url="https://portal.alliance.example", headers=referer,
+    response = browser.client.post(
+        "/sign-in",
+        base_url="https://portal.alliance.example",
+        headers=referer,
         data={"csrf_token": token, "email": "aya@mizuki.example", "password": PASSWORD},
-    )  # fmt: skip
-    assert answer.status_code == 303, answer.text
-    given = answer.headers.getlist("Set-Cookie")
-    assert len(given) == 1
-    name, _, rest = given[0].partition("=")
+    )
+    assert response.status_code == 303, response.text
+    cookies = response.headers.getlist("Set-Cookie")
+    assert len(cookies) == 1
+    name, _, rest = cookies[0].partition("=")
     parts = {part.strip() for part in rest.split(";")[1:]}
     assert name == "__Host-rensho"
     assert parts == {"Secure", "HttpOnly", "Path=/", "SameSite=Lax"}
 
 
 @pytest.mark.hostile("session")
-def test_the_name_of_the_laptops_cookie_lets_nobody_into_a_public_portal(database, tmp_path):
-    """A neighbouring site of the same machine, or one without HTTPS, could set that name."""
-    who = make_account()
+def test_local_and_https_session_cookie_names_are_not_interchangeable(database, tmp_path):
+    """Another site on the same host, or one without HTTPS, could set the unprefixed cookie."""
+    user = make_account()
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
-    inside, there = app.test_client(), {"base_url": "https://portal.alliance.example"}
-    with inside.session_transaction(**there) as cookie:
+    inside, https = app.test_client(), {"base_url": "https://portal.alliance.example"}
+    with inside.session_transaction(**https) as cookie:
         act = make_act()
-        cookie["_user_id"] = db.run(identity.open_session, act, person_id=who.id, factors=()).token
+        cookie["_user_id"] = db.run(identity.open_session, act, person_id=user.id, factors=()).token
     value = inside.get_cookie("__Host-rensho", domain="portal.alliance.example").value
-    assert inside.get("/account", **there).status_code == 200
+    assert inside.get("/account", **https).status_code == 200
     outside = app.test_client()
     outside.set_cookie("rensho", value, domain="portal.alliance.example", secure=True)
-    assert outside.get("/account", **there).status_code == 303
-    laptop = small_app(tmp_path / "laptop").test_client()
-    laptop.set_cookie("__Host-rensho", value)
-    assert laptop.get("/account").status_code == 303
+    assert outside.get("/account", **https).status_code == 303
+    local_client = small_app(tmp_path / "laptop").test_client()
+    local_client.set_cookie("__Host-rensho", value)
+    assert local_client.get("/account").status_code == 303
 
 
-def test_on_a_laptop_it_has_another_name(house):
-    assert house.browser.client.get_cookie("rensho") is not None
-    assert house.browser.client.get_cookie("__Host-rensho") is None
-    assert house.browser.client.get_cookie("rensho").http_only
+def test_local_development_session_cookie_has_no_host_prefix(scenario):
+    assert scenario.browser.client.get_cookie("rensho") is not None
+    assert scenario.browser.client.get_cookie("__Host-rensho") is None
+    assert scenario.browser.client.get_cookie("rensho").http_only
 
 
 @pytest.mark.asvs("7.2.3")
-def test_tokens_are_random_and_only_their_hash_is_kept(house):
+def test_session_tokens_are_random_and_not_stored_in_plain_text(scenario):
     tokens = {
-        db.run(identity.open_session, make_act(), person_id=house.who.id, factors=()).token for _ in range(50)
+        db.run(identity.open_session, make_act(), person_id=scenario.user.id, factors=()).token
+        for _ in range(50)
     }
     assert len(tokens) == 50
     assert min(map(len, tokens)) >= 43  # 256 bits
@@ -236,76 +255,78 @@ def test_tokens_are_random_and_only_their_hash_is_kept(house):
 # --- two requests at once -------------------------------------------------------------------------
 
 
-def cookie_of(answer) -> str | None:
-    return next((one for one in answer.headers.getlist("Set-Cookie") if one.startswith("rensho=")), None)
+def get_session_cookie(response) -> str | None:
+    return next(
+        (header for header in response.headers.getlist("Set-Cookie") if header.startswith("rensho=")), None
+    )
 
 
-def test_a_page_under_way_while_the_token_changes_signs_nobody_out(house):
-    """Its answer comes later, and would put the old token back into the cookie."""
-    under_way = house.copy()
-    with under_way.client.session_transaction() as cookie:
+def test_request_with_just_rotated_token_does_not_overwrite_cookie(scenario):
+    """The response arrives after the rotation and would otherwise restore the old token."""
+    in_flight = scenario.copy()
+    with in_flight.client.session_transaction() as cookie:
         cookie["_flashes"] = [("done", "a message to be shown")]  # shown, and taken out of the cookie
-    _steps_up(house)
-    answer = under_way.client.get("/account")
-    assert (answer.status_code, cookie_of(answer)) == (303, None)
-    sign_in = under_way.client.get("/sign-in")  # where it leads, still with the old cookie
-    assert cookie_of(sign_in) is None
+    _step_up(scenario)
+    response = in_flight.client.get("/account")
+    assert (response.status_code, get_session_cookie(response)) == (303, None)
+    sign_in = in_flight.client.get("/sign-in")  # The redirect target, still with the old cookie.
+    assert get_session_cookie(sign_in) is None
     PageValidator(sign_in.text)
-    house.browser.get("/account")
-    assert house.browser.where("/sign-in?next=/account") == "/account"
+    scenario.browser.get("/account")
+    assert scenario.browser.where("/sign-in?next=/account") == "/account"
 
 
-def test_a_page_that_began_before_the_token_changed_does_not_put_it_back(house, monkeypatch):
-    """The token was good when the page began; another tab changes it before the page is sent."""
-    slow = house.copy()
+def test_request_started_before_token_rotation_does_not_restore_old_cookie(scenario, monkeypatch):
+    """The token is valid when the request starts. Another tab rotates it before the response is sent."""
+    slow = scenario.copy()
     with slow.client.session_transaction() as cookie:
         cookie["_flashes"] = [("done", "a message to be shown")]
-    right = identity.account_events
+    account_events = identity.account_events
 
-    def meanwhile(session, act):
-        tab = threading.Thread(target=_steps_up, args=(house,))  # a request inside a request is none
+    def rotate_then_read(session, act):
+        tab = threading.Thread(target=_step_up, args=(scenario,))  # Requests cannot be nested in one thread.
         tab.start()
         tab.join(60)
-        return right(session, act)
+        return account_events(session, act)
 
-    monkeypatch.setattr("portal.identity.views.security.identity.account_events", meanwhile)
-    answer = slow.client.get("/account/events")
-    assert (answer.status_code, cookie_of(answer)) == (200, None)
-    house.browser.get("/account")
+    monkeypatch.setattr("portal.identity.views.security.identity.account_events", rotate_then_read)
+    response = slow.client.get("/account/events")
+    assert (response.status_code, get_session_cookie(response)) == (200, None)
+    scenario.browser.get("/account")
 
 
-def test_a_part_that_fetches_itself_stays_as_it_is(house):
-    board = house.copy()
-    _steps_up(house)
+def test_htmx_request_with_just_rotated_token_gets_204(scenario):
+    board = scenario.copy()
+    _step_up(scenario)
     assert board.client.get("/account", headers={"HX-Request": "true"}).status_code == 204
 
 
-def test_a_form_sent_at_that_moment_is_to_be_sent_again(house):
-    other = house.copy()
+def test_form_with_just_rotated_token_gets_409_and_is_not_applied(scenario):
+    other = scenario.copy()
     token = other.token("/account")
-    _steps_up(house)
-    answer = other.client.post("/account", data={"csrf_token": token, "name": "X", "language": "en"})
-    assert answer.status_code == 409
-    assert "Another request from this browser was in progress" in answer.text
-    assert db.read(identity.list_sessions, make_act(person_id=house.who.id))[0].person_name != "X"
+    _step_up(scenario)
+    response = other.client.post("/account", data={"csrf_token": token, "name": "X", "language": "en"})
+    assert response.status_code == 409
+    assert "Another request from this browser was in progress" in response.text
+    assert db.read(identity.list_sessions, make_act(person_id=scenario.user.id))[0].person_name != "X"
 
 
-def test_the_old_token_is_dead_for_good_after_a_minute(house):
-    copied = house.copy()
-    _steps_up(house)
-    update_row(SignInSession, house.session_id(), renewed_at=datetime.now(UTC) - timedelta(seconds=61))
+def test_grace_period_for_rotated_token_ends_after_one_minute(scenario):
+    copied = scenario.copy()
+    _step_up(scenario)
+    update_row(SignInSession, scenario.session_id(), renewed_at=datetime.now(UTC) - timedelta(seconds=61))
     assert copied.client.get("/account", headers={"HX-Request": "true"}).status_code == 303
 
 
-def test_renewed_at_once_only_one_goes_on(database):
-    who = make_account()
-    entered = db.run(identity.open_session, make_act(), person_id=who.id, factors=())
+def test_only_one_concurrent_session_rotation_succeeds(database):
+    user = make_account()
+    grant = db.run(identity.open_session, make_act(), person_id=user.id, factors=())
     barrier, tokens = threading.Barrier(4), []
 
     def work():
         barrier.wait()
         try:
-            tokens.append(db.run(identity.rotate_session, make_act(), token=entered.token).token)
+            tokens.append(db.run(identity.rotate_session, make_act(), token=grant.token).token)
         except NotFound:
             tokens.append(None)
 
@@ -316,43 +337,45 @@ def test_renewed_at_once_only_one_goes_on(database):
     assert len([token for token in tokens if token]) == 1
 
 
-# --- idle, listing, ending, forgetting ------------------------------------------------------------
+# --- idling, listing, revoking, purging ------------------------------------------------------------
 
 
 @pytest.mark.asvs("7.3.1")
-def test_a_board_left_open_is_no_sign_of_a_person(house):
-    half = datetime.now(UTC) - timedelta(minutes=20)
-    _past(house, last_seen_at=half)
-    house.browser.client.get("/account", headers={"Rensho-Look": "live"})
-    assert db.read(identity.list_sessions, make_act(person_id=house.who.id))[0].last_seen_at == half
-    house.browser.client.get("/account")
-    assert db.read(identity.list_sessions, make_act(person_id=house.who.id))[0].last_seen_at > half
+def test_polling_request_does_not_reset_idle_timer(scenario):
+    last_seen = datetime.now(UTC) - timedelta(minutes=20)
+    _update_session(scenario, last_seen_at=last_seen)
+    scenario.browser.client.get("/account", headers={"Rensho-Look": "live"})
+    assert db.read(identity.list_sessions, make_act(person_id=scenario.user.id))[0].last_seen_at == last_seen
+    scenario.browser.client.get("/account")
+    assert db.read(identity.list_sessions, make_act(person_id=scenario.user.id))[0].last_seen_at > last_seen
 
 
 @pytest.mark.asvs("7.5.2")
-def test_ending_another_browser_takes_a_proof(house):
-    other = Browser(house.app)
+def test_revoking_another_session_requires_step_up(scenario):
+    other = Browser(scenario.app)
     other.sign_in(EMAIL, PASSWORD)
-    first, second = db.read(identity.list_sessions, make_act(person_id=house.who.id))
+    first, second = db.read(identity.list_sessions, make_act(person_id=scenario.user.id))
     assert "This page could not" not in other.get("/account")
     for path in (f"/account/sessions/{second.id}/end", "/account/sessions/end"):
-        answer = other.client.post(path, data={"csrf_token": other.token("/account")})
-        assert answer.status_code == 401
-    assert len(db.read(identity.list_sessions, make_act(person_id=house.who.id))) == 2
+        response = other.client.post(path, data={"csrf_token": other.token("/account")})
+        assert response.status_code == 401
+    assert len(db.read(identity.list_sessions, make_act(person_id=scenario.user.id))) == 2
     with pytest.raises(StepUpRequiredError):
         db.run(
             identity.revoke_session,
-            make_act(Role.counsel, person_id=house.who.id, proof=None),
+            make_act(Role.counsel, person_id=scenario.user.id, proof=None),
             session_id=second.id,
         )
     other.post("/account/sessions/end", 422, page="/account", password="wrong")
     other.post("/account/sessions/end", page="/account", password=PASSWORD)
-    assert [one.id for one in db.read(identity.list_sessions, make_act(person_id=house.who.id))] == [first.id]
+    assert [
+        session.id for session in db.read(identity.list_sessions, make_act(person_id=scenario.user.id))
+    ] == [first.id]
 
 
-def test_the_list_says_which_browser_from_where_and_how(house):
+def test_session_list_shows_browser_ip_address_and_factors(scenario):
     chrome = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36 Edg/140.0"
-    other = Browser(house.app)
+    other = Browser(scenario.app)
     other.client.environ_base["HTTP_USER_AGENT"] = chrome
     other.sign_in(EMAIL, PASSWORD)
     page = other.get("/account")
@@ -361,9 +384,9 @@ def test_the_list_says_which_browser_from_where_and_how(house):
     assert "Password" in page
 
 
-def test_ended_sessions_are_forgotten_after_a_month(house):
-    _steps_up(house)
-    _past(house, revoked_at=datetime.now(UTC))
+def test_revoked_sessions_are_purged_after_thirty_days(scenario):
+    _step_up(scenario)
+    _update_session(scenario, revoked_at=datetime.now(UTC))
 
     def count(model):
         return db.read(
@@ -381,130 +404,128 @@ def test_ended_sessions_are_forgotten_after_a_month(house):
     assert (count(SignInSession), count(StepUp)) == (0, 0)
 
 
-def test_a_live_session_is_not_swept(house):
+def test_active_session_is_not_purged(scenario):
     db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=29)))
-    house.browser.get("/account")
+    scenario.browser.get("/account")
 
 
 # --- administrators -------------------------------------------------------------------------------
 
 
-def test_the_page_of_an_account(house):
-    boss = Browser(house.app)
-    boss.sign_in("boss@alliance.example", PASSWORD)
-    path = f"/people/{house.who.id}"
-    assert path in boss.get(f"/seats/{house.seat.id}")
-    boss.get(path)
-    boss.post(path, 422, do="disable")  # without a proof
-    boss.post(path, do="sign_out", password=PASSWORD)
-    assert "/sign-in" in house.browser.where("/account")
-    house.browser.sign_in(EMAIL, PASSWORD)
-    boss.post(path, do="disable", password=PASSWORD)
-    assert "/sign-in" in house.browser.where("/account")
-    house.browser.post("/sign-in", 422, email=EMAIL, password=PASSWORD)
-    assert "Disabled" in boss.get(path)
-    boss.post(path, do="enable", password=PASSWORD)
-    house.browser.sign_in(EMAIL, PASSWORD)
-    house.browser.get("/account")
-    assert boss.client.get("/people/" + "0" * 32).status_code == 404
+def test_administrator_signs_out_disables_and_enables_account(scenario):
+    admin = Browser(scenario.app)
+    admin.sign_in("boss@alliance.example", PASSWORD)
+    path = f"/people/{scenario.user.id}"
+    assert path in admin.get(f"/seats/{scenario.seat.id}")
+    admin.get(path)
+    admin.post(path, 422, do="disable")  # without a proof
+    admin.post(path, do="sign_out", password=PASSWORD)
+    assert "/sign-in" in scenario.browser.where("/account")
+    scenario.browser.sign_in(EMAIL, PASSWORD)
+    admin.post(path, do="disable", password=PASSWORD)
+    assert "/sign-in" in scenario.browser.where("/account")
+    scenario.browser.post("/sign-in", 422, email=EMAIL, password=PASSWORD)
+    assert "Disabled" in admin.get(path)
+    admin.post(path, do="enable", password=PASSWORD)
+    scenario.browser.sign_in(EMAIL, PASSWORD)
+    scenario.browser.get("/account")
+    assert admin.client.get("/people/" + "0" * 32).status_code == 404
 
 
 @pytest.mark.hostile("session")
-def test_only_administrators_deal_with_accounts_and_not_with_their_own(house):
+def test_only_administrators_manage_accounts_and_cannot_disable_their_own(scenario):
     from portal.core.errors import Forbidden
 
     for role in set(Role) - {Role.administrator, Role.system}:
-        act = make_act(role, person_id=house.boss.id, member_id=None)
-        for deed in (members.revoke_person_sessions, members.disable_person, members.enable_person):
+        act = make_act(role, person_id=scenario.admin.id, member_id=None)
+        for use_case in (members.revoke_person_sessions, members.disable_person, members.enable_person):
             with pytest.raises(Forbidden):
-                db.run(deed, act, person_id=house.who.id)
+                db.run(use_case, act, person_id=scenario.user.id)
     with pytest.raises(Forbidden):
-        db.run(members.disable_person, house.act, person_id=house.boss.id)
+        db.run(members.disable_person, scenario.act, person_id=scenario.admin.id)
 
 
-def test_the_last_administrator_is_not_disabled(house):
+def test_last_enabled_administrator_cannot_be_disabled_or_removed(scenario):
     from portal.core.errors import Conflict
 
-    db.run(members.disable_person, house.act, person_id=house.who.id)
+    db.run(members.disable_person, scenario.act, person_id=scenario.user.id)
     with pytest.raises(Conflict):
-        db.run(members.disable_person, make_system_actor(), person_id=house.boss.id)
+        db.run(members.disable_person, make_system_actor(), person_id=scenario.admin.id)
     with pytest.raises(Conflict):  # an administrator who is disabled does not count
-        db.run(members.end_seat, make_system_actor(), seat_id=house.boss_seat.id)
+        db.run(members.end_seat, make_system_actor(), seat_id=scenario.admin_seat.id)
 
 
-def test_two_administrators_who_disable_each_other_at_once(house):
+def test_administrators_disabling_each_other_concurrently_leaves_one(scenario):
     from portal.core.errors import Conflict
 
-    barrier, told = threading.Barrier(2), []
+    barrier, outcomes = threading.Barrier(2), []
 
-    def work(who, target):
-        act = make_stepped_up_actor(who, Role.administrator)
+    def work(user, target):
+        act = make_stepped_up_actor(user, Role.administrator)
         barrier.wait()
         try:
             db.run(members.disable_person, act, person_id=target.id)
-            told.append("done")
+            outcomes.append("done")
         except Conflict:
-            told.append("refused")
+            outcomes.append("refused")
 
-    pairs = [(house.boss, house.who), (house.who, house.boss)]
+    pairs = [(scenario.admin, scenario.user), (scenario.user, scenario.admin)]
     threads = [threading.Thread(target=work, args=pair) for pair in pairs]
     [thread.start() for thread in threads]
     [thread.join(60) for thread in threads]
-    assert sorted(told) == ["done", "refused"]
+    assert sorted(outcomes) == ["done", "refused"]
 
 
-def test_seats_of_a_disabled_person_rest(house):
+def test_seats_of_disabled_user_are_listed_but_inactive(scenario):
     assert len(db.read(lambda s, _a: members.list_active_seats(s, None), make_system_actor())) == 2
-    db.run(members.disable_person, house.act, person_id=house.who.id)
+    db.run(members.disable_person, scenario.act, person_id=scenario.user.id)
     assert [
-        one.person_id
-        for one in db.read(lambda s, _a: members.list_active_seats(s, None), make_system_actor())
-    ] == [house.boss.id]
+        seat.person_id
+        for seat in db.read(lambda s, _a: members.list_active_seats(s, None), make_system_actor())
+    ] == [scenario.admin.id]
     assert len(db.read(members.list_seats, make_system_actor(), member_id=None)) == 2
 
 
 @pytest.mark.hostile("session")
-def test_a_proof_for_one_account_is_none_for_another(house):
+def test_disabling_account_requires_step_up_for_that_account(scenario):
     from portal.core.actor import StepUpProof
 
-    act = make_act(Role.administrator, person_id=house.boss.id)
-    other = StepUpProof(Permission.person_manage, step_up_binding(house.boss.id), act.at)
+    act = make_act(Role.administrator, person_id=scenario.admin.id)
+    other = StepUpProof(Permission.person_manage, step_up_binding(scenario.admin.id), act.at)
     with pytest.raises(StepUpRequiredError):
         db.run(
             members.disable_person,
-            make_act(Role.administrator, person_id=house.boss.id, proof=other),
-            person_id=house.who.id,
+            make_act(Role.administrator, person_id=scenario.admin.id, proof=other),
+            person_id=scenario.user.id,
         )
 
 
-# --- what happened --------------------------------------------------------------------------------
+# --- account events-------------------------------------------------------------------------------
 
 
-def kinds(browser_or_person) -> list[str]:
-    return [
-        one.kind.value for one in db.read(identity.account_events, make_act(person_id=browser_or_person.id))
-    ]
+def list_event_kinds(person) -> list[str]:
+    return [event.kind.value for event in db.read(identity.account_events, make_act(person_id=person.id))]
 
 
-def test_the_owner_reads_what_happened(house):
-    stranger = Browser(house.app)
-    stranger.post("/sign-in", 422, email=EMAIL.upper(), password="wrong")
-    house.ends(members.grant_roles, seat_id=house.seat.id, roles=[Role.counsel])
-    house.browser.sign_in(EMAIL, PASSWORD)
-    assert kinds(house.who)[:3] == ["signed_in", "seat_changed", "failed"]
-    page = house.browser.get("/account/events")
+def test_user_sees_own_account_events(scenario):
+    anonymous = Browser(scenario.app)
+    anonymous.post("/sign-in", 422, email=EMAIL.upper(), password="wrong")
+    scenario.run_as_admin(members.grant_roles, seat_id=scenario.seat.id, roles=[Role.counsel])
+    scenario.browser.sign_in(EMAIL, PASSWORD)
+    assert list_event_kinds(scenario.user)[:3] == ["signed_in", "seat_changed", "failed"]
+    page = scenario.browser.get("/account/events")
     assert "Failed sign-in" in page
     assert "Another authorised user" in page
 
 
-def test_nobody_reads_what_happened_to_another(house):
-    assert kinds(house.boss) == ["seat_given"]
+def test_account_events_exclude_other_users_events(scenario):
+    assert list_event_kinds(scenario.admin) == ["seat_given"]
 
 
-def test_events_are_forgotten_and_those_of_no_account_sooner(house):
-    stranger = Browser(house.app)
+def test_account_events_are_purged_and_those_of_unknown_accounts_sooner(scenario):
+    anonymous = Browser(scenario.app)
     for email in (EMAIL, "nobody@alliance.example"):
-        stranger.post("/sign-in", 422, email=email, password="wrong")
+        anonymous.post("/sign-in", 422, email=email, password="wrong")
 
     def count():
         where = AccountEvent.kind == "failed"
@@ -514,4 +535,4 @@ def test_events_are_forgotten_and_those_of_no_account_sooner(house):
     db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=2)))
     assert count() == 1
     db.run(purge.purge_expired_data, system_actor(datetime.now(UTC) + timedelta(days=91)))
-    assert kinds(house.who) == []
+    assert list_event_kinds(scenario.user) == []

@@ -1,4 +1,4 @@
-"""Setting a forgotten password by mail: what works, and the attacks that do not."""
+"""Password reset by email: the normal flow, and the attacks that it must resist."""
 
 import logging
 import re
@@ -9,7 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
-from portal.core.actor import Actor, Factor, FactorKind, system_actor
+from portal.core.actor import Factor, FactorKind, system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Role
 from portal.identity import service as identity
@@ -33,18 +33,19 @@ from tests.identity.accounts import (
     update_row,
 )
 from tests.identity.pages import PageValidator
+from tests.support.sessions import ensure_authenticator
 
 EMAIL = "aya@mizuki.example"
 hostile = pytest.mark.hostile("reset")
 
 
 @pytest.fixture
-def who(database):
+def user(database):
     return make_account()
 
 
 @pytest.fixture
-def app(who, tmp_path):
+def app(user, tmp_path):
     return small_app(tmp_path)
 
 
@@ -53,27 +54,27 @@ def browser(app):
     return Browser(app)
 
 
-def count(model) -> int:
+def count_rows(model) -> int:
     return db.read(lambda s, _a: s.scalar(sa.select(sa.func.count()).select_from(model)), make_system_actor())
 
 
-def signs_in(app, password, email=EMAIL) -> bool:
-    one = Browser(app)
-    answer = one.client.post(
-        "/sign-in", data={"csrf_token": one.token("/sign-in"), "email": email, "password": password}
+def can_sign_in(app, password, email=EMAIL) -> bool:
+    browser = Browser(app)
+    response = browser.client.post(
+        "/sign-in", data={"csrf_token": browser.token("/sign-in"), "email": email, "password": password}
     )
-    return answer.status_code in {200, 303}  # 200: the second factor is asked next
+    return response.status_code in {200, 303}  # 200: the second-factor prompt follows
 
 
 def token_of(link: str) -> str:
     return link.removeprefix("/reset/")
 
 
-# --- what works -----------------------------------------------------------------------------------
+# --- normal flow -----------------------------------------------------------------------------------
 
 
 @pytest.mark.asvs("6.4.1", "6.4.3")
-def test_a_forgotten_password_is_set_anew(app, browser):
+def test_emailed_reset_link_sets_new_password(app, browser):
     assert 'href="/reset"' in browser.get("/sign-in")
     browser.get("/reset")
     assert browser.post("/reset", email=" AYA@mizuki.example") == "/reset/sent"
@@ -84,23 +85,23 @@ def test_a_forgotten_password_is_set_anew(app, browser):
     assert f"http://localhost:8000{mail.link}" in mail.text
     assert EMAIL in browser.get(mail.link)
     assert browser.post(mail.link, new=NEW_PASSWORD) == "/sign-in"
-    assert not signs_in(app, PASSWORD)
-    assert signs_in(app, NEW_PASSWORD)
-    assert [one.template for one in list_identity_mails()] == ["reset", "password_changed"]
+    assert not can_sign_in(app, PASSWORD)
+    assert can_sign_in(app, NEW_PASSWORD)
+    assert [email.template for email in list_identity_mails()] == ["reset", "password_changed"]
     assert "using an emailed link" in list_identity_mails()[-1].text
 
 
-def test_it_comes_with_the_worker_and_the_secret_is_wiped(app, browser):
+def test_worker_sends_reset_email_and_wipes_stored_link(app, browser):
     browser.post("/reset", email=EMAIL)
     drain_worker(app)
-    state = db.read(
+    rows = db.read(
         lambda s, _a: s.execute(sa.select(Message.state, Message.secret)).all(), make_system_actor()
     )
-    assert [(one.state.value, one.secret) for one in state] == [("sent", None)]
+    assert [(row.state.value, row.secret) for row in rows] == [("sent", None)]
 
 
-def test_a_mail_in_japanese(app, browser, who):
-    update_row(Person, who.id, language="ja")
+def test_reset_email_is_in_japanese_for_japanese_user(app, browser, user):
+    update_row(Person, user.id, language="ja")
     browser.post("/reset", email=EMAIL)
     run_reset_jobs()
     (mail,) = list_identity_mails()
@@ -109,45 +110,45 @@ def test_a_mail_in_japanese(app, browser, who):
 
 
 @pytest.mark.asvs("7.4.3")
-def test_all_sessions_end_and_nobody_is_signed_in(app, browser, who):
-    """An attacker who is in, with the old password or a copied cookie, is out."""
-    inside = Browser(app)
-    inside.sign_in(EMAIL, PASSWORD)
+def test_password_reset_ends_all_sessions_and_does_not_sign_in(app, browser, user):
+    """This signs out an attacker who has the old password or a copied cookie."""
+    signed_in = Browser(app)
+    signed_in.sign_in(EMAIL, PASSWORD)
     browser.post(request_reset_link(browser), new=NEW_PASSWORD)
-    assert "/sign-in" in inside.where("/account")
+    assert "/sign-in" in signed_in.where("/account")
     assert "/sign-in" in browser.where("/account")
 
 
-def test_who_is_told(app, browser, who):
+def test_reset_request_and_completion_are_recorded_as_account_events(app, browser, user):
     browser.post(request_reset_link(browser), new=NEW_PASSWORD)
-    kinds = [one.kind.value for one in db.read(identity.account_events, make_act(person_id=who.id))]
+    kinds = [event.kind.value for event in db.read(identity.account_events, make_act(person_id=user.id))]
     assert kinds == ["password_reset", "reset_asked"]
 
 
-def test_the_mail_goes_to_the_address_the_account_has_now(app, browser, who):
-    update_row(Person, who.id, email="new@mizuki.example", email_key="new@mizuki.example")
+def test_reset_email_goes_only_to_current_email_address(app, browser, user):
+    update_row(Person, user.id, email="new@mizuki.example", email_key="new@mizuki.example")
     browser.post("/reset", email=EMAIL)
     browser.post("/reset", email="NEW@mizuki.example")
     run_reset_jobs()
     assert [mail.to for mail in list_identity_mails()] == ["new@mizuki.example"]
 
 
-def test_whoever_has_no_password_is_told_so_and_gets_no_link(app, browser):
-    """A company that lets its people in by its own provider does not find a second way in."""
+def test_user_without_password_gets_notice_instead_of_reset_link(app, browser):
+    """A reset must not give the users of a company's single sign-on a second way to sign in."""
     make_account("oidc@mizuki.example", password=None)
     browser.post("/reset", email="oidc@mizuki.example")
     run_reset_jobs()
     (mail,) = list_identity_mails()
     assert (mail.template, mail.link) == ("no_password", "")
-    assert count(Challenge) == 2  # that it was asked, and that a mail went out
+    assert count_rows(Challenge) == 2  # One for the request and one for the email.
 
 
-# --- what does not --------------------------------------------------------------------------------
+# --- attacks --------------------------------------------------------------------------------------
 
 
 @hostile
 @pytest.mark.asvs("6.5.1")
-def test_a_link_works_once(app, browser):
+def test_reset_link_works_only_once(app, browser):
     link = request_reset_link(browser)
     browser.post(link, new=NEW_PASSWORD)
     browser.get(link, 404)
@@ -157,14 +158,14 @@ def test_a_link_works_once(app, browser):
         ).status_code
         == 404
     )
-    assert signs_in(app, NEW_PASSWORD)
+    assert can_sign_in(app, NEW_PASSWORD)
 
 
 @hostile
-def test_two_browsers_at_once_one_of_them(app, browser, monkeypatch):
-    """Both have read that the link is good before one of them uses it."""
+def test_only_one_concurrent_use_of_reset_link_succeeds(app, browser, monkeypatch):
+    """Every thread validates the link before any of them uses it."""
     token = token_of(request_reset_link(browser))
-    barrier, told = threading.Barrier(4), []
+    barrier, succeeded = threading.Barrier(4), []
 
     def work(number):
         barrier.wait()
@@ -172,31 +173,33 @@ def test_two_browsers_at_once_one_of_them(app, browser, monkeypatch):
             password_reset.reset_password(
                 make_act(person_id=None), token=token, new=f"{number} crows above the harbour"
             )
-            told.append(number)
+            succeeded.append(number)
         except (NotFound, Conflict):
             pass
 
-    together = threading.Barrier(4)
-    right = password_reset.passwords.hash_password
+    hash_barrier = threading.Barrier(4)
+    hash_password = password_reset.passwords.hash_password
     monkeypatch.setattr(
-        password_reset.passwords, "hash_password", lambda text: (together.wait(30), right(text))[1]
+        password_reset.passwords,
+        "hash_password",
+        lambda text: (hash_barrier.wait(30), hash_password(text))[1],
     )
     threads = [threading.Thread(target=work, args=(number,)) for number in range(4)]
     [thread.start() for thread in threads]
     [thread.join(60) for thread in threads]
-    assert len(told) == 1
-    assert signs_in(app, f"{told[0]} crows above the harbour")
+    assert len(succeeded) == 1
+    assert can_sign_in(app, f"{succeeded[0]} crows above the harbour")
 
 
 @hostile
 @pytest.mark.asvs("6.4.1")
-def test_a_link_expires_after_thirty_minutes(who, app, browser):
+def test_reset_link_expires_after_thirty_minutes(user, app, browser):
     token = token_of(request_reset_link(browser))
-    begun = db.read(
+    created_at = db.read(
         lambda s, _a: s.scalar(sa.select(Challenge.created_at).where(Challenge.kind == "reset")),
         make_system_actor(),
     )
-    end = begun + timedelta(minutes=30)
+    end = created_at + timedelta(minutes=30)
     assert db.read(identity.read_reset_link, system_actor(end - timedelta(seconds=1)), token=token)
     for late in (end, end + timedelta(seconds=1)):
         with pytest.raises(NotFound):
@@ -206,7 +209,7 @@ def test_a_link_expires_after_thirty_minutes(who, app, browser):
 
 
 @hostile
-def test_only_the_newest_link_works(app, browser):
+def test_only_newest_reset_link_works(app, browser):
     older = request_reset_link(browser)
     newer = request_reset_link(browser)
     assert older != newer
@@ -215,26 +218,26 @@ def test_only_the_newest_link_works(app, browser):
 
 
 @hostile
-def test_a_changed_password_makes_the_link_worthless(app, browser):
+def test_password_change_invalidates_reset_link(app, browser):
     link = request_reset_link(browser)
-    inside = Browser(app)
-    inside.sign_in(EMAIL, PASSWORD)
-    inside.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
+    signed_in = Browser(app)
+    signed_in.sign_in(EMAIL, PASSWORD)
+    signed_in.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
     browser.get(link, 404)
 
 
 @hostile
-def test_ones_own_link_sets_only_ones_own_password(app, browser, who):
-    """Signed in as somebody else, or with somebody else's address in the form, it is still the link's."""
+def test_reset_link_changes_only_its_owners_password(app, browser, user):
+    """Neither the signed-in user nor an email address in the form selects the account."""
     make_account("ken@yamazaki.example", "Ken")
-    inside = Browser(app)
-    inside.sign_in("ken@yamazaki.example", PASSWORD)
+    signed_in = Browser(app)
+    signed_in.sign_in("ken@yamazaki.example", PASSWORD)
     link = request_reset_link(Browser(app), "ken@yamazaki.example")
     aya = Browser(app)
     aya.sign_in(EMAIL, PASSWORD)
-    aya.post(link, new=NEW_PASSWORD, email=EMAIL, person_id=who.id)
-    assert signs_in(app, PASSWORD)
-    assert signs_in(app, NEW_PASSWORD, "ken@yamazaki.example")
+    aya.post(link, new=NEW_PASSWORD, email=EMAIL, person_id=user.id)
+    assert can_sign_in(app, PASSWORD)
+    assert can_sign_in(app, NEW_PASSWORD, "ken@yamazaki.example")
     aya.get("/account")
 
 
@@ -243,7 +246,7 @@ def test_ones_own_link_sets_only_ones_own_password(app, browser, who):
     "altered",
     ["", "x", "{t}x", "x{t}", "{T}", "{t}%20", "%20{t}", "{t}/", "{t}%00", "../reset/{t}", "{t}?", "%2e%2e", "{t}" * 40, "a" * 20_000, "%EF%BB%BF{t}", "{h}"],
 )  # fmt: skip
-def test_an_altered_token_is_none(app, browser, altered):
+def test_altered_reset_token_is_rejected(app, browser, altered):
     token = token_of(request_reset_link(browser))
     stored = db.read(
         lambda s, _a: s.scalar(sa.select(Challenge.token_hash).where(Challenge.kind == "reset")),
@@ -253,14 +256,14 @@ def test_an_altered_token_is_none(app, browser, altered):
     if altered == "{t}?":
         assert EMAIL in browser.get(path)  # that is the link itself
         return
-    answer = browser.client.get(path)
-    assert answer.status_code in {400, 404, 308, 414}, answer.status_code
-    assert EMAIL not in answer.text
+    response = browser.client.get(path)
+    assert response.status_code in {400, 404, 308, 414}, response.status_code
+    assert EMAIL not in response.text
 
 
 @hostile
 @pytest.mark.parametrize("method", ["get", "head", "options"])
-def test_a_mail_scanner_uses_nothing_up(app, browser, method):
+def test_mail_scanner_request_does_not_consume_reset_link(app, browser, method):
     link = request_reset_link(browser)
     before = db.read(lambda s, _a: s.execute(sa.select(Challenge.__table__)).all(), make_system_actor())
     for _ in range(5):
@@ -274,49 +277,56 @@ def test_a_mail_scanner_uses_nothing_up(app, browser, method):
 @hostile
 @pytest.mark.parametrize(
     "headers",
-    [{"Host": "evil.example"}, {"X-Forwarded-Host": "evil.example"}, {"Forwarded": "host=evil.example"},
-     {"X-Original-Host": "evil.example"}, {"X-Host": "evil.example"}, {"Referer": "https://evil.example/"}, {"Origin": "https://evil.example"}],
-)  # fmt: skip
-def test_a_foreign_name_does_not_get_into_the_mail(app, browser, headers):
+    [
+        {"Host": "evil.example"},
+        {"X-Forwarded-Host": "evil.example"},
+        {"Forwarded": "host=evil.example"},
+        {"X-Original-Host": "evil.example"},
+        {"X-Host": "evil.example"},
+        {"Referer": "https://evil.example/"},
+        {"Origin": "https://evil.example"},
+    ],
+)
+def test_forged_host_headers_do_not_affect_reset_email(app, browser, headers):
     token = browser.token("/reset")
-    answer = browser.client.post("/reset", data={"csrf_token": token, "email": EMAIL}, headers=headers)
+    response = browser.client.post("/reset", data={"csrf_token": token, "email": EMAIL}, headers=headers)
     run_reset_jobs()
-    assert "evil.example" not in answer.headers.get("Location", "")
+    assert "evil.example" not in response.headers.get("Location", "")
     assert [mail for mail in list_identity_mails() if "evil" in mail.text] == []
     if "Host" in headers:
-        assert (answer.status_code, list_identity_mails()) == (400, [])
+        assert (response.status_code, list_identity_mails()) == (400, [])
     else:
         assert "http://localhost:8000/reset/" in list_identity_mails()[-1].text
 
 
 @hostile
-def test_a_disabled_account_gets_nothing(app, browser, who):
+def test_disabling_account_voids_reset_link_and_blocks_new_ones(app, browser, user):
     link = request_reset_link(browser)
-    db.run(identity.disable_account, make_system_actor(), person_id=who.id)
+    db.run(identity.disable_account, make_system_actor(), person_id=user.id)
     browser.get(link, 404)
     assert browser.post("/reset", email=EMAIL) == "/reset/sent"
     run_reset_jobs()
     assert len(list_identity_mails("reset")) == 1  # the one from before
-    db.run(identity.enable_account, make_system_actor(), person_id=who.id)
-    browser.get(link, 404)  # nor does it come back to life
-    assert not signs_in(app, NEW_PASSWORD)
+    db.run(identity.enable_account, make_system_actor(), person_id=user.id)
+    browser.get(link, 404)  # Re-enabling the account does not restore the link.
+    assert not can_sign_in(app, NEW_PASSWORD)
 
 
 @hostile
-def test_disabled_between_reading_and_setting(app, browser, who, monkeypatch):
+def test_reset_fails_if_account_is_disabled_during_request(app, browser, user, monkeypatch):
     token = token_of(request_reset_link(browser))
-    right = password_reset.passwords.hash_password
+    hash_password = password_reset.passwords.hash_password
 
-    def meanwhile(text):
-        update_row(Person, who.id, disabled_at=datetime.now(UTC))
-        return right(text)
+    def disable_then_hash(text):
+        update_row(Person, user.id, disabled_at=datetime.now(UTC))
+        return hash_password(text)
 
-    monkeypatch.setattr(password_reset.passwords, "hash_password", meanwhile)
+    monkeypatch.setattr(password_reset.passwords, "hash_password", disable_then_hash)
     with pytest.raises(NotFound):
         password_reset.reset_password(make_act(), token=token, new=NEW_PASSWORD)
-    update_row(Person, who.id, disabled_at=None)
+    update_row(Person, user.id, disabled_at=None)
     monkeypatch.undo()
-    assert signs_in(app, PASSWORD)
+    assert can_sign_in(app, PASSWORD)
 
 
 @hostile
@@ -324,28 +334,28 @@ def test_disabled_between_reading_and_setting(app, browser, who, monkeypatch):
 @pytest.mark.parametrize(
     "weak", ["", "short", "passwordpassword1", "aaaaaaaaaaaaaaaaaaaa", EMAIL, PASSWORD, "x" * 2_000]
 )
-def test_a_weak_or_the_same_password_is_refused_and_the_link_stays_good(app, browser, weak):
+def test_weak_or_unchanged_password_is_rejected_and_reset_link_stays_valid(app, browser, weak):
     link = request_reset_link(browser)
     assert 'role="alert"' in browser.post(link, 422, page=link, new=weak)
     browser.post(link, new=NEW_PASSWORD)
-    assert signs_in(app, NEW_PASSWORD)
+    assert can_sign_in(app, NEW_PASSWORD)
 
 
 @hostile
 @pytest.mark.parametrize("page", ["ask", "set"])
-def test_nothing_without_the_forms_token(app, browser, page):
+def test_reset_forms_require_csrf_token(app, browser, page):
     link = request_reset_link(browser)
     path, fields = ("/reset", {"email": EMAIL}) if page == "ask" else (link, {"new": NEW_PASSWORD})
-    jobs = count(Job)
+    jobs = count_rows(Job)
     assert browser.client.post(path, data=fields).status_code == 400
     assert browser.client.post(path, data={**fields, "csrf_token": "x"}).status_code == 400
-    assert count(Job) == jobs
-    assert signs_in(app, PASSWORD)
+    assert count_rows(Job) == jobs
+    assert can_sign_in(app, PASSWORD)
 
 
 @hostile
 @pytest.mark.parametrize("target", ["https://evil.example", "//evil.example", "/\\evil.example"])
-def test_it_leads_nowhere_else(app, browser, target):
+def test_reset_pages_ignore_external_redirect_target(app, browser, target):
     browser.post(f"/reset?next={target}", page="/reset", email=EMAIL, next=target)
     run_reset_jobs()
     link = list_identity_mails()[-1].link
@@ -354,55 +364,61 @@ def test_it_leads_nowhere_else(app, browser, target):
     assert browser.post(f"{link}?next={target}", page=link, new=NEW_PASSWORD, next=target) == "/sign-in"
 
 
-def the_same(text: str) -> str:
-    """A page without what is random in each."""
+def strip_random_values(text: str) -> str:
+    """Remove the CSRF token and random IDs from a page."""
     return re.sub(r'(name="csrf_token"[^>]*value=")[^"]+|[0-9a-f]{32}', r"\1", text)
 
 
 @hostile
 @pytest.mark.asvs("6.3.8")
-def test_the_answer_is_the_same_to_the_byte_whatever_the_address(app, who):
+def test_reset_response_is_identical_for_known_and_unknown_accounts(app, user):
     change_to = {"off@mizuki.example": {"disabled_at": datetime.now(UTC)}}
     for email in ("off@mizuki.example", "oidc@mizuki.example"):
-        one = make_account(email, password=None if email.startswith("oidc") else PASSWORD)
+        account = make_account(email, password=None if email.startswith("oidc") else PASSWORD)
         if email in change_to:
-            update_row(Person, one.id, **change_to[email])
-    answers = set()
+            update_row(Person, account.id, **change_to[email])
+    responses = set()
     for email in (EMAIL, "bob@mizuki.example", "off@mizuki.example", "oidc@mizuki.example"):
-        one = Browser(app)
-        answer = one.client.post("/reset", data={"csrf_token": one.token("/reset"), "email": email})
-        told = one.client.get("/reset/sent")
-        headers = {k: v for k, v in answer.headers if k not in {"X-Request-Id", "Set-Cookie"}}
-        answers.add(
-            (answer.status_code, the_same(answer.text), str(headers), the_same(told.text), len(told.data))
+        visitor = Browser(app)
+        response = visitor.client.post("/reset", data={"csrf_token": visitor.token("/reset"), "email": email})
+        confirmation = visitor.client.get("/reset/sent")
+        headers = {k: v for k, v in response.headers if k not in {"X-Request-Id", "Set-Cookie"}}
+        responses.add(
+            (
+                response.status_code,
+                strip_random_values(response.text),
+                str(headers),
+                strip_random_values(confirmation.text),
+                len(confirmation.data),
+            )
         )
-    assert len(answers) == 1
+    assert len(responses) == 1
 
 
 @hostile
-def test_the_request_writes_the_same_whatever_the_address(app, browser):
-    """What takes no time cannot tell: that there is an account is found out by the worker, later."""
-    seen = []
+def test_reset_request_runs_same_sql_for_known_and_unknown_accounts(app, browser):
+    """The worker looks up the account later, so the response time reveals nothing."""
+    runs = []
     for email in (EMAIL, "bob@mizuki.example"):
         statements: list[str] = []
         listener = lambda _c, _cur, statement, *_a: statements.append(statement)  # noqa: E731, B023
         engine = db.get_database().write
         sa.event.listen(engine, "before_cursor_execute", listener)
-        identity.request_password_reset(make_act(person_id=None, address=f"192.0.2.{len(seen)}"), email=email)
+        identity.request_password_reset(make_act(person_id=None, address=f"192.0.2.{len(runs)}"), email=email)
         sa.event.remove(engine, "before_cursor_execute", listener)
-        seen.append(statements)
-    assert seen[0] == seen[1]
-    assert len(seen[0]) > 3
-    assert not [one for one in seen[0] if "person " in one.partition("FROM")[2]]
+        runs.append(statements)
+    assert runs[0] == runs[1]
+    assert len(runs[0]) > 3
+    assert not [sql for sql in runs[0] if "person " in sql.partition("FROM")[2]]
 
 
 @hostile
-def test_nobody_floods_a_mailbox(app, browser):
-    """From ever new corners of the network, and without being told where it stops."""
+def test_reset_emails_per_account_are_limited_per_hour(app, browser):
+    """The limit applies across subnets, and the response does not reveal that it was reached."""
     for number in range(20):
-        one = Browser(app)
-        one.client.environ_base["REMOTE_ADDR"] = f"203.0.113.{number}"
-        assert one.post("/reset", email=EMAIL) == "/reset/sent"
+        visitor = Browser(app)
+        visitor.client.environ_base["REMOTE_ADDR"] = f"203.0.113.{number}"
+        assert visitor.post("/reset", email=EMAIL) == "/reset/sent"
     run_reset_jobs()
     assert len(list_identity_mails("reset")) == password_reset.MAX_RESET_EMAILS
     later = datetime.now(UTC) + timedelta(minutes=61)
@@ -412,18 +428,18 @@ def test_nobody_floods_a_mailbox(app, browser):
 
 
 @hostile
-def test_asking_often_is_slowed_down_and_says_for_how_long(app, browser):
+def test_repeated_reset_requests_get_429_with_retry_delay(app, browser):
     for _ in range(3):
         browser.post("/reset", email=EMAIL)
-    answer = browser.client.post("/reset", data={"csrf_token": browser.token("/reset"), "email": EMAIL})
-    assert answer.status_code == 429
-    assert 1 <= int(answer.headers["Retry-After"]) <= 2
-    assert re.search(r"Try again in [12] seconds?\.", answer.text)
-    PageValidator(answer.text)
+    response = browser.client.post("/reset", data={"csrf_token": browser.token("/reset"), "email": EMAIL})
+    assert response.status_code == 429
+    assert 1 <= int(response.headers["Retry-After"]) <= 2
+    assert re.search(r"Try again in [12] seconds?\.", response.text)
+    PageValidator(response.text)
 
 
 @hostile
-def test_the_owner_asks_at_once_whoever_floods(app, browser):
+def test_reset_flood_from_another_ip_does_not_block_account_owner(app, browser):
     attacker = Browser(app)
     attacker.client.environ_base["REMOTE_ADDR"] = "203.0.113.9"
     token = attacker.token("/reset")
@@ -435,10 +451,16 @@ def test_the_owner_asks_at_once_whoever_floods(app, browser):
 @hostile
 @pytest.mark.parametrize(
     "email",
-    ["aya@mizuki.example\r\nBcc: eve@evil.example", "aya@mizuki.example, eve@evil.example", "aya@mizuki.example%0d%0aBcc:eve@evil.example",
-     "<aya@mizuki.example> eve@evil.example", "aya@mizuki.example;eve@evil.example", "“aya”@mizuki.example eve@evil.example"],
-)  # fmt: skip
-def test_nothing_is_smuggled_in_with_the_address(app, browser, email):
+    [
+        "aya@mizuki.example\r\nBcc: eve@evil.example",
+        "aya@mizuki.example, eve@evil.example",
+        "aya@mizuki.example%0d%0aBcc:eve@evil.example",
+        "<aya@mizuki.example> eve@evil.example",
+        "aya@mizuki.example;eve@evil.example",
+        "“aya”@mizuki.example eve@evil.example",
+    ],
+)
+def test_reset_email_field_cannot_inject_recipients_or_headers(app, browser, email):
     browser.client.post("/reset", data={"csrf_token": browser.token("/reset"), "email": email})
     run_reset_jobs()
     assert {mail.to for mail in list_identity_mails()} <= {EMAIL}
@@ -450,26 +472,26 @@ def test_nothing_is_smuggled_in_with_the_address(app, browser, email):
     "lookalike",
     ["аya@mizuki.example", "aya@mízuki.example", "aya@mizuki.example.evil.example", "aya+x@mizuki.example"],
 )
-def test_a_lookalike_address_is_another(app, browser, lookalike):
+def test_lookalike_email_address_gets_no_reset_email(app, browser, lookalike):
     browser.client.post("/reset", data={"csrf_token": browser.token("/reset"), "email": lookalike})
     run_reset_jobs()
     assert list_identity_mails() == []
 
 
 @hostile
-def test_compatible_letters_reach_the_accounts_own_address_only(app, browser):
-    """The address typed folds to that of the account; the mail goes to the one that was confirmed."""
+def test_reset_for_full_width_address_is_sent_only_to_stored_address(app, browser):
+    """The typed address normalizes to the account's, and the email goes to the confirmed one."""
     browser.client.post(
         "/reset", data={"csrf_token": browser.token("/reset"), "email": "AYA@ｍizuki.example"}
     )
     run_reset_jobs()
-    assert {mail.to for mail in list_identity_mails()} <= {EMAIL}
+    assert {mail.to for mail in list_identity_mails()} == {EMAIL}
 
 
 @hostile
 @pytest.mark.asvs("6.4.3")
-def test_second_factors_stay_and_are_asked_for(app, browser, who):
-    """The reset changes the password and nothing else, and its factors are in no session."""
+def test_password_reset_keeps_second_factors_and_ends_verified_session(app, browser, user):
+    ensure_authenticator(user.id)
     before = db.read(
         lambda s, _a: {
             t.name: s.execute(sa.select(t)).all()
@@ -478,10 +500,10 @@ def test_second_factors_stay_and_are_asked_for(app, browser, who):
         },
         make_system_actor(),
     )
-    inside = db.run(
+    grant = db.run(
         identity.open_session,
         make_act(),
-        person_id=who.id,
+        person_id=user.id,
         factors=[Factor(FactorKind.totp, datetime.now(UTC))],
     )
     browser.post(request_reset_link(browser), new=NEW_PASSWORD)
@@ -491,28 +513,29 @@ def test_second_factors_stay_and_are_asked_for(app, browser, who):
         },
         make_system_actor(),
     )
+    assert before["totp"]
     assert before == after
     assert (
-        db.read(lambda s, _a: identity.load_session(s, inside.token, datetime.now(UTC)), make_system_actor())
+        db.read(lambda s, _a: identity.load_session(s, grant.token, datetime.now(UTC)), make_system_actor())
         is None
     )
     assert "/sign-in" in browser.where("/account")
 
 
 @hostile
-def test_tokens_of_other_kinds_are_none(app, browser, who):
-    invited = db.run(
+def test_reset_tokens_are_not_interchangeable_with_other_tokens(app, browser, user):
+    invitation_token = db.run(
         members.create_first_administrator, make_system_actor(), email="boss@alliance.example", name="Boss"
     )
-    browser.get(f"/reset/{invited}", 404)
+    browser.get(f"/reset/{invitation_token}", 404)
     link = request_reset_link(browser)
     browser.get(f"/invitation/{token_of(link)}", 404)
-    asked = db.read(lambda s, _a: s.scalar(sa.select(Job.payload)), make_system_actor())["asked"]
-    browser.get(f"/reset/{asked}", 404)
-    inside = Browser(app)
-    inside.sign_in(EMAIL, PASSWORD)
-    inside.get(f"/account/email/{token_of(link)}", 404)
-    with inside.client.session_transaction() as cookie:
+    request_id = db.read(lambda s, _a: s.scalar(sa.select(Job.payload)), make_system_actor())["asked"]
+    browser.get(f"/reset/{request_id}", 404)
+    signed_in = Browser(app)
+    signed_in.sign_in(EMAIL, PASSWORD)
+    signed_in.get(f"/account/email/{token_of(link)}", 404)
+    with signed_in.client.session_transaction() as cookie:
         session_token = cookie["_user_id"]
     browser.get(f"/reset/{session_token}", 404)
     browser.client.set_cookie("rensho", token_of(link))
@@ -520,7 +543,7 @@ def test_tokens_of_other_kinds_are_none(app, browser, who):
 
 
 @hostile
-def test_the_token_is_kept_as_a_hash_and_goes_into_no_log(app, browser, caplog):
+def test_reset_token_is_not_stored_or_logged_in_plain_text(app, browser, caplog):
     caplog.set_level(logging.DEBUG)
     link = request_reset_link(browser)
     browser.get(link)
@@ -529,41 +552,43 @@ def test_the_token_is_kept_as_a_hash_and_goes_into_no_log(app, browser, caplog):
     with db.get_database().read.connect() as connection:
         for table in Person.metadata.sorted_tables:
             assert token not in repr(connection.execute(sa.select(table)).all()), table.name
-    ours = [one for one in caplog.records if not one.name.startswith(("sqlalchemy", "werkzeug"))]
-    assert token not in "".join(one.getMessage() for one in ours)
+    portal_records = [
+        record for record in caplog.records if not record.name.startswith(("sqlalchemy", "werkzeug"))
+    ]
+    assert token not in "".join(record.getMessage() for record in portal_records)
 
 
 @hostile
-def test_the_token_is_in_no_referrer(app, browser):
-    """Nor does the page load anything from elsewhere, or lead there."""
+def test_reset_page_does_not_leak_token_through_referrer(app, browser):
+    """The page also has no external resources or links."""
     link = request_reset_link(browser)
-    answer = browser.client.get(link)
-    assert answer.headers["Referrer-Policy"] == "strict-origin"
-    assert answer.headers["Cache-Control"] == "no-store"
-    assert not re.findall(r'(?:href|src|action)="(?!/|#)[^"]+"', answer.text)
-    # Only the form that chooses the language comes back to this page, and says so itself.
-    assert answer.text.count(token_of(link)) == answer.text.count(f'name="next" value="{link}"')
+    response = browser.client.get(link)
+    assert response.headers["Referrer-Policy"] == "strict-origin"
+    assert response.headers["Cache-Control"] == "no-store"
+    assert not re.findall(r'(?:href|src|action)="(?!/|#)[^"]+"', response.text)
+    # The token appears only in the language form's "next" field.
+    assert response.text.count(token_of(link)) == response.text.count(f'name="next" value="{link}"')
 
 
-def test_over_https_the_form_is_taken_with_the_origin_alone(who, tmp_path):
+def test_reset_form_over_https_accepts_origin_only_referrer(user, tmp_path):
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
-    there = {"base_url": "https://portal.alliance.example"}
+    https = {"base_url": "https://portal.alliance.example"}
     client = app.test_client()
     identity.request_password_reset(make_act(person_id=None), email=EMAIL)
     run_reset_jobs()
     link = list_identity_mails()[-1].link
-    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get(link, **there).text).group(1)
-    answer = client.post(
+    token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get(link, **https).text).group(1)
+    response = client.post(
         link,
         data={"csrf_token": token, "new": NEW_PASSWORD},
         headers={"Referer": "https://portal.alliance.example/"},
-        **there,
+        **https,
     )
-    assert answer.status_code == 303, answer.text
+    assert response.status_code == 303, response.text
 
 
 @hostile
-def test_trying_many_tokens_is_slowed_down(app, browser):
+def test_guessing_reset_tokens_is_rate_limited_per_ip(app, browser):
     statuses = [browser.client.get(f"/reset/{number}").status_code for number in range(40)]
     assert statuses[:30] == [404] * 30
     assert 429 in statuses[30:]
@@ -573,8 +598,7 @@ def test_trying_many_tokens_is_slowed_down(app, browser):
 
 
 @hostile
-def test_a_member_of_the_staff_does_not_see_the_link(app, browser, who):
-    """Not in the list of messages, not by any page of the account."""
+def test_staff_pages_do_not_show_reset_link(app, browser, user):
     boss = make_account("boss@alliance.example", "Boss")
     db.run(
         members.add_seat,
@@ -584,17 +608,16 @@ def test_a_member_of_the_staff_does_not_see_the_link(app, browser, who):
         roles=[Role.administrator, Role.case_manager],
     )
     token = token_of(request_reset_link(browser))
-    inside = Browser(app)
-    inside.sign_in("boss@alliance.example", PASSWORD)
-    for path in ("/messages", f"/people/{who.id}", "/log", "/account", "/account/events"):
-        assert token not in inside.get(path)
+    signed_in = Browser(app)
+    signed_in.sign_in("boss@alliance.example", PASSWORD)
+    for path in ("/messages", f"/people/{user.id}", "/log", "/account", "/account/events"):
+        assert token not in signed_in.get(path)
 
 
-def test_an_act_of_the_worker_is_written_down_as_whose_it_was(app, browser, who):
-    one = Browser(app)
-    one.client.environ_base["REMOTE_ADDR"] = "203.0.113.77"
-    request_reset_link(one)
-    (event,) = db.read(identity.account_events, make_act(person_id=who.id))
+def test_reset_job_records_requesters_ip_address(app, browser, user):
+    visitor = Browser(app)
+    visitor.client.environ_base["REMOTE_ADDR"] = "203.0.113.77"
+    request_reset_link(visitor)
+    (event,) = db.read(identity.account_events, make_act(person_id=user.id))
     assert (event.address, event.by_other) == ("203.0.113.77", False)
     assert "203.0.113.77" in list_identity_mails()[-1].text
-    assert isinstance(make_system_actor(), Actor)

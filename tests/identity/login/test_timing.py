@@ -1,7 +1,7 @@
-"""Whether an address has an account is not told by how long the answer takes, nor by a byte of it.
+"""Neither the response time nor the response reveals whether an email address has an account.
 
-Tries of all kinds are interleaved, each from a corner of its own, so that neither a busy machine nor the
-limits of attempts fall on one kind. Times are compared only in `make soak`, with 200 tries of each kind.
+The cases are interleaved, each from its own IP address, so that machine load and rate limits affect them
+equally. Times are compared only in `make soak`, with 200 attempts per case.
 """
 
 import re
@@ -18,59 +18,69 @@ from tests.identity.accounts import Browser, make_account, small_app, update_row
 from tests.support.sessions import ensure_authenticator
 from tests.support.tiers import SOAK
 
-TRIES = 200 if SOAK else 1
-MOST = 0.020
-"""Seconds between the medians."""
+ATTEMPTS = 200 if SOAK else 1
+MAX_SPREAD = 0.020
+"""The largest allowed difference between medians, in seconds."""
 KNOWN = "aya@mizuki.example"
 
 
-def accounts() -> dict[str, str]:
-    """Addresses of one length, by what there is about them."""
+def make_accounts() -> dict[str, str]:
+    """Create the accounts and return email addresses of equal length, by account state."""
     for email in (KNOWN, "off@mizuki.example"):
-        one = make_account(email)
+        account = make_account(email)
         if email.startswith("off"):
-            update_row(Person, one.id, disabled_at=datetime.now(UTC))
+            update_row(Person, account.id, disabled_at=datetime.now(UTC))
     ensure_authenticator(make_account("app@mizuki.example").id)
     make_account("sso@mizuki.example", password=None)
     return {
-        "known": KNOWN, "unknown": "bob@mizuki.example", "disabled": "off@mizuki.example",
-        "with a second factor": "app@mizuki.example", "without a password": "sso@mizuki.example", "no such company": "bob@nobody.example",
-    }  # fmt: skip
+        "known": KNOWN,
+        "unknown": "bob@mizuki.example",
+        "disabled": "off@mizuki.example",
+        "with a second factor": "app@mizuki.example",
+        "without a password": "sso@mizuki.example",
+        "no such company": "bob@nobody.example",
+    }
 
 
-def masked(text: str, email: str) -> str:
-    """The page without the form's token, the request's id and the address that was typed."""
+def mask_variable_parts(text: str, email: str) -> str:
+    """Remove the CSRF token, the request ID and the submitted email address from a page."""
     text = re.sub(r'(name="csrf_token"[^>]*value=")[^"]+', r"\1", text)
     return re.sub(r"[0-9a-f]{32}", "", text).replace(email, "…")
 
 
-def measured(app, cases: dict[str, str], path: str, fields: Callable[[str], dict[str, str]]):
-    """Median of the seconds by case, and the different answers there were."""
+def measure(app, cases: dict[str, str], path: str, fields: Callable[[str], dict[str, str]]):
+    """Return the median response time in seconds for each case, and the set of distinct responses."""
     browser = Browser(app)
     token = browser.token(path)
     seconds: dict[str, list[float]] = {case: [] for case in cases}
-    answers = set()
-    for number in range(TRIES + 2):
-        for place, (case, email) in enumerate(cases.items()):
-            corner = f"10.{place}.{number // 250}.{number % 250}"
-            began = time.perf_counter()
-            answer = browser.client.post(
-                path, data={"csrf_token": token, **fields(email)}, environ_base={"REMOTE_ADDR": corner}
+    responses = set()
+    for number in range(ATTEMPTS + 2):
+        for index, (case, email) in enumerate(cases.items()):
+            ip_address = f"10.{index}.{number // 250}.{number % 250}"
+            start = time.perf_counter()
+            response = browser.client.post(
+                path, data={"csrf_token": token, **fields(email)}, environ_base={"REMOTE_ADDR": ip_address}
             )
-            took = time.perf_counter() - began
+            elapsed = time.perf_counter() - start
             if number >= 2:  # the first ones warm up
-                seconds[case].append(took)
-            headers = {k: v for k, v in answer.headers if k not in {"X-Request-Id", "Set-Cookie"}}
-            headers.pop("Content-Length", None)  # of the length of the address; the body is compared
-            answers.add((answer.status_code, masked(answer.text, email), str(sorted(headers.items()))))
-    return {case: statistics.median(times) for case, times in seconds.items()}, answers
+                seconds[case].append(elapsed)
+            headers = {k: v for k, v in response.headers if k not in {"X-Request-Id", "Set-Cookie"}}
+            headers.pop("Content-Length", None)  # Depends on the address; the body is compared instead.
+            responses.add(
+                (
+                    response.status_code,
+                    mask_variable_parts(response.text, email),
+                    str(sorted(headers.items())),
+                )
+            )
+    return {case: statistics.median(times) for case, times in seconds.items()}, responses
 
 
-def shown(title: str, medians: dict[str, float]) -> float:
-    """Print the medians, in milliseconds; the largest difference."""
+def report_spread(title: str, medians: dict[str, float]) -> float:
+    """Print the medians in milliseconds and return the largest difference in seconds."""
     spread = max(medians.values()) - min(medians.values())
     each = ", ".join(f"{case} {1000 * median:.1f}" for case, median in medians.items())
-    print(f"\n{title}, median of {TRIES}: {each} ms; they differ by {1000 * spread:.1f} ms")
+    print(f"\n{title}, median of {ATTEMPTS}: {each} ms; they differ by {1000 * spread:.1f} ms")
     return spread
 
 
@@ -81,43 +91,45 @@ def app(database, tmp_path):
 
 @pytest.mark.asvs("6.3.8")
 @pytest.mark.parametrize(("path", "fields"), [("/sign-in", {"password": "a wrong password"}), ("/reset", {})])
-def test_the_response_is_the_same_for_every_address(app, path, fields):
-    _, answers = measured(app, accounts(), path, lambda email: {"email": email, **fields})
-    assert len(answers) == 1
+def test_sign_in_and_reset_responses_do_not_reveal_account_state(app, path, fields):
+    _, responses = measure(app, make_accounts(), path, lambda email: {"email": email, **fields})
+    assert len(responses) == 1
 
 
 @pytest.mark.soak
 @pytest.mark.usefixtures("real_password_hashing")
 @pytest.mark.asvs("6.3.8")
-def test_sign_in_takes_as_long_for_every_address(app):
-    cases = accounts()
-    medians, answers = measured(
+def test_sign_in_time_does_not_reveal_account_state(app):
+    cases = make_accounts()
+    medians, responses = measure(
         app, cases, "/sign-in", lambda email: {"email": email, "password": "a wrong password, of a length"}
     )
-    assert len(answers) == 1
-    assert shown("Sign-in", medians) < MOST
+    assert len(responses) == 1
+    assert report_spread("Sign-in", medians) < MAX_SPREAD
 
 
 @pytest.mark.soak
 @pytest.mark.usefixtures("real_password_hashing")
 @pytest.mark.asvs("6.3.8")
-def test_reset_takes_as_long_for_every_address(app):
-    medians, answers = measured(app, accounts(), "/reset", lambda email: {"email": email})
-    assert len(answers) == 1
-    assert shown("Reset", medians) < MOST
+def test_reset_request_time_does_not_reveal_account_state(app):
+    medians, responses = measure(app, make_accounts(), "/reset", lambda email: {"email": email})
+    assert len(responses) == 1
+    assert report_spread("Reset", medians) < MAX_SPREAD
 
 
 @pytest.mark.soak
 @pytest.mark.usefixtures("real_password_hashing")
-def test_without_the_work_for_nobody_the_difference_is_seen(app, monkeypatch):
-    """The measurement can fail: where an unknown address costs no hash, it tells."""
-    right = passwords.verify_password
+def test_timing_measurement_detects_missing_dummy_hash(app, monkeypatch):
+    """Control case: the measurement shows a difference if an unknown address skips the password hash."""
+    verify_password = passwords.verify_password
     monkeypatch.setattr(
-        passwords, "verify_password", lambda stored, given: stored is not None and right(stored, given)
+        passwords,
+        "verify_password",
+        lambda stored, password: stored is not None and verify_password(stored, password),
     )
     cases = {"known": KNOWN, "unknown": "bob@mizuki.example"}
     make_account(KNOWN)
-    medians, _ = measured(
+    medians, _ = measure(
         app, cases, "/sign-in", lambda email: {"email": email, "password": "a wrong password"}
     )
-    assert shown("Sign-in without it", medians) > MOST / 2
+    assert report_spread("Sign-in without the dummy hash", medians) > MAX_SPREAD / 2

@@ -33,7 +33,7 @@ class SoftwareAuthenticator:
     def _data(self, flags: int, more: bytes = b"") -> bytes:
         return sha256(self.rp_id.encode()).digest() + bytes([flags]) + self.count.to_bytes(4, "big") + more
 
-    def makes(self, options: str, kind: str = "webauthn.create") -> str:
+    def create(self, options: str, kind: str = "webauthn.create") -> str:
         """Return the response to `navigator.credentials.create`."""
         parsed = json.loads(options)
         self.handle = parsed["user"]["id"]
@@ -51,7 +51,7 @@ class SoftwareAuthenticator:
             transports=["internal"],
         )
 
-    def signs(self, options: str, kind: str = "webauthn.get", **more: Any) -> str:
+    def sign(self, options: str, kind: str = "webauthn.get", **more: Any) -> str:
         """Increment the counter and return the response to `navigator.credentials.get`."""
         self.count += 1
         client, data = self._client(kind, json.loads(options)["challenge"]), self._data(self.flags)

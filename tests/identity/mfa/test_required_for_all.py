@@ -1,4 +1,4 @@
-"""The association asks everybody for a second factor: nobody comes past the page on which it is set up."""
+"""If the association requires a second factor of all users, nobody gets past the setup page without one."""
 
 from datetime import UTC, datetime
 
@@ -16,95 +16,107 @@ from tests.support.sessions import client_for
 EMAIL = "reader@mizuki.example"
 
 
-def now():
+def make_system_actor():
     return system_actor(datetime.now(UTC))
 
 
-def for_all(wanted: bool) -> None:
-    db.run(members.set_association, now(), **ASSOCIATION, choices={"second_factor_for_all": wanted})
+def require_second_factor(required: bool) -> None:
+    db.run(
+        members.set_association,
+        make_system_actor(),
+        **ASSOCIATION,
+        choices={"second_factor_for_all": required},
+    )
 
 
 @pytest.fixture
 def app(database, tmp_path):
-    made = small_app(tmp_path)
-    for_all(False)
+    application = small_app(tmp_path)
+    require_second_factor(False)
     row = members.member_row({"name_en": "Mizuki Music Inc.", "category": "music", "country": "JP"})
-    member = db.run(members.create_member, now(), row=row)
-    person = db.run(identity.create_person, now(), email=EMAIL, name="Aya", language="en", password=PASSWORD)
-    given = {"person_id": person.id, "member_id": member.id, "roles": [Role.viewer]}
-    made.seat = db.run(members.add_seat, now(), **given)
-    return made
+    member = db.run(members.create_member, make_system_actor(), row=row)
+    person = db.run(
+        identity.create_person, make_system_actor(), email=EMAIL, name="Aya", language="en", password=PASSWORD
+    )
+    seat_fields = {"person_id": person.id, "member_id": member.id, "roles": [Role.viewer]}
+    application.seat = db.run(members.add_seat, make_system_actor(), **seat_fields)
+    return application
 
 
 @pytest.fixture
 def browser(app):
-    """A reader, whose role asks for one factor."""
-    made = Browser(app)
-    made.post("/sign-in", email=EMAIL, password=PASSWORD)
-    return made
+    """A signed-in viewer, whose role requires only one factor."""
+    viewer = Browser(app)
+    viewer.post("/sign-in", email=EMAIL, password=PASSWORD)
+    return viewer
 
 
 @pytest.mark.asvs("6.3.3")
-def test_everybody_is_led_to_set_one_up_at_the_next_page(browser):
+def test_requiring_second_factor_redirects_signed_in_user_to_setup(browser):
     browser.get("/campaigns")
-    for_all(True)
+    require_second_factor(True)
     assert browser.where("/campaigns") == "/account/second-factor?next=/campaigns"
-    assert browser.sets_up_a_second_factor("/account/second-factor?next=/campaigns") == "/campaigns"
+    assert browser.set_up_second_factor("/account/second-factor?next=/campaigns") == "/campaigns"
     browser.get("/campaigns")
-    again = Browser(browser.client.application)
-    page = again.post("/sign-in", 200, email=EMAIL, password=PASSWORD)
+    new_browser = Browser(browser.client.application)
+    page = new_browser.post("/sign-in", 200, email=EMAIL, password=PASSWORD)
     assert 'name="code"' in page
-    assert "/sign-in" in again.where("/campaigns")
+    assert "/sign-in" in new_browser.where("/campaigns")
 
 
 @pytest.mark.asvs("6.3.3")
-def test_a_form_that_is_sent_meanwhile_is_kept_and_does_nothing(browser):
+def test_form_sent_without_required_second_factor_is_retained_but_not_applied(browser):
     token = browser.token("/account")
-    for_all(True)
-    answer = browser.client.post("/work/none/seen", data={"csrf_token": token})
-    assert answer.status_code == 403
-    assert "Your changes were not applied, but you do not need to re-enter them" in answer.text
+    require_second_factor(True)
+    response = browser.client.post("/work/none/seen", data={"csrf_token": token})
+    assert response.status_code == 403
+    assert "Your changes were not applied, but you do not need to re-enter them" in response.text
 
 
-def test_without_the_setting_one_factor_is_enough_for_who_only_reads(browser):
+def test_viewer_needs_no_second_factor_when_setting_is_off(browser):
     browser.get("/campaigns")
-    for_all(True)
-    for_all(False)
+    require_second_factor(True)
+    require_second_factor(False)
     browser.get("/campaigns")
 
 
-def test_the_last_factor_stays_while_everybody_needs_one(app):
+def test_last_second_factor_cannot_be_removed_while_required_for_all(app):
     browser = Browser(app)
     browser.client = client_for(app, app.seat.person_id, app.seat.id)
-    browser.sets_up_a_second_factor()
-    for_all(True)
+    browser.set_up_second_factor()
+    require_second_factor(True)
     text = browser.post("/account/app/remove", 409, page="/account")
     assert "Two-step verification is required for your account. Add another" in text
-    for_all(False)
+    require_second_factor(False)
     assert browser.post("/account/app/remove", page="/account") == "/account"
 
 
-def test_whoever_sits_nowhere_is_not_asked(app):
-    for_all(True)
-    db.run(members.end_seat, now(), seat_id=app.seat.id)
+def test_user_without_seat_is_not_prompted_for_second_factor(app):
+    require_second_factor(True)
+    db.run(members.end_seat, make_system_actor(), seat_id=app.seat.id)
     browser = Browser(app)
     browser.post("/sign-in", email=EMAIL, password=PASSWORD)
     assert browser.where("/campaigns").startswith("/seats")
 
 
-def test_an_administrator_sets_it_on_the_association_s_page(app):
-    person = db.run(identity.create_person, now(), email="s@a.example", name="S", language="en")
+def test_administrator_toggles_second_factor_requirement_on_association_page(app):
+    person = db.run(identity.create_person, make_system_actor(), email="s@a.example", name="S", language="en")
     roles = [Role.administrator, Role.case_manager]
-    seat = db.run(members.add_seat, now(), person_id=person.id, member_id=None, roles=roles)
+    seat = db.run(members.add_seat, make_system_actor(), person_id=person.id, member_id=None, roles=roles)
     staff = Browser(app)
     staff.client = client_for(app, person.id, seat.id)
     text = staff.get("/association/edit")
     assert "Staff and officers must always use" in staff.get("/settings/rules")
-    shown = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
-    fields = {"name_en": "Fictional Content Alliance", "code": "FCA", "contact": "a@alliance.example",
-              "language": "en", "order_rule": "gojuon"}  # fmt: skip
-    staff.post("/association/edit", **fields, shown=shown, second_factor_for_all="y")
-    assert db.read(members.find_association, now()).second_factor_for_all
-    shown = staff.get("/association/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
-    staff.post("/association/edit", **fields, shown=shown)
-    assert not db.read(members.find_association, now()).second_factor_for_all
+    form_version = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
+    fields = {
+        "name_en": "Fictional Content Alliance",
+        "code": "FCA",
+        "contact": "a@alliance.example",
+        "language": "en",
+        "order_rule": "gojuon",
+    }
+    staff.post("/association/edit", **fields, shown=form_version, second_factor_for_all="y")
+    assert db.read(members.find_association, make_system_actor()).second_factor_for_all
+    form_version = staff.get("/association/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
+    staff.post("/association/edit", **fields, shown=form_version)
+    assert not db.read(members.find_association, make_system_actor()).second_factor_for_all

@@ -1,4 +1,4 @@
-"""Which passwords are good enough, and that the hash is what was promised."""
+"""Password policy, password hashing, and email address validation and normalization."""
 
 import argon2
 import pytest
@@ -24,7 +24,7 @@ pytestmark = pytest.mark.usefixtures("real_password_hashing")
     ],
 )
 @pytest.mark.asvs("6.2.9")
-def test_good_ones(password):
+def test_strong_password_is_accepted(password):
     assert passwords.get_password_error(password, ("aya@mizuki.example", "水城 彩")) is None
 
 
@@ -37,35 +37,37 @@ def test_good_ones(password):
         "０１２３４５６７８９０１２３４５",
     ],
 )  # fmt: skip
-def test_bad_ones_and_each_says_why(password):
+def test_weak_password_is_rejected_with_reason(password):
     problem = passwords.get_password_error(password, ("aya@mizuki.example", "水城 彩", "水城彩"))
     assert problem is not None
     assert len(problem.render("ja")) > 5
 
 
 @pytest.mark.asvs("6.2.4", "6.2.12")
-def test_what_was_stolen_elsewhere_is_refused():
+def test_breached_passwords_are_rejected():
     long_enough = [
-        one for one in passwords.load_breached_passwords() if len(one) >= passwords.MIN_PASSWORD_LENGTH
+        password
+        for password in passwords.load_breached_passwords()
+        if len(password) >= passwords.MIN_PASSWORD_LENGTH
     ]
     assert len(passwords.load_breached_passwords()) >= 3_000
     assert len(long_enough) > 20
-    assert [one for one in long_enough if passwords.get_password_error(one) is None] == []
+    assert [password for password in long_enough if passwords.get_password_error(password) is None] == []
     assert passwords.get_password_error(max(long_enough, key=len).upper()) is not None
 
 
 @pytest.mark.asvs("6.2.5")
-def test_composition_is_never_asked_for():
+def test_password_policy_has_no_composition_rules():
     assert passwords.get_password_error("alllowercaseyetlongenoughtobegood") is None
 
 
 @given(st.text(min_size=15, max_size=200))
-def test_the_rule_never_breaks(text):
+def test_password_check_does_not_raise_for_arbitrary_text(text):
     passwords.get_password_error(text, (text[:5],))
 
 
 @pytest.mark.asvs("11.4.2", "11.4.4")
-def test_argon2id_with_the_agreed_cost():
+def test_password_hash_is_salted_argon2id_with_expected_cost():
     stored = passwords.hash_password("four ginkgo leaves")
     assert stored.startswith("$argon2id$v=19$m=19456,t=2,p=1$")
     assert stored != passwords.hash_password("four ginkgo leaves")
@@ -76,13 +78,13 @@ def test_argon2id_with_the_agreed_cost():
     assert not passwords.verify_password(stored, "x" * 5_000_000)
 
 
-def test_the_same_password_from_another_keyboard():
+def test_password_is_unicode_normalized_before_verification():
     assert passwords.verify_password(
         passwords.hash_password("ｆｏｕｒ ginkgo ﾊﾞ leaves é"), "four ginkgo バ leaves é"
     )
 
 
-def test_an_unknown_account_costs_the_same_hash(monkeypatch):
+def test_unknown_account_verifies_dummy_hash_of_equal_cost(monkeypatch):
     """The soak measures the resulting response times (test_timing.py)."""
     stored, verified = passwords.hash_password("four ginkgo leaves"), []
     verify = argon2.PasswordHasher.verify
@@ -98,29 +100,47 @@ def test_an_unknown_account_costs_the_same_hash(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("one", "other"),
-    [("Aya@Mizuki.example", "aya@mizuki.EXAMPLE"), (" aya@mizuki.example ", "aya@mizuki.example"), ("ａｙａ@mizuki.example", "aya@mizuki.example"), ("straße@x.example", "STRASSE@x.example")],
-)  # fmt: skip
-def test_one_mailbox_has_one_key(one, other):
-    assert address_key(one) == address_key(other)
+    ("address", "variant"),
+    [
+        ("Aya@Mizuki.example", "aya@mizuki.EXAMPLE"),
+        (" aya@mizuki.example ", "aya@mizuki.example"),
+        ("ａｙａ@mizuki.example", "aya@mizuki.example"),
+        ("straße@x.example", "STRASSE@x.example"),
+    ],
+)
+def test_equivalent_email_addresses_have_same_key(address, variant):
+    assert address_key(address) == address_key(variant)
 
 
 @given(st.text(max_size=60))
-def test_keys_are_stable(text):
+def test_email_address_key_is_idempotent(text):
     assert address_key(address_key(text)) == address_key(text)
 
 
 @pytest.mark.parametrize("address", ["aya@mizuki.example", "山@例え.example", "a.b+c@x.co.example"])
-def test_addresses_that_are_fine(address):
+def test_valid_email_address_is_accepted(address):
     assert get_email_error(address) is None
 
 
-@pytest.mark.parametrize("address", ["", "aya", "aya@", "@x.example", "a b@x.example", "a@x.example\nBcc: b@x.example", "a@b@c.example", "a@localhost", "x" * 330 + "@x.example"])  # fmt: skip
-def test_addresses_that_are_not(address):
+@pytest.mark.parametrize(
+    "address",
+    [
+        "",
+        "aya",
+        "aya@",
+        "@x.example",
+        "a b@x.example",
+        "a@x.example\nBcc: b@x.example",
+        "a@b@c.example",
+        "a@localhost",
+        "x" * 330 + "@x.example",
+    ],
+)
+def test_invalid_email_address_is_rejected(address):
     assert get_email_error(address) is not None
 
 
-def test_a_hash_is_shared_only_for_that_password_and_within_the_block():
+def test_shared_hash_applies_only_to_given_password_inside_context_manager():
     with passwords.share_password_hash("published"):
         shared = passwords.hash_password("published")
         assert passwords.hash_password("published") == shared

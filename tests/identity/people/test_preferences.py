@@ -1,4 +1,4 @@
-"""How a person reads: language, calendar, time zone, appearance; in pages at once, and in mail."""
+"""User preferences (language, calendar, time zone, appearance) and their effect on pages and email."""
 
 import re
 from datetime import UTC, datetime
@@ -23,11 +23,11 @@ ACCOUNT = {"name": "水城 彩", "language": "ja", "calendar": "", "timezone": "
 
 def make_person(language="ja"):
     act = system_actor(datetime.now(UTC))
-    found = db.run(
+    person = db.run(
         identity.create_person, act, email=EMAIL, name="水城 彩", language=language, password=PASSWORD
     )
-    db.run(members.add_seat, act, person_id=found.id, member_id=None, roles=[Role.administrator])
-    return found
+    db.run(members.add_seat, act, person_id=person.id, member_id=None, roles=[Role.administrator])
+    return person
 
 
 @pytest.fixture
@@ -41,16 +41,16 @@ def browser(person, tmp_path):
 
 
 @pytest.fixture
-def inside(browser):
+def signed_in(browser):
     browser.sign_in(EMAIL, PASSWORD)
     return browser
 
 
-def lang(html):
+def page_language(html):
     return re.search(r'<html lang="([^"]+)"', html)[1]
 
 
-def stored(person):
+def load_person(person):
     return db.read(
         lambda session, _act: identity.get_people(session, [person.id])[person.id], system_actor(NOW)
     )
@@ -59,24 +59,24 @@ def stored(person):
 NOW = datetime.now(UTC)
 
 
-def edit(person, **preferences):
+def edit_preferences(person, **preferences):
     act = make_act(Role.viewer, person_id=person.id)
     return db.run(
         identity.edit_account, act, name=person.name, language=person.language, preferences=preferences
     )
 
 
-def test_preferences_are_kept_and_taken_back(database):
+def test_preferences_can_be_set_and_cleared(database):
     person = make_person()
     assert (person.calendar, person.timezone) == (None, None)
-    changed = edit(person, calendar="era", timezone="Europe/Brussels", appearance="dark")
+    changed = edit_preferences(person, calendar="era", timezone="Europe/Brussels", appearance="dark")
     assert (changed.calendar, changed.timezone) == ("era", "Europe/Brussels")
-    changed = edit(person, calendar="", timezone="")
+    changed = edit_preferences(person, calendar="", timezone="")
     assert (changed.calendar, changed.timezone) == (None, None)
 
 
 @pytest.mark.parametrize(
-    "wrong",
+    "invalid",
     [
         {"calendar": "lunar"},
         {"timezone": "Mars/Olympus"},
@@ -84,99 +84,99 @@ def test_preferences_are_kept_and_taken_back(database):
         {"appearance": "pink"},
     ],
 )
-def test_a_preference_that_is_none_is_refused(database, wrong):
+def test_invalid_preference_is_rejected(database, invalid):
     with pytest.raises(ValidationError):
-        edit(make_person(), **wrong)
+        edit_preferences(make_person(), **invalid)
 
 
-def test_only_ones_own_language(database):
+def test_choosing_language_requires_user_and_ignores_unknown_language(database):
     with pytest.raises(Forbidden):
         db.run(identity.choose_language, system_actor(NOW), language="ja")
     person = make_person()
     act = make_act(Role.viewer, person_id=person.id)
     db.run(identity.choose_language, act, language="en")
-    assert stored(person).language == "en"
+    assert load_person(person).language == "en"
     db.run(identity.choose_language, act, language="xx")
-    assert stored(person).language == "en"
+    assert load_person(person).language == "en"
 
 
 # --- the language of pages --------------------------------------------------------------------------
 
 
-def test_a_strangers_choice_stays_in_the_cookie_and_the_persons_own_counts_after_sign_in(browser):
+def test_account_language_replaces_anonymous_choice_after_sign_in(browser):
     browser.post("/language", language="en", page="/verify", next="/verify")
-    assert lang(browser.get("/verify")) == "en"
-    assert lang(browser.get("/sign-in")) == "en"
+    assert page_language(browser.get("/verify")) == "en"
+    assert page_language(browser.get("/sign-in")) == "en"
     browser.sign_in(EMAIL, PASSWORD)
-    assert lang(browser.get("/account")) == "ja"  # as it is stored with the person
+    assert page_language(browser.get("/account")) == "ja"  # as it is stored with the person
     browser.post("/sign-out", page="/account")
-    assert lang(browser.get("/sign-in")) == "ja"  # the same eyes
+    assert page_language(browser.get("/sign-in")) == "ja"  # The same user is still at the browser.
 
 
-def test_switching_while_signed_in_is_kept_with_the_person(inside, person):
-    assert inside.post("/language", language="en", page="/account", next="/account") == "/account"
-    assert lang(inside.get("/account")) == "en"
-    assert stored(person).language == "en"
-    other = Browser(inside.client.application)
+def test_language_chosen_while_signed_in_is_saved_to_account(signed_in, person):
+    assert signed_in.post("/language", language="en", page="/account", next="/account") == "/account"
+    assert page_language(signed_in.get("/account")) == "en"
+    assert load_person(person).language == "en"
+    other = Browser(signed_in.client.application)
     other.sign_in(EMAIL, PASSWORD)  # another browser, of the same person
-    assert lang(other.get("/account")) == "en"
-    inside.post("/language", language="xx", page="/account", next="/account")
-    assert stored(person).language == "en"
+    assert page_language(other.get("/account")) == "en"
+    signed_in.post("/language", language="xx", page="/account", next="/account")
+    assert load_person(person).language == "en"
 
 
-def test_a_get_does_not_switch(inside, person):
-    answer = inside.client.get("/language?language=en")
-    assert answer.status_code == 405
-    assert stored(person).language == "ja"
+def test_get_request_does_not_change_language(signed_in, person):
+    response = signed_in.client.get("/language?language=en")
+    assert response.status_code == 405
+    assert load_person(person).language == "ja"
 
 
-def test_refusals_are_in_the_persons_language(inside):
-    assert "ページが見つからない" in inside.get("/nothing-here", 404)
-    inside.post("/language", language="en", page="/account", next="/account")
-    assert "This page does not exist" in inside.get("/nothing-here", 404)
+def test_error_pages_use_account_language(signed_in):
+    assert "ページが見つからない" in signed_in.get("/nothing-here", 404)
+    signed_in.post("/language", language="en", page="/account", next="/account")
+    assert "This page does not exist" in signed_in.get("/nothing-here", 404)
 
 
-def test_what_was_done_is_said_in_the_language_just_chosen(inside):
-    inside.post("/account", **{**ACCOUNT, "language": "en"})
-    assert "Account updated." in inside.get("/account")
+def test_confirmation_message_uses_newly_chosen_language(signed_in):
+    signed_in.post("/account", **{**ACCOUNT, "language": "en"})
+    assert "Account updated." in signed_in.get("/account")
 
 
 # --- dates, zones, appearance -----------------------------------------------------------------------
 
 
-def test_dates_of_pages_at_once(inside):
+def test_calendar_preference_applies_to_pages_immediately(signed_in):
     year = datetime.now(UTC).year
-    assert f"{year}年" in inside.get("/account")
-    inside.post("/account", **{**ACCOUNT, "calendar": "era"})
-    page = inside.get("/account")
+    assert f"{year}年" in signed_in.get("/account")
+    signed_in.post("/account", **{**ACCOUNT, "calendar": "era"})
+    page = signed_in.get("/account")
     assert f"令和{year - 2018}年" in re.sub(r"<option.*?</option>", "", page)
     assert f"{year}年" not in re.sub(r"<option.*?</option>", "", page)
 
 
-def test_zone_of_pages_at_once(inside):
-    assert 'class="zone">JST<' in inside.get("/account")
-    inside.post("/account", **{**ACCOUNT, "timezone": "America/Los_Angeles"})
-    page = inside.get("/account")
+def test_time_zone_preference_applies_to_pages_immediately(signed_in):
+    assert 'class="zone">JST<' in signed_in.get("/account")
+    signed_in.post("/account", **{**ACCOUNT, "timezone": "America/Los_Angeles"})
+    page = signed_in.get("/account")
     assert 'class="zone">JST<' not in page
     assert re.search(r'class="zone">P[SD]T<', page)
 
 
-def test_appearance(inside):
-    assert "data-theme" not in inside.get("/account").split("<head>")[0]
-    for wanted in ("dark", "light"):
-        inside.post("/account", **{**ACCOUNT, "appearance": wanted})
-        assert f'data-theme="{wanted}"' in inside.get("/account").split("<head>")[0]
-    inside.post("/account", **ACCOUNT)
-    assert "data-theme" not in inside.get("/account").split("<head>")[0]
+def test_appearance_preference_sets_page_theme(signed_in):
+    assert "data-theme" not in signed_in.get("/account").split("<head>")[0]
+    for theme in ("dark", "light"):
+        signed_in.post("/account", **{**ACCOUNT, "appearance": theme})
+        assert f'data-theme="{theme}"' in signed_in.get("/account").split("<head>")[0]
+    signed_in.post("/account", **ACCOUNT)
+    assert "data-theme" not in signed_in.get("/account").split("<head>")[0]
 
 
-def test_a_wrong_choice_is_told_at_its_field(inside, person):
-    page = inside.post("/account", 422, **{**ACCOUNT, "timezone": "Mars/Olympus"})
+def test_invalid_time_zone_shows_field_error(signed_in, person):
+    page = signed_in.post("/account", 422, **{**ACCOUNT, "timezone": "Mars/Olympus"})
     assert 'id="timezone-error"' in page
-    assert stored(person).timezone is None
+    assert load_person(person).timezone is None
 
 
-def test_the_associations_calendar_where_nobody_chose(inside, person):
+def test_association_calendar_applies_unless_user_chooses_one(signed_in, person):
     act = make_act(Role.administrator, person_id=person.id)
     names = {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}
     db.run(
@@ -188,9 +188,9 @@ def test_the_associations_calendar_where_nobody_chose(inside, person):
         contact="x@a.example",
         choices={"calendar": "era"},
     )
-    assert "令和" in re.sub(r"<option.*?</option>", "", inside.get("/account"))
-    inside.post("/account", **{**ACCOUNT, "calendar": "western"})
-    assert "令和" not in re.sub(r"<option.*?</option>", "", inside.get("/account"))
+    assert "令和" in re.sub(r"<option.*?</option>", "", signed_in.get("/account"))
+    signed_in.post("/account", **{**ACCOUNT, "calendar": "western"})
+    assert "令和" not in re.sub(r"<option.*?</option>", "", signed_in.get("/account"))
 
 
 # --- mail -------------------------------------------------------------------------------------------
@@ -206,54 +206,54 @@ OPENED = {
 }
 
 
-def composed(person, language):
+def render_opened_mail(person, language):
     mail = mailer.get_mailer()
     return delivery.render_email("signoffs/opened", language, OPENED, mail, mail.reader(person.email))
 
 
-def test_mail_is_written_as_its_reader_reads(browser, person):
-    _, text = composed(person, "ja")
+def test_email_uses_recipients_calendar_and_time_zone(browser, person):
+    _, text = render_opened_mail(person, "ja")
     assert text.startswith("株式会社水城\n水城 彩 様\n\n")
     assert "2026年12月18日（金）17:00 JST" in text
-    edit(person, calendar="era", timezone="Europe/Brussels")
-    assert "令和8年12月18日（金）9:00 CET" in composed(person, "ja")[1]
-    english = composed(person, "en")[1]
+    edit_preferences(person, calendar="era", timezone="Europe/Brussels")
+    assert "令和8年12月18日（金）9:00 CET" in render_opened_mail(person, "ja")[1]
+    english = render_opened_mail(person, "en")[1]
     assert english.startswith("To Mizuki K.K.\nDear 水城 彩,\n\n")
     assert "Fri, 18 Dec 2026, 09:00 CET" in english
 
 
-def test_mail_to_an_address_without_an_account(browser):
+def test_recipient_without_account_gets_default_preferences(browser):
     mail = mailer.get_mailer()
     assert mail.reader("nobody@nowhere.example") == mailer.RecipientPreferences("Asia/Tokyo", era=False)
 
 
-def test_a_message_is_not_greeted_twice(browser, person):
-    for template, more in {
+def test_email_greets_recipient_at_most_once(browser, person):
+    for template, extra in {
         "signoffs/complete": {},
         "works/returned": {"reason": "One title.", "campaign_id": "c"},
         "works/claimed": {"count": 3, "campaign_id": "c"},
         "letters/issued": {"reference": "FCA-2026-0001", "issue_id": "i"},
     }.items():
-        values = {**OPENED, **more}
+        values = {**OPENED, **extra}
         _, text = delivery.render_email(template, "ja", values, mailer.get_mailer())
         assert text.count("様") == 1, template
         assert "御中" not in text, template
-        del values["reader"]  # queued before people were greeted
+        del values["reader"]  # Queued by a version without personal greetings.
         _, text = delivery.render_email(template, "ja", values, mailer.get_mailer())
         assert "様" not in text, template
 
 
-def test_the_preview_is_what_a_mail_would_be(inside):
-    inside.post("/account", **{**ACCOUNT, "calendar": "era"})
-    page = inside.get("/account")
+def test_account_page_shows_email_preview(signed_in):
+    signed_in.post("/account", **{**ACCOUNT, "calendar": "era"})
+    page = signed_in.get("/account")
     assert "水城 彩 様" in page
     assert msg("Request concerning our members’ works").render("ja") in page
 
 
-def test_times_are_typed_in_the_persons_zone(inside):
+def test_form_times_are_interpreted_in_users_time_zone(signed_in):
     from portal.correspondence.views.base import form_time_to_utc
 
-    inside.post("/account", **{**ACCOUNT, "timezone": "America/New_York"})
-    with inside.client:
-        inside.client.get("/account")
+    signed_in.post("/account", **{**ACCOUNT, "timezone": "America/New_York"})
+    with signed_in.client:
+        signed_in.client.get("/account")
         assert form_time_to_utc(datetime(2026, 1, 2, 12, 0)) == datetime(2026, 1, 2, 17, 0, tzinfo=UTC)

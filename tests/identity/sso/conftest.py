@@ -28,7 +28,7 @@ def world(database, server, setup, monkeypatch) -> SsoWorld:
 
 
 @pytest.fixture
-def lone_world(database, server, setup, monkeypatch) -> SsoWorld:
+def sqlite_world(database, server, setup, monkeypatch) -> SsoWorld:
     """Like `world`, but on SQLite only, for errors that do not depend on the database."""
     monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
     return SsoWorld(server, setup).fill()

@@ -25,14 +25,18 @@ Doc = dict[str, Any]
 @lru_cache
 def get_test_key(kid: str = "one", kind: str = "RSA", use: str = "sig"):
     """Return the key pair with this ID, cached for the test run."""
-    named = {"kid": kid, "use": use}
+    parameters = {"kid": kid, "use": use}
     if kind == "RSA":
-        return RSAKey.generate_key(2048, named)
-    return ECKey.generate_key("P-256", named) if kind == "EC" else OKPKey.generate_key("Ed25519", named)
+        return RSAKey.generate_key(2048, parameters)
+    return (
+        ECKey.generate_key("P-256", parameters)
+        if kind == "EC"
+        else OKPKey.generate_key("Ed25519", parameters)
+    )
 
 
-def to_public_jwk(one, **changes: Any) -> Doc:
-    return {**one.as_dict(private=False), **changes}
+def to_public_jwk(key, **changes: Any) -> Doc:
+    return {**key.as_dict(private=False), **changes}
 
 
 def b64(data: Any) -> str:
@@ -57,8 +61,8 @@ def make_hs256_jwt(claims: Doc, secret: bytes) -> str:
     return f"{body}.{b64(hmac.digest(secret, body.encode(), 'sha256'))}"
 
 
-def leave_unchanged(given):
-    return given
+def leave_unchanged(value):
+    return value
 
 
 @dataclass
@@ -76,7 +80,7 @@ class ProviderFaults:
     userinfo: Callable[[Doc], Any] = leave_unchanged
     status: dict[str, int] = field(default_factory=dict)
     slow: str = ""
-    forgets_pkce: bool = False
+    skips_pkce: bool = False
 
 
 class MockProvider(ThreadingHTTPServer):
@@ -88,18 +92,23 @@ class MockProvider(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), _Handler)
         self.lies = ProviderFaults()
         self.codes: dict[str, Doc] = {}
-        self.asked: list[str] = []
+        self.requested_paths: list[str] = []
         self.issuer = f"http://127.0.0.1:{self.server_port}"
 
     def metadata(self) -> Doc:
         base_url = self.issuer
         return {
-            "issuer": base_url, "authorization_endpoint": f"{base_url}/authorize", "token_endpoint": f"{base_url}/token",
-            "jwks_uri": f"{base_url}/jwks", "userinfo_endpoint": f"{base_url}/userinfo", "response_types_supported": ["code"],
-            "subject_types_supported": ["public"], "code_challenge_methods_supported": ["S256"],
+            "issuer": base_url,
+            "authorization_endpoint": f"{base_url}/authorize",
+            "token_endpoint": f"{base_url}/token",
+            "jwks_uri": f"{base_url}/jwks",
+            "userinfo_endpoint": f"{base_url}/userinfo",
+            "response_types_supported": ["code"],
+            "subject_types_supported": ["public"],
+            "code_challenge_methods_supported": ["S256"],
             "id_token_signing_alg_values_supported": ["RS256", "PS256", "ES256", "EdDSA"],
             "authorization_response_iss_parameter_supported": True,
-        }  # fmt: skip
+        }
 
     def authorize(self, address: str) -> Doc:
         """Return the callback parameters for a browser that was sent to the authorization URL *address*."""
@@ -113,13 +122,21 @@ class MockProvider(ThreadingHTTPServer):
         if params is None:
             return {"error": "invalid_grant"}
         challenge = b64(sha256(form.get("code_verifier", "").encode()).digest())
-        if challenge != params["code_challenge"] and not self.lies.forgets_pkce:
+        if challenge != params["code_challenge"] and not self.lies.skips_pkce:
             return {"error": "invalid_grant"}
         now = int(time.time())
         claims = {
-            "iss": self.issuer, "aud": CLIENT, "sub": SUBJECT, "iat": now, "exp": now + 300, "nonce": params["nonce"],
-            "auth_time": now, "email": "mina@mizuki.example", "email_verified": True, "name": "水城 美奈",
-        }  # fmt: skip
+            "iss": self.issuer,
+            "aud": CLIENT,
+            "sub": SUBJECT,
+            "iat": now,
+            "exp": now + 300,
+            "nonce": params["nonce"],
+            "auth_time": now,
+            "email": "mina@mizuki.example",
+            "email_verified": True,
+            "name": "水城 美奈",
+        }
         claims = self.lies.claims(claims)
         header = self.lies.header({"alg": "RS256", "kid": "one"})
         id_token = (
@@ -135,7 +152,7 @@ class _Handler(BaseHTTPRequestHandler):
 
     def _send(self, path: str, body: Any, status: int = 200) -> None:
         data = body if isinstance(body, bytes) else json.dumps(body).encode()
-        self.server.asked.append(path)
+        self.server.requested_paths.append(path)
         status = self.server.lies.status.get(path, status)
         self.send_response(status)
         if 300 <= status < 400:
@@ -173,8 +190,8 @@ class _Handler(BaseHTTPRequestHandler):
             ).items()
         }
         answer = self.server.token({**form, "authorization": self.headers["Authorization"] or ""})
-        refused = isinstance(answer, dict) and "error" in answer
-        self._send("/token", answer, 400 if refused else 200)
+        is_error = isinstance(answer, dict) and "error" in answer
+        self._send("/token", answer, 400 if is_error else 200)
 
     def log_message(self, *_: object) -> None:
         pass

@@ -1,4 +1,4 @@
-"""Through the certified provider of npm (oidc-provider), by an HTTP client and in Chromium."""
+"""Single sign-on against npm's certified oidc-provider, with an HTTP client and with Chromium."""
 
 import re
 import shutil
@@ -30,16 +30,16 @@ CLIENT, SECRET = "portal", "a secret of the portal, at least 32 bytes long"
 
 @pytest.fixture
 def portal(sqlite_database, setup, tmp_path) -> Iterator[SsoWorld]:
-    """The portal with Mizuki's provider, which runs on loopback as a program of its own; *mina* is linked."""
+    """The portal, with Mizuki's provider running in a separate process on loopback."""
     if shutil.which("node") is None or not (HERE / "node_modules" / "oidc-provider").is_dir():
         pytest.skip(NPM.missing)
-    own, theirs = free_port(), free_port()
-    issuer = f"http://localhost:{theirs}"
+    portal_port, provider_port = free_port(), free_port()
+    issuer = f"http://localhost:{provider_port}"
     with run_mock_provider() as unused:
-        app = small_app(tmp_path / "portal", base_url=f"http://localhost:{own}")
+        app = small_app(tmp_path / "portal", base_url=f"http://localhost:{portal_port}")
         restore_step_up(app)
         world = SsoWorld(unused, identity.build_sso_config(app.extensions["rensho-settings"])).fill()
-    world.app, world.url = app, f"http://localhost:{own}"  # type: ignore[attr-defined]
+    world.app, world.url = app, f"http://localhost:{portal_port}"  # type: ignore[attr-defined]
     world.update("DELETE FROM oidc_identity")
     world.provider = world.add_provider(world.member, issuer, client_id=CLIENT, secret=SECRET)
     world.update("UPDATE oidc_provider SET disabled_at = created_at WHERE id <> :id", id=world.provider)
@@ -47,9 +47,11 @@ def portal(sqlite_database, setup, tmp_path) -> Iterator[SsoWorld]:
     discovery.clear_discovery_cache()
     redirect = world.setup.redirect_uri(world.provider)
     process = subprocess.Popen(
-        ["node", HERE / "provider.mjs", str(theirs), CLIENT, SECRET, redirect], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
-    )  # fmt: skip
-    server = make_server("localhost", own, app, threaded=True)
+        ["node", HERE / "provider.mjs", str(provider_port), CLIENT, SECRET, redirect],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+    )
+    server = make_server("localhost", portal_port, app, threaded=True)
     thread = threading.Thread(target=server.serve_forever)
     thread.start()
     try:
@@ -63,36 +65,36 @@ def portal(sqlite_database, setup, tmp_path) -> Iterator[SsoWorld]:
         thread.join(5)
 
 
-class _Stays(HTTPRedirectHandler):
+class _NoRedirects(HTTPRedirectHandler):
     def redirect_request(self, *_: object) -> None:
         return None
 
 
-class Visitor:
-    """An HTTP client at the provider: follows it, signs in, agrees."""
+class ProviderClient:
+    """An HTTP client that follows the provider's redirects, signs in and gives consent."""
 
     def __init__(self) -> None:
-        self.opener = build_opener(_Stays, HTTPCookieProcessor(CookieJar()))
+        self.opener = build_opener(_NoRedirects, HTTPCookieProcessor(CookieJar()))
 
-    def ask(self, address: str, **form: str) -> tuple[str, str]:
-        """Where the answer leads, and its text."""
+    def request(self, address: str, **form: str) -> tuple[str, str]:
+        """Return the redirect target and the body of the response."""
         data = urlencode(form).encode() if form else None
         try:
-            answer = self.opener.open(Request(address, data), timeout=10)
+            response = self.opener.open(Request(address, data), timeout=10)
         except OSError as error:
-            answer = error
-        return urljoin(address, answer.headers.get("Location") or ""), answer.read().decode()
+            response = error
+        return urljoin(address, response.headers.get("Location") or ""), response.read().decode()
 
     def sign_in(self, address: str, who: str, until: str) -> str:
-        """The address with which the provider sends the browser back."""
+        """Sign in and return the callback URL to which the provider redirects."""
         for _ in range(12):
-            to, text = self.ask(address)
+            to, text = self.request(address)
             form = re.search(r'<form[^>]*action="([^"]+)"', text)
             if form is not None:
                 prompt = re.search(r'name="prompt" value="(\w+)"', text)
-                given = {"login": who, "password": "x"} if prompt and prompt[1] == "login" else {}
-                to, _text = self.ask(
-                    urljoin(address, unescape(form[1])), prompt=prompt[1] if prompt else "", **given
+                credentials = {"login": who, "password": "x"} if prompt and prompt[1] == "login" else {}
+                to, _text = self.request(
+                    urljoin(address, unescape(form[1])), prompt=prompt[1] if prompt else "", **credentials
                 )
             if to.startswith(until):
                 return to
@@ -100,77 +102,79 @@ class Visitor:
         raise AssertionError(f"stuck at {address}")
 
 
-def through(world: SsoWorld, browser: Browser, address: str, who: str) -> tuple[int, str, str]:
-    """To the provider, signed in there, and back: status, location, text."""
-    back = Visitor().sign_in(address, who, world.url)  # type: ignore[attr-defined]
-    parts = urlsplit(back)
-    answer = browser.client.get(f"{parts.path}?{parts.query}")
-    return answer.status_code, answer.headers.get("Location", ""), answer.get_data(as_text=True)
+def complete_flow(world: SsoWorld, browser: Browser, address: str, login: str) -> tuple[int, str, str]:
+    """Sign in at the provider, open the callback URL, and return the status, location and body."""
+    callback_url = ProviderClient().sign_in(address, login, world.url)  # type: ignore[attr-defined]
+    parts = urlsplit(callback_url)
+    response = browser.client.get(f"{parts.path}?{parts.query}")
+    return response.status_code, response.headers.get("Location", ""), response.get_data(as_text=True)
 
 
-def linked(world: SsoWorld, who: str) -> None:
-    """Aya's account here is linked to an account there."""
+def link_account(world: SsoWorld, login: str) -> None:
+    """Link Aya's portal account to an account at the provider."""
     browser = signed_in(world, world.aya)
     page = "/account/company"
     text = browser.post(f"{page}/{world.provider}/link", 200, page=page, password=PASSWORD)
     address = unescape(re.search(r'href="(http://localhost:[^"]+/auth[^"]*)"', text)[1])
-    assert through(world, browser, address, who)[:2] == (303, page)
+    assert complete_flow(world, browser, address, login)[:2] == (303, page)
 
 
 @pytest.mark.integration
-def test_it_is_understood(portal: SsoWorld) -> None:
+def test_connection_test_passes_for_certified_provider(portal: SsoWorld) -> None:
     from datetime import UTC, datetime
 
     from portal.core.actor import system_actor
 
-    asked = identity.probe_provider(
+    result = identity.probe_provider(
         system_actor(datetime.now(UTC)), provider_id=portal.provider, setup=portal.setup
     )
-    assert asked.problems == ()
-    assert asked.keys >= 1
-    assert asked.metadata is not None
-    assert asked.metadata.names_itself
+    assert result.problems == ()
+    assert result.keys >= 1
+    assert result.metadata is not None
+    assert result.metadata.names_itself
 
 
 @pytest.mark.integration
-def test_linking_then_signing_in(portal: SsoWorld) -> None:
-    linked(portal, "mina")
+def test_linked_user_signs_in_through_certified_provider(portal: SsoWorld) -> None:
+    link_account(portal, "mina")
     browser = Browser(portal.app)  # type: ignore[attr-defined]
     start = browser.where(f"/oidc/{portal.provider}/start?next=/account")
-    assert through(portal, browser, start, "mina")[:2] == (303, "/account")
+    assert complete_flow(portal, browser, start, "mina")[:2] == (303, "/account")
     assert "aya@mizuki.example" in browser.get("/account")
 
 
 @pytest.mark.integration
-def test_nobody_gets_in_by_an_address(portal: SsoWorld) -> None:
-    """mina@mizuki.example has an account here, and is verified there; without a link that opens nothing."""
+def test_certified_provider_user_cannot_sign_in_without_link(portal: SsoWorld) -> None:
+    """mina@mizuki.example has a portal account and is verified at the provider, but that is not enough."""
     browser = Browser(portal.app)  # type: ignore[attr-defined]
-    status, _, text = through(portal, browser, browser.where(f"/oidc/{portal.provider}/start"), "mina")
+    status, _, text = complete_flow(portal, browser, browser.where(f"/oidc/{portal.provider}/start"), "mina")
     assert (status, "unknown" in text) == (403, True)
     assert count_sign_in_rows() == portal.before
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("who", "invited", "reason"),
+    ("login", "invited", "reason"),
     [
         ("una", "una@mizuki.example", "email-unverified"),
         ("mallory", "mina2@mizuki.example", "email-domain"),
         ("mina", "mina2@mizuki.example", "email-other"),
     ],
 )
-def test_an_invitation_that_is_not_theirs(portal: SsoWorld, who: str, invited: str, reason: str) -> None:
+def test_certified_provider_user_cannot_accept_mismatched_invitation(
+    portal: SsoWorld, login: str, invited: str, reason: str
+) -> None:
     portal.invite(invited)
     browser = Browser(portal.app)  # type: ignore[attr-defined]
     start = browser.where(f"/oidc/{portal.provider}/start?invitation={TOKEN}")
-    status, _, text = through(portal, browser, start, who)
+    status, _, text = complete_flow(portal, browser, start, login)
     assert (status, reason in text) == (403, True)
     assert count_sign_in_rows() == portal.before
 
 
 @pytest.mark.browser
-def test_an_invitation_is_accepted_in_a_browser(portal: SsoWorld) -> None:
-    """From the link in the mail to the portal, with nothing typed but the name at the provider."""
+def test_invitation_is_accepted_through_certified_provider_in_chromium(portal: SsoWorld) -> None:
+    """From the emailed link to the portal, the user types only the provider's credentials."""
     portal.update("DELETE FROM seat WHERE person_id = :id", id=portal.mina)
     portal.update("DELETE FROM person WHERE id = :id", id=portal.mina)
     portal.invite("mina@mizuki.example")

@@ -12,8 +12,8 @@ from portal.identity import service as identity
 from portal.identity.sso import discovery, presets
 from tests.identity.pages import Browser
 from tests.identity.sso.mock_provider import ProviderFaults
-from tests.identity.sso.test_step_up import a_while_later, again, refused, signed_in
-from tests.identity.sso.test_views import administrator, away, back
+from tests.identity.sso.test_step_up import age_sessions, assert_rejected, reauthenticate, signed_in
+from tests.identity.sso.test_views import administrator, finish_flow, start_flow
 from tests.identity.sso.test_views import world as pages
 from tests.identity.sso.vendors import TENANT, Entra, Google, Keycloak, Okta, Vendor
 from tests.identity.sso.world import SsoWorld, count_sign_in_rows
@@ -23,7 +23,7 @@ VENDORS = {Entra: presets.ENTRA, Google: presets.GOOGLE, Okta: presets.OKTA, Key
 
 
 @pytest.fixture
-def use(monkeypatch):
+def use_vendor(monkeypatch):
     def install(world: SsoWorld, kind: type[Vendor], **settings) -> Vendor:
         vendor = kind(world.server)
         vendor.install(monkeypatch)
@@ -49,8 +49,10 @@ def list_problems(world: SsoWorld) -> str:
 
 
 @pytest.mark.parametrize("kind", VENDORS)
-def test_invitation_sign_in_link_and_reauthentication(lone_world, use, kind) -> None:
-    world, vendor = lone_world, use(lone_world, kind)
+def test_vendor_preset_handles_invitation_sign_in_linking_and_reauthentication(
+    sqlite_world, use_vendor, kind
+) -> None:
+    world, vendor = sqlite_world, use_vendor(sqlite_world, kind)
     result = probe(world)
     assert (result.problems, result.metadata.preset) == ((), VENDORS[kind])
     assert VENDORS[kind].account_check in result.unconfirmed
@@ -58,9 +60,9 @@ def test_invitation_sign_in_link_and_reauthentication(lone_world, use, kind) -> 
     assert accept(world, vendor).accepted
     actor, token = signed_in(world, minutes=20)
     if kind is Google:
-        refused("no-reauthentication", again, world, actor, token)
+        assert_rejected("no-reauthentication", reauthenticate, world, actor, token)
     else:
-        assert again(world, actor, token).again
+        assert reauthenticate(world, actor, token).again
 
     vendor.subject, vendor.email = "aya", "aya@mizuki.example"
     world.link(world.aya)
@@ -79,11 +81,11 @@ def test_invitation_sign_in_link_and_reauthentication(lone_world, use, kind) -> 
         (Google, {"hd": "hoshi.example"}, "hosted-domain"),
     ],
 )
-def test_rejected_invitation_creates_nothing(lone_world, use, kind, claims, reason) -> None:
-    vendor = use(lone_world, kind)
+def test_rejected_invitation_creates_nothing(sqlite_world, use_vendor, kind, claims, reason) -> None:
+    vendor = use_vendor(sqlite_world, kind)
     vendor.overrides = claims
-    refused(reason, accept, lone_world, vendor)
-    assert count_sign_in_rows() == lone_world.before
+    assert_rejected(reason, accept, sqlite_world, vendor)
+    assert count_sign_in_rows() == sqlite_world.before
 
 
 @pytest.mark.parametrize(
@@ -94,40 +96,42 @@ def test_rejected_invitation_creates_nothing(lone_world, use, kind, claims, reas
         ({"email": "another@mizuki.example"}, "email-other"),
     ],
 )
-def test_okta_userinfo_must_verify_the_same_user_and_address(lone_world, use, userinfo, reason) -> None:
-    vendor = use(lone_world, Okta)
-    lone_world.server.lies.userinfo = lambda _default: {**vendor.userinfo(), **userinfo}
-    refused(reason, accept, lone_world, vendor)
+def test_okta_userinfo_must_verify_the_same_user_and_address(
+    sqlite_world, use_vendor, userinfo, reason
+) -> None:
+    vendor = use_vendor(sqlite_world, Okta)
+    sqlite_world.server.lies.userinfo = lambda _default: {**vendor.userinfo(), **userinfo}
+    assert_rejected(reason, accept, sqlite_world, vendor)
 
 
-def test_personal_google_account_can_neither_link_nor_sign_in(lone_world, use) -> None:
-    vendor = use(lone_world, Google)
-    vendor.overrides = {"iss": lone_world.server.issuer.removeprefix("http://")}
-    assert accept(lone_world, vendor).accepted
+def test_personal_google_account_can_neither_link_nor_sign_in(sqlite_world, use_vendor) -> None:
+    vendor = use_vendor(sqlite_world, Google)
+    vendor.overrides = {"iss": sqlite_world.server.issuer.removeprefix("http://")}
+    assert accept(sqlite_world, vendor).accepted
     vendor.overrides = {"hd": None}
-    refused("hosted-domain", lone_world.come)
+    assert_rejected("hosted-domain", sqlite_world.come)
     vendor.subject = "aya"
-    refused("hosted-domain", lone_world.link, lone_world.aya)
+    assert_rejected("hosted-domain", sqlite_world.link, sqlite_world.aya)
 
 
-def test_stored_google_time_limit_is_enforced_and_fails_the_test(lone_world, use) -> None:
-    vendor = use(lone_world, Google)
-    accept(lone_world, vendor)
-    assert parse_qs(urlsplit(lone_world.begin()).query)["hd"] == ["mizuki.example"]
-    lone_world.update("UPDATE oidc_provider SET max_age = 7200")
-    assert lone_world.come().entered is not None
-    lone_world.update("UPDATE oidc_provider SET max_age = 600")
-    refused("auth-time", lone_world.come)
-    assert "Google cannot ask" in list_problems(lone_world)
+def test_google_max_age_is_enforced_and_fails_connection_test(sqlite_world, use_vendor) -> None:
+    vendor = use_vendor(sqlite_world, Google)
+    accept(sqlite_world, vendor)
+    assert parse_qs(urlsplit(sqlite_world.begin()).query)["hd"] == ["mizuki.example"]
+    sqlite_world.update("UPDATE oidc_provider SET max_age = 7200")
+    assert sqlite_world.come().entered is not None
+    sqlite_world.update("UPDATE oidc_provider SET max_age = 600")
+    assert_rejected("auth-time", sqlite_world.come)
+    assert "Google cannot ask" in list_problems(sqlite_world)
 
 
-def test_google_user_is_offered_another_way_to_confirm_identity(pages, use) -> None:
-    accept(pages, use(pages, Google))
+def test_google_user_is_offered_another_way_to_confirm_identity(pages, use_vendor) -> None:
+    accept(pages, use_vendor(pages, Google))
     browser = Browser(pages.app)
-    assert back(pages, browser, away(browser, f"/oidc/{pages.provider}/start"))[0] == 303
+    assert finish_flow(pages, browser, start_flow(browser, f"/oidc/{pages.provider}/start"))[0] == 303
     with browser.client.session_transaction() as cookie:
         cookie["language"] = "en"
-    a_while_later()
+    age_sessions()
     assert "set up a passkey" in browser.get(f"/oidc/{pages.provider}/again", 403)
     assert browser.client.head(f"/oidc/{pages.provider}/again").status_code == 403
     page = browser.get("/account/second-factor")
@@ -135,10 +139,10 @@ def test_google_user_is_offered_another_way_to_confirm_identity(pages, use) -> N
 
 
 @pytest.mark.parametrize("tenant", ["common", "organizations", "consumers"])
-def test_shared_entra_endpoints_are_rejected(lone_world, tenant) -> None:
+def test_shared_entra_endpoints_are_rejected(sqlite_world, tenant) -> None:
     issuer = f"https://login.microsoftonline.com/{tenant}/v2.0"
     with pytest.raises(ValidationError) as caught:
-        lone_world.add_provider(lone_world.member, issuer)
+        sqlite_world.add_provider(sqlite_world.member, issuer)
     assert "(tenant) ID" in str(caught.value.problems[0].sentence)
     assert "(tenant) ID" in str(discovery.read_metadata({}, issuer)[1][0])
 
@@ -166,27 +170,27 @@ def test_preset_is_recognized_from_the_issuer(entered, preset) -> None:
         (Google, {"domains": ["gmail.com"]}, "Personal Google accounts"),
     ],
 )
-def test_connection_test_fails_for_wrong_settings(lone_world, use, kind, settings, problem) -> None:
-    use(lone_world, kind, **settings)
-    assert problem in list_problems(lone_world)
+def test_connection_test_fails_for_wrong_settings(sqlite_world, use_vendor, kind, settings, problem) -> None:
+    use_vendor(sqlite_world, kind, **settings)
+    assert problem in list_problems(sqlite_world)
 
 
-def test_connection_test_fails_for_what_the_provider_reveals(lone_world) -> None:
+def test_connection_test_reports_missing_claims_bad_endpoint_and_disabled_provider(sqlite_world) -> None:
     for fields, problem in [
         ({"scopes_supported": ["openid"]}, "“email” scope"),
         ({"claims_supported": ["sub", "email", "auth_time"]}, "email_verified"),
         ({"claims_supported": ["sub", "email", "email_verified"]}, "auth_time"),
     ]:
-        lone_world.server.lies = ProviderFaults(metadata=lambda document, fields=fields: document | fields)
-        assert problem in list_problems(lone_world)
-    lone_world.server.lies = ProviderFaults(status={"/token": 302})
-    assert "token endpoint" in list_problems(lone_world)
-    db.run(identity.disable_provider, system_actor(datetime.now(UTC)), provider_id=lone_world.provider)
-    assert "disabled" in list_problems(lone_world)
+        sqlite_world.server.lies = ProviderFaults(metadata=lambda document, fields=fields: document | fields)
+        assert problem in list_problems(sqlite_world)
+    sqlite_world.server.lies = ProviderFaults(status={"/token": 302})
+    assert "token endpoint" in list_problems(sqlite_world)
+    db.run(identity.disable_provider, system_actor(datetime.now(UTC)), provider_id=sqlite_world.provider)
+    assert "disabled" in list_problems(sqlite_world)
 
 
-def test_pages_show_setup_steps(pages, use) -> None:
-    use(pages, Keycloak)
+def test_provider_pages_show_vendor_setup_steps(pages, use_vendor) -> None:
+    use_vendor(pages, Keycloak)
     browser = administrator(pages)
     page = browser.get(f"/members/{pages.member}/sign-in/new")
     assert all(preset.issuer_example in page for preset in presets.PRESETS)

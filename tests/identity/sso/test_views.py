@@ -1,4 +1,4 @@
-"""The pages of the sign-in with a company's account, against a provider that answers on loopback."""
+"""Single sign-on pages, tested against a mock provider on loopback."""
 
 import re
 from dataclasses import replace
@@ -13,11 +13,10 @@ from portal.core.actor import Factor, FactorKind, StepUpProof, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.identity import service as identity
-from portal.identity.sso import discovery
 from tests.application.rows import insert
 from tests.identity.pages import Browser, small_app
 from tests.identity.sso.mock_provider import ProviderFaults
-from tests.identity.sso.test_hostile import answered, came_back, claim
+from tests.identity.sso.test_hostile import with_callback, with_claims, with_token_response
 from tests.identity.sso.world import TOKEN, SsoWorld, count_sign_in_rows
 from tests.support.sessions import restore_step_up
 
@@ -29,9 +28,9 @@ def world(database, server, setup, tmp_path) -> SsoWorld:
     app = small_app(tmp_path, base_url="http://localhost:8000")
     restore_step_up(app)
     settings = app.extensions["rensho-settings"]
-    one = SsoWorld(server, identity.build_sso_config(settings)).fill()
-    one.app = app  # type: ignore[attr-defined]
-    return one
+    scenario = SsoWorld(server, identity.build_sso_config(settings)).fill()
+    scenario.app = app  # type: ignore[attr-defined]
+    return scenario
 
 
 @pytest.fixture
@@ -40,56 +39,56 @@ def browser(world) -> Browser:
 
 
 def signed_in(world: SsoWorld, person_id: str, seat: str | None = None) -> Browser:
-    """A browser in which somebody is signed in, with two factors and a password to prove it by."""
+    """Return a browser with a two-factor session for the user, who can step up with `PASSWORD`."""
     browser = Browser(world.app)  # type: ignore[attr-defined]
     act = system_actor(datetime.now(UTC))
     factors = [Factor(FactorKind.password, act.at), Factor(FactorKind.totp, act.at)]
 
-    def enter(session, act):
+    def open_session(session, act):
         from portal.identity.models import Person
         from portal.identity.people import passwords
 
         session.get_one(Person, person_id).password_hash = passwords.hash_password(PASSWORD)
         return identity.open_session(session, act, person_id=person_id, factors=factors, seat_id=seat)
 
-    entered = db.run(enter, act)
+    grant = db.run(open_session, act)
     with browser.client.session_transaction() as cookie:
-        cookie["_user_id"], cookie["_fresh"], cookie["language"] = entered.token, True, "en"
+        cookie["_user_id"], cookie["_fresh"], cookie["language"] = grant.token, True, "en"
     return browser
 
 
 def administrator(world: SsoWorld) -> Browser:
-    def make(session, act):
-        made = identity.create_person(
+    def create_staff(session, act):
+        person = identity.create_person(
             session, act, email="sakura@association.example", name="Sakura", language="en"
         )
         roles = ["administrator", "case_manager"]
-        return made.id, insert(session, "seat", id=new_id(), person_id=made.id, member_id=None, roles=roles)[
-            "id"
-        ]
+        return person.id, insert(
+            session, "seat", id=new_id(), person_id=person.id, member_id=None, roles=roles
+        )["id"]
 
-    return signed_in(world, *db.run(make, system_actor(datetime.now(UTC))))
+    return signed_in(world, *db.run(create_staff, system_actor(datetime.now(UTC))))
 
 
-def away(browser: Browser, path: str) -> str:
-    """Where a GET leads, at the provider."""
+def start_flow(browser: Browser, path: str) -> str:
+    """Return the provider URL to which *path* redirects."""
     return browser.where(path)
 
 
-def back(world: SsoWorld, browser: Browser, address: str) -> tuple[int, str, str]:
-    """The browser comes back from there: status, location, text."""
-    answer = browser.client.get(
+def finish_flow(world: SsoWorld, browser: Browser, address: str) -> tuple[int, str, str]:
+    """Authorize at the provider, open the callback URL, and return the status, location and body."""
+    reply = browser.client.get(
         f"/oidc/{world.provider}/callback", query_string=world.server.authorize(address)
     )
-    return answer.status_code, answer.headers.get("Location", ""), answer.get_data(as_text=True)
+    return reply.status_code, reply.headers.get("Location", ""), reply.get_data(as_text=True)
 
 
-def test_there_and_back(world, browser) -> None:
+def test_sso_sign_in_returns_user_to_requested_page(world, browser) -> None:
     page = browser.post("/oidc", 200, address="mina@mizuki.example", next="/account")
     link = unescape(re.search(r'href="(/oidc/[^"]+/start[^"]*)"', page)[1])
-    address = away(browser, link)
+    address = start_flow(browser, link)
     assert address.startswith(world.server.issuer + "/authorize?")
-    status, location, _ = back(world, browser, address)
+    status, location, _ = finish_flow(world, browser, address)
     assert (status, location) == (303, "/account")
     assert "mina@mizuki.example" in browser.get("/account")
 
@@ -97,28 +96,28 @@ def test_there_and_back(world, browser) -> None:
 @pytest.mark.parametrize(
     "typed", ["mizuki.example", "MIZUKI.example", "anybody@mizuki.example", " x@mizuki.example "]
 )
-def test_a_company_is_found_by_its_domain(browser, typed) -> None:
+def test_provider_is_found_by_email_domain(browser, typed) -> None:
     assert "/start" in browser.post("/oidc", 200, address=typed)
 
 
 @pytest.mark.parametrize(
     "typed", ["hoshi.example", "mizuki.example.evil.example", "x", "@", "a b", "x@y@z", "."]
 )
-def test_a_domain_that_is_none(browser, typed) -> None:
+def test_unknown_or_malformed_domain_finds_no_provider(browser, typed) -> None:
     text = browser.post("/oidc", 200, address=typed)
     assert "/start" not in text
     assert 'role="status"' in text
 
 
-def test_whether_somebody_has_an_account_is_not_told(browser) -> None:
+def test_provider_lookup_does_not_reveal_whether_account_exists(browser) -> None:
     def text(address: str) -> str:
-        found = browser.post("/oidc", 200, address=address)
-        return re.sub(r'value="[^"]*"', "", found.replace(address, ""))
+        page = browser.post("/oidc", 200, address=address)
+        return re.sub(r'value="[^"]*"', "", page.replace(address, ""))
 
     assert text("mina@mizuki.example") == text("nobody@mizuki.example")
 
 
-def test_domains_cannot_be_looked_up_in_numbers(browser) -> None:
+def test_provider_lookup_is_rate_limited(browser) -> None:
     statuses = {
         browser.client.post(
             "/oidc", data={"csrf_token": browser.token("/oidc"), "address": f"d{n}.example"}
@@ -132,120 +131,119 @@ def test_domains_cannot_be_looked_up_in_numbers(browser) -> None:
 @pytest.mark.parametrize(
     "target", ["https://evil.example/", "//evil.example", "/\\evil.example", "javascript:alert(1)"]
 )
-def test_it_leads_nowhere_else(world, browser, target) -> None:
-    address = away(browser, f"/oidc/{world.provider}/start?next={target}")
-    assert back(world, browser, address)[:2] == (303, "/")
+def test_sso_sign_in_ignores_external_redirect_target(world, browser, target) -> None:
+    address = start_flow(browser, f"/oidc/{world.provider}/start?next={target}")
+    assert finish_flow(world, browser, address)[:2] == (303, "/")
 
 
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("method", ["head", "post", "options"])
-def test_only_a_get_comes_back(world, browser, method) -> None:
-    """A program that looks the address over, or a form of another site, does not use the state up."""
-    response = world.server.authorize(away(browser, f"/oidc/{world.provider}/start"))
+def test_only_get_request_completes_sso_callback(world, browser, method) -> None:
+    """A link scanner or a cross-site form does not consume the state."""
+    response = world.server.authorize(start_flow(browser, f"/oidc/{world.provider}/start"))
     path = f"/oidc/{world.provider}/callback"
-    answer = getattr(browser.client, method)(path, query_string=response)
-    assert answer.status_code == {"head": 403, "post": 405, "options": 200}[method]
-    assert not answer.data or method != "head"
+    reply = getattr(browser.client, method)(path, query_string=response)
+    assert reply.status_code == {"head": 403, "post": 405, "options": 200}[method]
+    assert not reply.data or method != "head"
     assert count_sign_in_rows() == world.before
     assert browser.client.get(path, query_string=response).status_code == 303
 
 
 @pytest.mark.hostile("oidc")
-def test_a_head_begins_nothing(world, browser) -> None:
-    """It says where a GET would lead, without a state, and sets no cookie."""
-    answer = browser.client.head(f"/oidc/{world.provider}/start")
-    assert (answer.status_code, answer.data) == (303, b"")
-    assert answer.headers["Location"] == world.server.issuer + "/authorize"
-    assert "Set-Cookie" not in answer.headers
+def test_head_request_does_not_start_sso_flow(world, browser) -> None:
+    """It redirects to the provider without a state and sets no cookie."""
+    reply = browser.client.head(f"/oidc/{world.provider}/start")
+    assert (reply.status_code, reply.data) == (303, b"")
+    assert reply.headers["Location"] == world.server.issuer + "/authorize"
+    assert "Set-Cookie" not in reply.headers
     with db.get_database().read.connect() as connection:
         assert connection.scalar(sa.text("SELECT count(*) FROM challenge WHERE kind = 'oidc'")) == 0
 
 
 @pytest.mark.hostile("oidc")
 @pytest.mark.parametrize("name", ["state", "code", "iss", "error"])
-def test_a_parameter_twice(world, browser, name) -> None:
-    response = world.server.authorize(away(browser, f"/oidc/{world.provider}/start"))
+def test_duplicate_callback_parameter_is_rejected(world, browser, name) -> None:
+    response = world.server.authorize(start_flow(browser, f"/oidc/{world.provider}/start"))
     pairs = [*response.items(), (name, "x"), (name, response.get(name, "y"))]
-    answer = browser.client.get(f"/oidc/{world.provider}/callback", query_string=pairs)
-    assert answer.status_code == 403
-    assert "parameters" in answer.text
+    reply = browser.client.get(f"/oidc/{world.provider}/callback", query_string=pairs)
+    assert reply.status_code == 403
+    assert "parameters" in reply.text
 
 
 @pytest.mark.hostile("oidc")
-def test_a_link_to_the_end_of_somebody_elses_sign_in(world, browser) -> None:
+def test_callback_url_from_another_browser_does_not_sign_in(world, browser) -> None:
     """Login CSRF: the victim's browser follows a link whose sign-in the attacker began."""
     attacker = Browser(world.app)
-    response = world.server.authorize(away(attacker, f"/oidc/{world.provider}/start"))
-    answer = browser.client.get(f"/oidc/{world.provider}/callback", query_string=response)
-    assert answer.status_code == 403
+    response = world.server.authorize(start_flow(attacker, f"/oidc/{world.provider}/start"))
+    reply = browser.client.get(f"/oidc/{world.provider}/callback", query_string=response)
+    assert reply.status_code == 403
     assert "/sign-in" in browser.where("/account")
 
 
 @pytest.mark.hostile("oidc")
-def test_what_the_provider_says_is_shown_as_text(world, browser) -> None:
+def test_provider_error_description_is_escaped_and_truncated(world, browser) -> None:
     evil = "<script>alert(1)</script><img src=x>\x07\u202e" + "x" * 500
-    world.server.lies = came_back(error="server_error", error_description=evil)
-    status, _, text = back(world, browser, away(browser, f"/oidc/{world.provider}/start"))
+    world.server.lies = with_callback(error="server_error", error_description=evil)
+    status, _, text = finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
     assert status == 403
     assert "<script>alert" not in text
     assert "&lt;script&gt;" in text
     assert "\x07" not in text
     assert "\u202e" not in text
-    shown = text.partition("<main")[2].partition("</main>")[0]
-    assert "x" * 200 not in shown
+    main = text.partition("<main")[2].partition("</main>")[0]
+    assert "x" * 200 not in main
 
 
 @pytest.mark.hostile("oidc")
-def test_an_error_with_a_state_that_is_none_shows_nothing_of_it(world, browser) -> None:
-    """Nobody makes our page say what they like by a link."""
-    answer = browser.client.get(
+def test_provider_error_description_is_hidden_if_state_is_invalid(world, browser) -> None:
+    """A crafted link must not put arbitrary text on the page."""
+    reply = browser.client.get(
         f"/oidc/{world.provider}/callback?error=x&error_description=Call+0120-000-000&state=s"
     )
-    assert answer.status_code == 403
-    assert "0120" not in answer.text.partition("<main")[2].partition("</main>")[0]
+    assert reply.status_code == 403
+    assert "0120" not in reply.text.partition("<main")[2].partition("</main>")[0]
 
 
-def test_a_refusal_is_a_page_with_a_way_on(world, browser) -> None:
-    world.server.lies = claim(sub="u-9")
-    status, _, text = back(world, browser, away(browser, f"/oidc/{world.provider}/start"))
+def test_sso_error_page_tells_unlinked_user_how_to_link(world, browser) -> None:
+    world.server.lies = with_claims(sub="u-9")
+    status, _, text = finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
     assert status == 403
     assert "Sign in with your password, then link your company account" in unescape(text)
     assert "<h1>" in text
 
 
 @pytest.mark.asvs("V10.1.1")
-def test_no_token_reaches_the_browser_or_the_database(world, browser) -> None:
-    """Code, tokens and secret: not in pages, cookies or tables."""
-    seen: list[str] = []
-    world.server.lies = answered(access_token="at-very-secret")
-    status, _, text = back(world, browser, away(browser, f"/oidc/{world.provider}/start"))
+def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(world, browser) -> None:
+    contents: list[str] = []
+    world.server.lies = with_token_response(access_token="at-very-secret")
+    status, _, text = finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
     assert status == 303
-    seen.append(text + browser.client.get_cookie("rensho").value + browser.get("/account"))
+    contents.append(text + browser.client.get_cookie("rensho").value + browser.get("/account"))
     with db.get_database().read.connect() as connection:
         for table in db.Base.metadata.sorted_tables:
-            seen.append(repr(connection.execute(sa.select(table)).all()))
-    whole = "\n".join(seen)
+            contents.append(repr(connection.execute(sa.select(table)).all()))
+    combined = "\n".join(contents)
     for secret in ("at-very-secret", "eyJ", "s:ecret/with+signs"):
-        assert secret not in whole
+        assert secret not in combined
 
 
 @pytest.mark.asvs("V7.2.4")
-def test_the_cookie_is_another_after_the_sign_in(world, browser) -> None:
-    address = away(browser, f"/oidc/{world.provider}/start")
+def test_sso_sign_in_replaces_session_cookie(world, browser) -> None:
+    address = start_flow(browser, f"/oidc/{world.provider}/start")
     before = browser.client.get_cookie("rensho").value
-    back(world, browser, address)
+    finish_flow(world, browser, address)
     assert browser.client.get_cookie("rensho").value != before
     with browser.client.session_transaction() as cookie:
         assert "oidc" not in cookie
 
 
-def test_who_is_signed_in_stays_so(world) -> None:
+def test_signed_in_user_cannot_start_another_sso_sign_in(world) -> None:
     browser = signed_in(world, world.aya)
     assert browser.where(f"/oidc/{world.provider}/start?next=/account") == "/account"
     assert browser.client.get(f"/oidc/{world.provider}/start?invitation=x").status_code == 403
 
 
-def test_a_provider_that_cannot_be_reached(world, browser) -> None:
+def test_unreachable_provider_shows_error_page(world, browser) -> None:
     world.server.lies = ProviderFaults(status={"/.well-known/openid-configuration": 500})
     text = browser.get(f"/oidc/{world.provider}/start", 403)
     assert "unreachable" in text
@@ -254,12 +252,12 @@ def test_a_provider_that_cannot_be_reached(world, browser) -> None:
 # --- an invitation --------------------------------------------------------------------------------
 
 
-def test_an_invitation_is_accepted_with_the_companys_account(world, browser) -> None:
+def test_invitation_page_allows_accepting_with_sso(world, browser) -> None:
     world.invite()
     page = browser.get(f"/invitation/{TOKEN}")
     link = unescape(re.search(r'href="(/oidc/[^"]+)"', page)[1])
-    world.server.lies = claim(sub="u-7", email="mina2@mizuki.example")
-    status, location, _ = back(world, browser, away(browser, link))
+    world.server.lies = with_claims(sub="u-7", email="mina2@mizuki.example")
+    status, location, _ = finish_flow(world, browser, start_flow(browser, link))
     assert (status, location) == (303, "/")
     assert "mina2@mizuki.example" in browser.get("/account")
 
@@ -268,7 +266,7 @@ def test_an_invitation_is_accepted_with_the_companys_account(world, browser) -> 
     ("email", "member"),
     [("x@elsewhere.example", ""), ("x@mizuki.example", "other"), ("aya@mizuki.example", "")],
 )
-def test_where_it_cannot_be_so_accepted_it_is_not_offered(world, browser, email, member) -> None:
+def test_invitation_page_omits_sso_if_invitee_cannot_use_it(world, browser, email, member) -> None:
     world.invite(email, member=world.other if member else "")
     assert "/oidc/" not in browser.get(f"/invitation/{TOKEN}").partition("<main")[2]
 
@@ -276,7 +274,7 @@ def test_where_it_cannot_be_so_accepted_it_is_not_offered(world, browser, email,
 # --- one's own links ------------------------------------------------------------------------------
 
 
-def test_linking_and_unlinking(world) -> None:
+def test_user_links_and_unlinks_company_account_with_step_up(world) -> None:
     browser = signed_in(world, world.aya)
     page = "/account/company"
     assert "Link account" in browser.get(page)
@@ -285,88 +283,92 @@ def test_linking_and_unlinking(world) -> None:
     browser.post(link, 422, page=page, password="wrong")
     text = browser.post(link, 200, page=page, password=PASSWORD)
     address = unescape(re.search(r'href="(http://127[^"]+)"', text)[1])
-    world.server.lies = claim(sub="u-5")
-    assert back(world, browser, address)[:2] == (303, page)
-    found = re.search(r"/account/company/links/\w+/unlink", browser.get(page))[0]
+    world.server.lies = with_claims(sub="u-5")
+    assert finish_flow(world, browser, address)[:2] == (303, page)
+    unlink_path = re.search(r"/account/company/links/\w+/unlink", browser.get(page))[0]
     other = Browser(world.app)
-    back(world, other, away(other, f"/oidc/{world.provider}/start"))
+    finish_flow(world, other, start_flow(other, f"/oidc/{world.provider}/start"))
     other.get("/account")
-    browser.post(found, 401, page=page)
-    assert browser.post(found, page=page, password=PASSWORD) == page
-    assert "/sign-in" in other.where("/account")  # a session begun with it ends
+    browser.post(unlink_path, 401, page=page)
+    assert browser.post(unlink_path, page=page, password=PASSWORD) == page
+    assert "/sign-in" in other.where("/account")  # Sessions started with the link end.
     assert "/unlink" not in browser.get(page)
     with db.get_database().read.connect() as connection:
         templates = connection.scalars(sa.text("SELECT template FROM message ORDER BY id")).all()
-    assert [one for one in templates if "company" in one] == [
+    assert [template for template in templates if "company" in template] == [
         "identity/company_linked",
         "identity/company_unlinked",
     ]
 
 
 @pytest.mark.hostile("oidc")
-def test_the_link_of_somebody_else(world) -> None:
+def test_user_cannot_unlink_another_users_company_account(world) -> None:
     browser = signed_in(world, world.aya)
     with db.get_database().read.connect() as connection:
-        minas = connection.scalar(sa.text("SELECT id FROM oidc_identity"))
+        link_id = connection.scalar(sa.text("SELECT id FROM oidc_identity"))
     fields = {"csrf_token": browser.token("/account/company"), "password": PASSWORD}
-    assert browser.client.post(f"/account/company/links/{minas}/unlink", data=fields).status_code == 404
+    assert browser.client.post(f"/account/company/links/{link_id}/unlink", data=fields).status_code == 404
     assert count_sign_in_rows()["oidc_identity"] == 1
 
 
 @pytest.mark.hostile("oidc")
-def test_the_last_way_in_stays(world) -> None:
+def test_only_sign_in_method_cannot_be_unlinked(world) -> None:
     browser = Browser(world.app)
-    back(world, browser, away(browser, f"/oidc/{world.provider}/start"))
+    finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
     with db.get_database().read.connect() as connection:
-        mine = connection.scalar(sa.text("SELECT id FROM oidc_identity"))
+        link_id = connection.scalar(sa.text("SELECT id FROM oidc_identity"))
     act = replace(world.signed_in(world.mina))
     from portal.core.errors import Conflict
 
     with pytest.raises(Conflict):
-        db.run(identity.unlink_account, act, link_id=mine)
+        db.run(identity.unlink_account, act, link_id=link_id)
     assert count_sign_in_rows()["oidc_identity"] == 1
 
 
 # --- setting it up --------------------------------------------------------------------------------
 
 
-def test_an_administrator_sets_it_up(world) -> None:
+def test_administrator_adds_tests_edits_and_disables_provider(world) -> None:
     browser = administrator(world)
     assert "/sign-in" in browser.get(f"/members/{world.other}")
     page = f"/members/{world.other}/sign-in/new"
-    given = {
-        "name": "Hoshi", "issuer": world.server.issuer, "client_id": "hoshi", "secret": "s" * 30,
-        "domains": "hoshi.example\n@Hoshi-Music.example", "max_age": "8",
-    }  # fmt: skip
-    browser.post(page, 422, **given)  # no proof
+    fields = {
+        "name": "Hoshi",
+        "issuer": world.server.issuer,
+        "client_id": "hoshi",
+        "secret": "s" * 30,
+        "domains": "hoshi.example\n@Hoshi-Music.example",
+        "max_age": "8",
+    }
+    browser.post(page, 422, **fields)  # no proof
     assert "http://elsewhere" in browser.post(
-        page, 422, **{**given, "issuer": "http://elsewhere.example", "password": PASSWORD}
+        page, 422, **{**fields, "issuer": "http://elsewhere.example", "password": PASSWORD}
     )
-    at = browser.post(page, **given)  # the proof stands for five minutes
-    text = browser.get(at)
+    provider_page = browser.post(page, **fields)  # The step-up proof is valid for five minutes.
+    text = browser.get(provider_page)
     assert "hoshi-music.example" in text
-    assert f"{at.rpartition('/')[2]}/callback" in text
+    assert f"{provider_page.rpartition('/')[2]}/callback" in text
     assert "s" * 30 not in text
-    assert "Only a real sign-in can confirm" in browser.post(at, 200, do="ask")
+    assert "Only a real sign-in can confirm" in browser.post(provider_page, 200, do="ask")
     world.server.lies = ProviderFaults(
-        metadata=lambda given: {**given, "response_types_supported": [], "issuer": "https://other.example"}
+        metadata=lambda fields: {**fields, "response_types_supported": [], "issuer": "https://other.example"}
     )
-    text = browser.post(at, 200, do="ask")
+    text = browser.post(provider_page, 200, do="ask")
     assert "does not support the authorisation code flow" in text
     assert "https://other.example" in text
-    changed = {**given, "name": "Hoshi Music", "secret": "", "domains": "hoshi.example", "max_age": ""}
-    browser.post(at, 401, do="save", **changed)
-    assert browser.post(at, do="save", password=PASSWORD, **changed) == at
+    changed = {**fields, "name": "Hoshi Music", "secret": "", "domains": "hoshi.example", "max_age": ""}
+    browser.post(provider_page, 401, do="save", **changed)
+    assert browser.post(provider_page, do="save", password=PASSWORD, **changed) == provider_page
     assert "Hoshi Music" in browser.get(f"/members/{world.other}/sign-in")
     browser.get("/association/sign-in")
-    assert browser.post(at, do="disable") == at
-    assert "Disabled since" in browser.get(at)
-    assert browser.post(at, do="enable") == at
-    assert "Disabled since" not in browser.get(at)
+    assert browser.post(provider_page, do="disable") == provider_page
+    assert "Disabled since" in browser.get(provider_page)
+    assert browser.post(provider_page, do="enable") == provider_page
+    assert "Disabled since" not in browser.get(provider_page)
 
 
-def test_disabling_ends_the_sessions_and_tells_the_people(world, browser) -> None:
-    back(world, browser, away(browser, f"/oidc/{world.provider}/start"))
+def test_disabling_provider_ends_sso_sessions_and_notifies_users(world, browser) -> None:
+    finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
     browser.get("/account")
     by_password = signed_in(world, world.mina)
     staff = administrator(world)
@@ -381,22 +383,27 @@ def test_disabling_ends_the_sessions_and_tells_the_people(world, browser) -> Non
 
 
 @pytest.mark.parametrize(
-    ("role", "look", "manage"), [("case_manager", 200, 403), ("auditor", 200, 403), ("counsel", 403, 403)]
+    ("role", "view_status", "manage_status"),
+    [("case_manager", 200, 403), ("auditor", 200, 403), ("counsel", 403, 403)],
 )
-def test_who_may(world, role, look, manage) -> None:
-    def make(session, act):
-        made = identity.create_person(session, act, email="r@association.example", name="R", language="en")
-        return made.id, insert(session, "seat", id=new_id(), person_id=made.id, member_id=None, roles=[role])["id"]  # fmt: skip
+def test_non_administrator_staff_have_at_most_read_access_to_providers(
+    world, role, view_status, manage_status
+) -> None:
+    def create_staff(session, act):
+        person = identity.create_person(session, act, email="r@association.example", name="R", language="en")
+        return person.id, insert(
+            session, "seat", id=new_id(), person_id=person.id, member_id=None, roles=[role]
+        )["id"]
 
-    browser = signed_in(world, *db.run(make, system_actor(datetime.now(UTC))))
+    browser = signed_in(world, *db.run(create_staff, system_actor(datetime.now(UTC))))
     for path in (
         f"/members/{world.member}/sign-in",
         "/association/sign-in",
         f"/oidc-providers/{world.provider}",
     ):
-        browser.get(path, look)
-    browser.get("/association/sign-in/new", manage)
-    if look == 200:
+        browser.get(path, view_status)
+    browser.get("/association/sign-in/new", manage_status)
+    if view_status == 200:
         fields = {"csrf_token": browser.token("/account"), "do": "disable", "password": PASSWORD}
         assert browser.client.post(f"/oidc-providers/{world.provider}", data=fields).status_code in {
             401,
@@ -408,7 +415,7 @@ def test_who_may(world, role, look, manage) -> None:
         assert connection.scalar(sa.text("SELECT disabled_at FROM oidc_provider")) is None
 
 
-def test_members_see_nothing_of_it(world) -> None:
+def test_member_user_cannot_view_provider_settings(world) -> None:
     browser = signed_in(world, world.aya)
     browser.get(f"/oidc-providers/{world.provider}", 404)
     browser.get(f"/members/{world.member}/sign-in", 403)
@@ -420,34 +427,42 @@ def test_members_see_nothing_of_it(world) -> None:
 @pytest.mark.parametrize(
     ("name", "changes"),
     [
-        ("issuer", {"issuer": "http://login.mizuki.example"}), ("issuer", {"issuer": "https://login.mizuki.example/?a=b"}),
-        ("issuer", {"issuer": "https://login.mizuki.example/#a"}), ("issuer", {"issuer": "https://u:p@login.mizuki.example"}),
-        ("issuer", {"issuer": "login.mizuki.example"}), ("issuer", {"issuer": "https://" + "x" * 500}),
-        ("domains", {"domains": []}), ("domains", {"domains": ["mizuki"]}), ("domains", {"domains": ["a@mizuki.example"]}),
-        ("name", {"name": " "}), ("client_id", {"client_id": ""}), ("secret", {"secret": ""}),
-        ("max_age", {"max_age": timedelta(seconds=1)}), ("max_age", {"max_age": timedelta(days=31)}),
+        ("issuer", {"issuer": "http://login.mizuki.example"}),
+        ("issuer", {"issuer": "https://login.mizuki.example/?a=b"}),
+        ("issuer", {"issuer": "https://login.mizuki.example/#a"}),
+        ("issuer", {"issuer": "https://u:p@login.mizuki.example"}),
+        ("issuer", {"issuer": "login.mizuki.example"}),
+        ("issuer", {"issuer": "https://" + "x" * 500}),
+        ("domains", {"domains": []}),
+        ("domains", {"domains": ["mizuki"]}),
+        ("domains", {"domains": ["a@mizuki.example"]}),
+        ("name", {"name": " "}),
+        ("client_id", {"client_id": ""}),
+        ("secret", {"secret": ""}),
+        ("max_age", {"max_age": timedelta(seconds=1)}),
+        ("max_age", {"max_age": timedelta(days=31)}),
     ],
-)  # fmt: skip
-def test_what_is_not_taken(world, name, changes) -> None:
+)
+def test_invalid_provider_setting_is_rejected_with_field_error(world, name, changes) -> None:
     from portal.core.errors import ValidationError
 
     with pytest.raises(ValidationError) as caught:
         world.add_provider(world.other, **changes)
-    assert [one.where for one in caught.value.problems] == [name]
+    assert [problem.where for problem in caught.value.problems] == [name]
 
 
-def test_a_domain_is_kept_in_one_form(world) -> None:
+def test_provider_domains_are_stored_as_lowercase_punycode(world) -> None:
     added = world.add_provider(
         world.other, domains=["Mizuki.Example", "水城.example", "xn--1rwq6c.example"], client_id="x"
     )
     with db.get_database().read.connect() as connection:
-        kept = connection.scalar(sa.text("SELECT domains FROM oidc_provider WHERE id = :id"), {"id": added})
-    assert "mizuki.example" in kept
-    assert kept.count("xn--") >= 1
-    assert "水" not in kept
+        stored = connection.scalar(sa.text("SELECT domains FROM oidc_provider WHERE id = :id"), {"id": added})
+    assert "mizuki.example" in stored
+    assert stored.count("xn--") >= 1
+    assert "水" not in stored
 
 
-def test_plain_http_only_on_ones_own_machine(world) -> None:
+def test_http_issuer_is_rejected_outside_local_development(world) -> None:
     from portal.core.errors import ValidationError
     from portal.lib.http_client import EgressPolicy
 
@@ -456,26 +471,25 @@ def test_plain_http_only_on_ones_own_machine(world) -> None:
         world.add_provider(world.other)
 
 
-def test_the_settings_say_how_far_calls_reach(tmp_path) -> None:
+def test_sso_egress_policy_follows_base_url_and_private_providers_setting(tmp_path) -> None:
     def reach(**env: str):
         return identity.build_sso_config(config.from_environment({"RENSHO_DATA": str(tmp_path), **env})).reach
 
     assert (reach().loopback, reach().private) == (True, False)
-    away = {"RENSHO_BASE_URL": "https://portal.association.example"}
-    assert (reach(**away).loopback, reach(**away).private) == (False, False)
-    assert reach(**away, RENSHO_PRIVATE_PROVIDERS="yes").private
+    production = {"RENSHO_BASE_URL": "https://portal.association.example"}
+    assert (reach(**production).loopback, reach(**production).private) == (False, False)
+    assert reach(**production, RENSHO_PRIVATE_PROVIDERS="yes").private
 
 
 @pytest.mark.hostile("oidc")
-def test_the_secret_is_not_in_the_database(world) -> None:
+def test_client_secret_is_not_stored_in_plain_text(world) -> None:
     with db.get_database().read.connect() as connection:
         stored = bytes(connection.scalar(sa.text("SELECT secret FROM oidc_provider")))
     assert b"s:ecret" not in stored
-    assert discovery.clear_discovery_cache() is None
 
 
 @pytest.mark.hostile("oidc")
-def test_a_proof_for_one_provider_is_none_for_another(world) -> None:
+def test_disabling_provider_requires_step_up_for_that_provider(world) -> None:
     from portal.core.actor import step_up_binding
     from portal.core.errors import StepUpRequiredError
     from portal.core.permissions import Permission

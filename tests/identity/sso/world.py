@@ -89,18 +89,27 @@ class SsoWorld:
             roles=frozenset({Role.administrator}), proof=StepUpProof(None, "", datetime.now(UTC))
         )
         defaults = {
-            "name": "Mizuki", "issuer": issuer or self.server.issuer, "client_id": CLIENT, "secret": SECRET,
-            "domains": ["mizuki.example"], "max_age": timedelta(hours=12),
-        }  # fmt: skip
+            "name": "Mizuki",
+            "issuer": issuer or self.server.issuer,
+            "client_id": CLIENT,
+            "secret": SECRET,
+            "domains": ["mizuki.example"],
+            "max_age": timedelta(hours=12),
+        }
         return db.run(
             identity.add_provider, admin, member_id=member, setup=self.setup, **{**defaults, **changes}
         ).id
 
     def _link(self, session, act, *, person_id: str, subject: str = SUBJECT) -> None:
         insert(
-            session, "oidc_identity", id=new_id(), provider_id=self.provider, issuer=self.server.issuer, subject=subject,
+            session,
+            "oidc_identity",
+            id=new_id(),
+            provider_id=self.provider,
+            issuer=self.server.issuer,
+            subject=subject,
             person_id=person_id,
-        )  # fmt: skip
+        )
 
     def invite(self, email: str = "mina2@mizuki.example", *, member: str | None = "", **changes: Any) -> str:
         """Create an invitation and return its token hash."""
@@ -108,10 +117,19 @@ class SsoWorld:
 
         def row(session, act):
             insert(
-                session, "invitation", id=new_id(), member_id=self.member if member == "" else member, email=email,
-                email_key=email, name="", roles=["viewer"], token_hash=hashed, by_staff=True, language="en",
+                session,
+                "invitation",
+                id=new_id(),
+                member_id=self.member if member == "" else member,
+                email=email,
+                email_key=email,
+                name="",
+                roles=["viewer"],
+                token_hash=hashed,
+                by_staff=True,
+                language="en",
                 **{"state": "pending", "expires_at": act.at + timedelta(days=1), **changes},
-            )  # fmt: skip
+            )
 
         db.run(row, make_anonymous_actor())
         self.before = count_sign_in_rows()
@@ -142,9 +160,13 @@ class SsoWorld:
         act: Actor | None = None,
     ):
         return identity.complete_sso_flow(
-            act or make_anonymous_actor(), provider_id=provider or self.provider, response=identity.AuthorizationResponse(**response),
-            browser=browser, setup=self.setup, registry=SsoRegistryAdapter(),
-        )  # fmt: skip
+            act or make_anonymous_actor(),
+            provider_id=provider or self.provider,
+            response=identity.AuthorizationResponse(**response),
+            browser=browser,
+            setup=self.setup,
+            registry=SsoRegistryAdapter(),
+        )
 
     def come(self, **more: Any):
         """Run a complete sign-in, from the redirect to the callback."""
@@ -154,9 +176,12 @@ class SsoWorld:
         """Return an actor for a signed-in user with a fresh step-up proof."""
         now = datetime.now(UTC)
         return make_anonymous_actor(
-            now, person_id=person_id, member_id=self.member if member == "" else member,
-            roles=frozenset({Role.viewer}), proof=StepUpProof(None, "", now),
-        )  # fmt: skip
+            now,
+            person_id=person_id,
+            member_id=self.member if member == "" else member,
+            roles=frozenset({Role.viewer}),
+            proof=StepUpProof(None, "", now),
+        )
 
     def link(self, person_id: str, **more: Any):
         """Link a company account to a signed-in user."""

@@ -1,4 +1,4 @@
-"""Pages of sign-in and account."""
+"""The sign-in and account pages."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -14,7 +14,7 @@ from portal.members import service as members
 from tests.identity.pages import Browser, small_app
 
 PASSWORD = "four ginkgo leaves on my desk"
-NEW = "seven crows above the harbour"
+NEW_PASSWORD = "seven crows above the harbour"
 
 
 @pytest.fixture
@@ -43,7 +43,7 @@ def browser(app):
     return Browser(app)
 
 
-def test_sign_in_and_out(browser):
+def test_sign_in_returns_to_requested_page_and_sign_out_invalidates_cookie(browser):
     assert "/sign-in?next=/account" in browser.where("/account")
     assert (
         browser.post("/sign-in", email="AYA@mizuki.example", password=PASSWORD, next="/account") == "/account"
@@ -59,11 +59,11 @@ def test_sign_in_and_out(browser):
     "target",
     ["https://evil.example/", "//evil.example", "/\\evil.example", "javascript:alert(1)", "/\t/evil.example"],
 )
-def test_sign_in_leads_nowhere_else(browser, target):
+def test_sign_in_ignores_external_redirect_target(browser, target):
     assert browser.post("/sign-in", email="aya@mizuki.example", password=PASSWORD, next=target) == "/"
 
 
-def test_wrong_sign_ins_look_the_same(browser):
+def test_failed_sign_in_page_is_same_for_known_and_unknown_accounts(browser):
     def page(email):
         text = browser.post("/sign-in", 422, email=email, password="wrong password")
         return [line for line in text.replace(email, "").splitlines() if "csrf" not in line]
@@ -71,13 +71,13 @@ def test_wrong_sign_ins_look_the_same(browser):
     assert page("aya@mizuki.example") == page("bob@mizuki.example")
 
 
-def test_too_many(browser):
+def test_sign_in_returns_429_after_five_failures(browser):
     for _ in range(5):
         browser.post("/sign-in", 422, email="aya@mizuki.example", password="wrong")
     assert 'role="alert"' in browser.post("/sign-in", 429, email="aya@mizuki.example", password=PASSWORD)
 
 
-def test_the_cookie_changes_at_sign_in(browser):
+def test_sign_in_invalidates_earlier_csrf_token(browser):
     before = browser.token("/sign-in")
     browser.sign_in("aya@mizuki.example", PASSWORD)
     assert (
@@ -88,7 +88,7 @@ def test_the_cookie_changes_at_sign_in(browser):
     )
 
 
-def test_account(browser):
+def test_account_page_saves_name_and_rejects_blank_name(browser):
     browser.sign_in("aya@mizuki.example", PASSWORD)
     assert browser.post("/account", name="水城 彩子", language="en") == "/account"
     assert "水城 彩子" in browser.get("/account")
@@ -96,23 +96,23 @@ def test_account(browser):
 
 
 @pytest.mark.asvs("6.2.2", "6.2.3")
-def test_password(app, browser):
+def test_password_form_validates_input_and_signs_out_other_browsers(app, browser):
     other = Browser(app)
-    for one in (browser, other):
-        one.sign_in("aya@mizuki.example", PASSWORD)
-    assert "error" in browser.post("/account/password", 422, page="/account", old="wrong", new=NEW)
+    for client in (browser, other):
+        client.sign_in("aya@mizuki.example", PASSWORD)
+    assert "error" in browser.post("/account/password", 422, page="/account", old="wrong", new=NEW_PASSWORD)
     assert "error" in browser.post("/account/password", 422, page="/account", old=PASSWORD, new="short")
-    browser.post("/account/password", page="/account", old=PASSWORD, new=NEW)
+    browser.post("/account/password", page="/account", old=PASSWORD, new=NEW_PASSWORD)
     browser.get("/account")
     assert "/sign-in" in other.where("/account")
     other.post("/sign-in", 422, email="aya@mizuki.example", password=PASSWORD)
-    other.sign_in("aya@mizuki.example", NEW)
+    other.sign_in("aya@mizuki.example", NEW_PASSWORD)
 
 
-def test_ending_sessions(app, browser):
+def test_user_revokes_other_and_current_session_on_account_page(app, browser):
     other = Browser(app)
-    for one in (browser, other):
-        one.sign_in("aya@mizuki.example", PASSWORD)
+    for client in (browser, other):
+        client.sign_in("aya@mizuki.example", PASSWORD)
     rows = db.read(
         lambda s, a: [row.id for row in s.scalars(select(SignInSession).order_by(SignInSession.created_at))],
         system_actor(datetime.now(UTC)),
@@ -128,7 +128,7 @@ def test_ending_sessions(app, browser):
     assert browser.post(f"/account/sessions/{rows[0]}/end", page="/account") == "/sign-in"
 
 
-def test_idle_sessions_are_over(browser):
+def test_idle_session_redirects_to_sign_in(browser):
     browser.sign_in("aya@mizuki.example", PASSWORD)
     past = datetime.now(UTC) - timedelta(minutes=31)
     db.run(
@@ -138,7 +138,7 @@ def test_idle_sessions_are_over(browser):
     assert "/sign-in" in browser.where("/account")
 
 
-def test_nothing_without_the_forms_token(browser):
+def test_sign_in_and_sign_out_require_csrf_token(browser):
     assert (
         browser.client.post(
             "/sign-in", data={"email": "aya@mizuki.example", "password": PASSWORD}

@@ -1,4 +1,4 @@
-"""Passwords on the pages and over the years: masked, pasted, taken as they are, never to be changed for nothing."""
+"""ASVS password rules: fields are masked and allow pasting, and passwords are not altered and never expire."""
 
 import re
 from dataclasses import replace
@@ -22,9 +22,13 @@ EMAIL = "aya@mizuki.example"
 @pytest.fixture
 def person(database):
     return db.run(
-        identity.create_person, system_actor(NOW - timedelta(days=3_650)), email=EMAIL, name="水城 彩", language="ja",
+        identity.create_person,
+        system_actor(NOW - timedelta(days=3_650)),
+        email=EMAIL,
+        name="水城 彩",
+        language="ja",
         password=PASSWORD,
-    )  # fmt: skip
+    )
 
 
 def sign_in(password, at=NOW):
@@ -33,13 +37,13 @@ def sign_in(password, at=NOW):
 
 
 @pytest.mark.asvs("6.2.10")
-def test_a_password_of_ten_years_ago_is_as_good_as_new(person):
+def test_ten_year_old_password_has_not_expired(person):
     assert sign_in(PASSWORD).person_id == person.id
 
 
 @pytest.mark.asvs("6.2.8")
 @pytest.mark.parametrize(
-    "other",
+    "variant",
     [
         PASSWORD.strip(),
         PASSWORD.lower(),
@@ -49,14 +53,14 @@ def test_a_password_of_ten_years_ago_is_as_good_as_new(person):
         PASSWORD[:-2] + "W ",
     ],
 )
-def test_nothing_of_a_password_is_cut_or_changed(person, other):
+def test_password_is_verified_without_trimming_truncation_or_case_folding(person, variant):
     with pytest.raises(Forbidden):
-        sign_in(other)
+        sign_in(variant)
 
 
 @pytest.mark.asvs("6.2.11")
 @pytest.mark.parametrize(
-    "made_of_them",
+    "password",
     [
         "rensho portal 2026",
         "association member company",
@@ -65,8 +69,8 @@ def test_nothing_of_a_password_is_cut_or_changed(person, other):
         "aya mizuki mizuki aya",
     ],
 )
-def test_words_of_this_place_and_person_make_no_password(made_of_them):
-    assert passwords.get_password_error(made_of_them, (EMAIL, "Aya Mizuki")) is not None
+def test_password_made_of_context_specific_words_is_rejected(password):
+    assert passwords.get_password_error(password, (EMAIL, "Aya Mizuki")) is not None
 
 
 def documented_words() -> set[str]:
@@ -75,8 +79,8 @@ def documented_words() -> set[str]:
 
 
 @pytest.mark.asvs("6.1.2")
-def test_the_list_of_words_is_documented():
-    places = {
+def test_context_specific_password_words_are_blocked_and_documented():
+    context_words = {
         "association",
         "secretariat",
         "member",
@@ -88,13 +92,13 @@ def test_the_list_of_words_is_documented():
         "copyright",
         "campaign",
     }
-    assert places <= passwords.COMMON
-    assert places <= documented_words()
+    assert context_words <= passwords.COMMON
+    assert context_words <= documented_words()
 
 
 @pytest.mark.asvs("6.2.6", "6.2.7")
-def test_fields_are_masked_known_to_managers_and_take_what_is_pasted():
-    """Every field of ours that takes a password is a `PasswordField` with its autocomplete; no script touches it."""
+def test_password_fields_are_masked_and_allow_autocomplete_and_pasting():
+    """Every `PasswordField` sets autocomplete, and no script blocks pasting or unmasks a field."""
     fields = 0
     for path in (ROOT / "portal").rglob("*.py"):
         text = path.read_text("utf-8")
@@ -111,7 +115,7 @@ def test_fields_are_masked_known_to_managers_and_take_what_is_pasted():
 
 
 @pytest.mark.asvs("6.3.2")
-def test_a_new_installation_has_nobody_in_it(tmp_path):
+def test_new_installation_has_no_default_accounts(tmp_path):
     database = db.Database(f"sqlite:///{tmp_path / 'new.db'}")
     db.run_migrations(database)
     with database.read.connect() as connection:
@@ -121,6 +125,6 @@ def test_a_new_installation_has_nobody_in_it(tmp_path):
 
 
 @pytest.mark.asvs("6.4.2")
-def test_nothing_is_known_of_a_person_that_would_be_a_hint():
+def test_person_table_has_no_password_hint_or_secret_question():
     columns = {column.name for column in db.Base.metadata.tables["person"].columns}
     assert [name for name in columns if re.search(r"hint|question|mother|maiden|birth", name)] == []
