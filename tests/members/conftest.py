@@ -17,9 +17,11 @@ from portal.notifications.mailer import Mailer
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 PASSWORD = "four ginkgo leaves on my desk"
 ASSOCIATION = {
-    "names": {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}, "code": "FCA",
-    "address": {"en": ["4-1 Kumonomachi", "Tokyo"], "ja": ["東京都"]}, "contact": "secretariat@alliance.example",
-}  # fmt: skip
+    "names": {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"},
+    "code": "FCA",
+    "address": {"en": ["4-1 Kumonomachi", "Tokyo"], "ja": ["東京都"]},
+    "contact": "secretariat@alliance.example",
+}
 
 
 @pytest.fixture

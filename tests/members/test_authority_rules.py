@@ -1,4 +1,4 @@
-"""Which roles are in effect, what a basis must say, and which files may back it."""
+"""Signing authority rules: effective roles, validation of the basis, and accepted evidence files."""
 
 import struct
 import zlib
@@ -28,26 +28,26 @@ from tests.members.conftest import PDF
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 
 
-def standing(name="水城 彩", until=None):
+def make_authority(name="水城 彩", until=None):
     return VerifiedAuthority(
         "1" * 32, AuthorityBasis(AuthorityKind.office, "Director", None, until), AT, name, ""
     )
 
 
 @given(st.sets(st.sampled_from(list(Role))), st.booleans())
-def test_without_a_standing_authority_nobody_binds(roles, renamed):
+def test_binding_roles_require_authority_verified_for_current_name(roles, renamed):
     assert get_effective_roles(roles, None, name="水城 彩", at=AT) == roles - BINDING_ROLES
-    assert get_effective_roles(roles, standing("別 人"), name="水城 彩", at=AT) == roles - BINDING_ROLES
+    assert get_effective_roles(roles, make_authority("別 人"), name="水城 彩", at=AT) == roles - BINDING_ROLES
     name = "水城　彩" if renamed else "水城 彩"
-    assert get_effective_roles(roles, standing(), name=name, at=AT) == roles
+    assert get_effective_roles(roles, make_authority(), name=name, at=AT) == roles
 
 
-def test_it_ends_with_its_last_moment():
+def test_authority_is_valid_up_to_and_including_its_end_time():
     end = AT + timedelta(days=3)
-    one = standing(until=end)
-    assert get_effective_roles([Role.signatory], one, name="水城 彩", at=end) == {Role.signatory}
+    authority = make_authority(until=end)
+    assert get_effective_roles([Role.signatory], authority, name="水城 彩", at=end) == {Role.signatory}
     assert (
-        get_effective_roles([Role.signatory], one, name="水城 彩", at=end + timedelta(microseconds=1))
+        get_effective_roles([Role.signatory], authority, name="水城 彩", at=end + timedelta(microseconds=1))
         == set()
     )
     assert days_left(end, AT) == 3
@@ -56,24 +56,29 @@ def test_it_ends_with_its_last_moment():
     assert days_left(None, AT) is None
 
 
-def wrong(basis, *, staff=False, files=1):
-    return [one.where for one in get_basis_errors(basis, staff=staff, files=files, at=AT)]
+def list_invalid_fields(basis, *, staff=False, files=1):
+    return [problem.where for problem in get_basis_errors(basis, staff=staff, files=files, at=AT)]
 
 
-def test_what_a_basis_must_say():
+def test_authority_basis_errors_name_invalid_fields():
     good = AuthorityBasis(AuthorityKind.power_of_attorney, "by the director", date(2026, 11, 1))
-    assert wrong(good) == []
-    assert wrong(good, files=0) == ["files"]
-    assert wrong(AuthorityBasis(AuthorityKind.representative, " ")) == ["words", "document_date"]
-    assert wrong(AuthorityBasis(AuthorityKind.internal_rule, "x" * 501, date(2026, 11, 25))) == [
+    assert list_invalid_fields(good) == []
+    assert list_invalid_fields(good, files=0) == ["files"]
+    assert list_invalid_fields(AuthorityBasis(AuthorityKind.representative, " ")) == [
         "words",
         "document_date",
     ]
-    assert wrong(AuthorityBasis(AuthorityKind.stated, "Emperor", date(2026, 11, 1))) == ["kind"]
-    assert wrong(AuthorityBasis(AuthorityKind.office, "President")) == ["kind"]
-    assert wrong(AuthorityBasis(AuthorityKind.office, "President"), staff=True, files=0) == []
+    assert list_invalid_fields(
+        AuthorityBasis(AuthorityKind.internal_rule, "x" * 501, date(2026, 11, 25))
+    ) == [
+        "words",
+        "document_date",
+    ]
+    assert list_invalid_fields(AuthorityBasis(AuthorityKind.stated, "Emperor", date(2026, 11, 1))) == ["kind"]
+    assert list_invalid_fields(AuthorityBasis(AuthorityKind.office, "President")) == ["kind"]
+    assert list_invalid_fields(AuthorityBasis(AuthorityKind.office, "President"), staff=True, files=0) == []
     past = AuthorityBasis(AuthorityKind.representative, "CEO", date(2020, 1, 1), AT - timedelta(seconds=1))
-    assert wrong(past) == ["valid_until"]
+    assert list_invalid_fields(past) == ["valid_until"]
 
 
 # --- files ------------------------------------------------------------------------------------------
@@ -84,10 +89,10 @@ def png(width=1, height=1):
         body = kind + data
         return struct.pack(">I", len(data)) + body + struct.pack(">I", zlib.crc32(body))
 
-    head = struct.pack(">IIBBBBB", width, height, 8, 0, 0, 0, 0)
+    header = struct.pack(">IIBBBBB", width, height, 8, 0, 0, 0, 0)
     return (
         b"\x89PNG\r\n\x1a\n"
-        + chunk(b"IHDR", head)
+        + chunk(b"IHDR", header)
         + chunk(b"IDAT", zlib.compress(b"\0\0"))
         + chunk(b"IEND", b"")
     )
@@ -98,7 +103,7 @@ def jpeg(width=1, height=1, frame=b"\xc0"):
     return b"\xff\xd8\xff\xe0\x00\x04JF" + sof + b"\xff\xda\x00\x02abc\xff\xd9"
 
 
-def test_what_a_file_is():
+def test_pdf_png_and_jpeg_are_detected_by_content():
     assert detect_document_type(PDF) == "application/pdf"
     assert detect_document_type(png()) == "image/png"
     assert detect_document_type(jpeg()) == detect_document_type(jpeg(frame=b"\xc2")) == "image/jpeg"
@@ -117,44 +122,49 @@ HTML = b"<!doctype html><script>alert(1)</script>"
         b"\xff\xd8\xff\xd9", b"\xff\xd8\xff\xe0\x00\x00" + jpeg()[8:], b"PK\x03\x04", b"GIF89a", b"MZ",
     ],
 )  # fmt: skip
-def test_what_is_no_document_is_refused_whatever_it_is_called(data):
+def test_invalid_evidence_content_is_rejected_despite_pdf_file_name(data):
     assert detect_document_type(data) is None
     assert get_evidence_file_error("power of attorney.pdf", data) is not None
 
 
 @given(st.binary(max_size=200))
-def test_no_bytes_break_it(data):
+def test_document_type_detection_does_not_raise_for_arbitrary_bytes(data):
     detect_document_type(b"\xff\xd8\xff" + data + b"\xff\xd9")
     detect_document_type(b"\x89PNG\r\n\x1a\n" + data)
     assert detect_document_type(data) is None or data[:4] in {b"%PDF", b"\x89PNG", b"\xff\xd8\xff\xe0"}
 
 
-def test_a_large_file_is_refused():
+def test_evidence_file_over_size_limit_is_rejected():
     assert get_evidence_file_error("a.pdf", PDF + b"\n" * MAX_BYTES + b"%%EOF") is not None
     assert get_evidence_file_error("a.pdf", PDF) is None
 
 
 @pytest.mark.parametrize(
-    ("name", "kept"),
+    ("name", "expected"),
     [
-        ("委任状.pdf", "委任状.pdf"), ("evil.html", "evil.html.pdf"), ("../../etc/passwd", "passwd.pdf"),
-        ("C:\\temp\\poa.PDF", "poa.PDF"), ("a\r\nb\u202efdp.exe", "abfdp.exe.pdf"), ("", "file.pdf"), (".pdf", "pdf.pdf"),
+        ("委任状.pdf", "委任状.pdf"),
+        ("evil.html", "evil.html.pdf"),
+        ("../../etc/passwd", "passwd.pdf"),
+        ("C:\\temp\\poa.PDF", "poa.PDF"),
+        ("a\r\nb\u202efdp.exe", "abfdp.exe.pdf"),
+        ("", "file.pdf"),
+        (".pdf", "pdf.pdf"),
         ("x" * 300, "x" * 120 + ".pdf"),
     ],
-)  # fmt: skip
-def test_the_name_it_is_downloaded_under(name, kept):
-    assert sanitize_evidence_name(name, "application/pdf") == kept
+)
+def test_evidence_file_name_is_sanitized(name, expected):
+    assert sanitize_evidence_name(name, "application/pdf") == expected
 
 
-def test_a_scan_keeps_either_ending():
+def test_jpeg_evidence_keeps_jpg_or_jpeg_extension():
     assert sanitize_evidence_name("scan.jpeg", "image/jpeg") == "scan.jpeg"
     assert sanitize_evidence_name("scan.JPG", "image/jpeg") == "scan.JPG"
 
 
-# --- the life of a claim ----------------------------------------------------------------------------
+# --- claim states ------ ----------------------------------------------------------------------------
 
 
-def test_every_state_has_its_row():
+def test_authority_transitions_cover_all_states_and_closed_states_are_final():
     assert set(AUTHORITY_MOVES) == set(AuthorityState)
     assert AUTHORITY_MOVES[AuthorityState.verified] == {AuthorityState.withdrawn}
     assert not AUTHORITY_MOVES[AuthorityState.refused]

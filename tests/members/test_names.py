@@ -1,4 +1,4 @@
-"""Names and orders of members: 五十音順 as a Japanese reader expects it, and nothing that typing could change."""
+"""Member names and sort orders, including 五十音順 (gojūon) regardless of how a reading was typed."""
 
 import csv
 import random
@@ -14,7 +14,7 @@ from portal.members.names import OrderRule, describe_order_rule, printed_name, p
 
 
 @dataclass(frozen=True)
-class One:
+class FakeMember:
     reading: str = ""
     names: dict[str, str] = field(default_factory=dict)
     category: str = "animation"
@@ -22,7 +22,9 @@ class One:
 
 
 def by_reading(*readings):
-    return [one.reading for one in sort_members([One(r, {"ja": "会社"}) for r in readings], "gojuon")]
+    return [
+        member.reading for member in sort_members([FakeMember(r, {"ja": "会社"}) for r in readings], "gojuon")
+    ]
 
 
 @pytest.mark.parametrize(
@@ -41,7 +43,7 @@ def by_reading(*readings):
         ("", ""),
     ],
 )
-def test_kana_are_folded(text, folded):
+def test_fold_kana_normalizes_script_voicing_size_and_long_vowels(text, folded):
     assert fold_kana(text) == folded
 
 
@@ -59,23 +61,23 @@ def test_kana_are_folded(text, folded):
         ("ヤマ", "ワ", "ヲ", "ン"),
     ],
 )
-def test_gojuon_by_reading(expected):
+def test_gojuon_order_sorts_members_by_reading(expected):
     assert by_reading(*random.Random(7).sample(expected, len(expected))) == list(expected)
 
 
-def test_what_has_no_reading_follows_alphabetically():
-    kana = One("ワタヌキ", {"ja": "綿貫社"})
-    in_kana = One("", {"ja": "ひまわり"})
-    latin = [One("", {"en": "Écluse"}), One("", {"en": "Zebra"}), One("", {"en": "ebb"})]
-    kanji = One("", {"ja": "無読社"})
-    korean = One("", {"ko": "가상회사"})
-    got = sort_members([kanji, *latin, korean, kana, in_kana], "gojuon")
-    assert got[:2] == (in_kana, kana)
-    assert [one.names["en"] for one in got[2:5]] == ["ebb", "Écluse", "Zebra"]
-    assert [next(iter(one.names)) for one in got[5:]] == ["ko", "ja"]  # alphabets before characters
+def test_gojuon_order_puts_members_without_reading_last_alphabetically():
+    kana = FakeMember("ワタヌキ", {"ja": "綿貫社"})
+    in_kana = FakeMember("", {"ja": "ひまわり"})
+    latin = [FakeMember("", {"en": "Écluse"}), FakeMember("", {"en": "Zebra"}), FakeMember("", {"en": "ebb"})]
+    kanji = FakeMember("", {"ja": "無読社"})
+    korean = FakeMember("", {"ko": "가상회사"})
+    ordered = sort_members([kanji, *latin, korean, kana, in_kana], "gojuon")
+    assert ordered[:2] == (in_kana, kana)
+    assert [member.names["en"] for member in ordered[2:5]] == ["ebb", "Écluse", "Zebra"]
+    assert [next(iter(member.names)) for member in ordered[5:]] == ["ko", "ja"]  # alphabets before characters
 
 
-def test_alphabetical_ignores_case_accents_and_points():
+def test_alphabetical_order_ignores_case_accents_and_punctuation():
     names = [
         "1st Light",
         "A-1 Example",
@@ -88,9 +90,9 @@ def test_alphabetical_ignores_case_accents_and_points():
         "Studio",
         "Ørn",
     ]
-    members = [One("", {"en": n}) for n in random.Random(3).sample(names, len(names))]
-    got = [one.names["en"] for one in sort_members(members, OrderRule.alphabetical)]
-    assert got == [
+    members = [FakeMember("", {"en": n}) for n in random.Random(3).sample(names, len(names))]
+    ordered = [member.names["en"] for member in sort_members(members, OrderRule.alphabetical)]
+    assert ordered == [
         "1st Light",
         "A-1 Example",
         "Æon",
@@ -105,14 +107,17 @@ def test_alphabetical_ignores_case_accents_and_points():
 
 
 def test_alphabetical_puts_other_scripts_after_latin():
-    got = sort_members([One("ア", {"ja": "亜"}), One("", {"ru": "Я"}), One("", {"en": "Z"})], "alphabetical")
-    assert [next(iter(o.names)) for o in got] == ["en", "ru", "ja"]
+    ordered = sort_members(
+        [FakeMember("ア", {"ja": "亜"}), FakeMember("", {"ru": "Я"}), FakeMember("", {"en": "Z"})],
+        "alphabetical",
+    )
+    assert [next(iter(o.names)) for o in ordered] == ["en", "ru", "ja"]
 
 
-def test_category_then_reading_and_associations_first():
-    music = One("ア", {"ja": "亜"}, category="music")
-    film = One("ン", {"ja": "ん"}, category="film")
-    other = One("イ", {"ja": "伊"}, category="film", kind="association")
+def test_category_and_associations_first_orders_sort_groups_by_reading():
+    music = FakeMember("ア", {"ja": "亜"}, category="music")
+    film = FakeMember("ン", {"ja": "ん"}, category="film")
+    other = FakeMember("イ", {"ja": "伊"}, category="film", kind="association")
     assert sort_members([music, film, other], "category") == (other, film, music)
     assert sort_members([music, film, other], "category", categories=["music"]) == (music, other, film)
     assert sort_members([music, film, other], "associations_first") == (other, music, film)
@@ -124,33 +129,35 @@ def test_category_then_reading_and_associations_first():
         st.tuples(st.text(max_size=8), st.text(max_size=8), st.text(max_size=3), st.booleans()), max_size=9
     )
 )
-def test_any_script_can_be_ordered_and_nothing_is_lost(rule, data):
-    members = [One(r, {"ja": n, "en": n[::-1]}, c, "association" if a else "company") for r, n, c, a in data]
-    got = sort_members(members, rule)
-    assert sorted(map(repr, got)) == sorted(map(repr, members))
-    assert sort_members(got, rule) == got
+def test_sorting_arbitrary_names_keeps_all_members_and_is_idempotent(rule, data):
+    members = [
+        FakeMember(r, {"ja": n, "en": n[::-1]}, c, "association" if a else "company") for r, n, c, a in data
+    ]
+    ordered = sort_members(members, rule)
+    assert sorted(map(repr, ordered)) == sorted(map(repr, members))
+    assert sort_members(ordered, rule) == ordered
 
 
 @given(
     st.lists(st.text("アイウカガキギサザタダツッハバパヤャンーあいが", min_size=1, max_size=6), max_size=8),
     st.randoms(),
 )
-def test_the_order_does_not_depend_on_the_order_given(readings, chance):
-    members = [One(r, {"ja": r}) for r in set(readings)]
-    other = chance.sample(members, len(members))
+def test_gojuon_order_is_independent_of_input_order(readings, rng):
+    members = [FakeMember(r, {"ja": r}) for r in set(readings)]
+    other = rng.sample(members, len(members))
     assert [fold_kana(m.reading) for m in sort_members(members, "gojuon")] == [
         fold_kana(m.reading) for m in sort_members(other, "gojuon")
     ]
 
 
-def test_equal_members_stay_as_they_stand():
-    first, second = One("ア", {"ja": "亜"}, category="b"), One("ア", {"ja": "亜"}, category="a")
+def test_member_sort_is_stable():
+    first, second = FakeMember("ア", {"ja": "亜"}, category="b"), FakeMember("ア", {"ja": "亜"}, category="a")
     assert sort_members([first, second], "gojuon") == (first, second)
     assert sort_members([second, first], "gojuon") == (second, first)
 
 
 @given(st.text())
-def test_folding_is_done_once(text):
+def test_katakana_and_latin_folding_are_idempotent(text):
     assert to_katakana(to_katakana(text)) == to_katakana(text)
     assert fold_latin(fold_latin(text)) == fold_latin(text)
 
@@ -166,12 +173,12 @@ def test_names_are_printed_as_registered():
 
 
 @pytest.mark.parametrize("rule", list(OrderRule))
-def test_each_rule_has_its_sentence(rule):
+def test_every_order_rule_has_description(rule):
     assert str(describe_order_rule(rule)).endswith(".")
     assert describe_order_rule(rule.value) == describe_order_rule(rule)
 
 
-def test_unknown_rules_are_refused():
+def test_unknown_order_rule_raises_value_error():
     with pytest.raises(ValueError):
         sort_members([], "by_size")
     with pytest.raises(ValueError):
@@ -179,12 +186,14 @@ def test_unknown_rules_are_refused():
 
 
 @pytest.mark.shared
-def test_the_real_members_have_one_order(shared_data: Path):
+def test_shared_catalogue_members_have_deterministic_gojuon_order(shared_data: Path):
     with (shared_data / "catalogue/members.csv").open(encoding="utf-8", newline="") as file:
         rows = list(csv.DictReader(file))
-    members = [One(r["name_kana"], {"ja": r["name_ja"], "en": r["name_en"]}, r["category"]) for r in rows]
-    got = sort_members(members, "gojuon")
-    assert len(got) == 36
-    assert sort_members(reversed(members), "gojuon") == got
-    folded = [fold_kana(one.reading.replace("・", "").replace(" ", "")) for one in got]
+    members = [
+        FakeMember(r["name_kana"], {"ja": r["name_ja"], "en": r["name_en"]}, r["category"]) for r in rows
+    ]
+    ordered = sort_members(members, "gojuon")
+    assert len(ordered) == 36
+    assert sort_members(reversed(members), "gojuon") == ordered
+    folded = [fold_kana(member.reading.replace("・", "").replace(" ", "")) for member in ordered]
     assert folded == sorted(folded)

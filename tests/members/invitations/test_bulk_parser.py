@@ -1,4 +1,4 @@
-"""Lists of people to invite: pasted, CSV, XLSX; in any order of columns; and everything that is no list."""
+"""Parsing lists of invitees from pasted text, CSV and XLSX, with any column order, and rejecting other input."""
 
 import pytest
 from hypothesis import given
@@ -23,7 +23,7 @@ def test_an_unquoted_company_name_may_contain_commas():
     assert (row.authority, row.problems) == ("General Counsel", ())
 
 
-def test_lines_without_headings():
+def test_pasted_invitation_lines_are_parsed_with_mixed_separators():
     text = "code, e-mail, name\nmizuki, aya@mizuki.example, 水城 彩, General Counsel\n\nkumo\tlegal@kumo.example\n"
     rows, problems = read_invitation_lines(text)
     assert problems == ()
@@ -34,20 +34,24 @@ def test_lines_without_headings():
     assert all(row.problems == () and row.roles is None and row.language is None for row in rows)
 
 
-def test_headings_in_any_order_and_language():
+def test_invitation_headings_are_recognized_in_any_order_and_language():
     text = "メールアドレス\t会員\t役割\t役職\t言語\t備考\naya@mizuki.example\t7010001008844\t署名権者・閲覧者\t法務部長\t英語\tx\n"
     (row,), problems = read_invitation_lines(text)
     assert problems == ()
     assert (row.member, row.roles, row.title, row.language, row.problems) == (
-        "7010001008844", {Role.signatory, Role.viewer}, {"ja": "法務部長"}, "en", ()
-    )  # fmt: skip
+        "7010001008844",
+        {Role.signatory, Role.viewer},
+        {"ja": "法務部長"},
+        "en",
+        (),
+    )
     (row,), _ = read_invitation_lines(
         "member;email;roles;title;language\na;a@b.example;Reader/manager;CEO;Japanese"
     )
     assert (row.roles, row.title, row.language) == ({Role.viewer, Role.manager}, {"en": "CEO"}, "ja")
 
 
-def test_a_workbook_and_a_japanese_file():
+def test_invitation_list_is_read_from_xlsx_and_cp932_files():
     rows = [["会員", "メール", "氏名"], ["mizuki", "aya@mizuki.example", "水城\n彩"]]
     for data in (build_xlsx(rows), "会員,メール,氏名\nmizuki,aya@mizuki.example,水城 彩\n".encode("cp932")):
         (line,), _ = read_invitation_lines(convert_file_to_text(data))
@@ -55,7 +59,7 @@ def test_a_workbook_and_a_japanese_file():
 
 
 @pytest.mark.parametrize("text", ["", "nothing here", "\n\n", "a\tb\tc"])
-def test_no_list_at_all(text):
+def test_text_without_invitees_gives_error_and_no_rows(text):
     assert read_invitation_lines(text)[0] == ()
     assert read_invitation_lines(text)[1]
 
@@ -63,28 +67,32 @@ def test_no_list_at_all(text):
 @pytest.mark.parametrize(
     ("text", "line"),
     [
-        ("mizuki, aya@", 0), ("a, a@b.example\na, A@b.example", 1), ("a,a@b.example,c,d,e", 0),
-        (", a@b.example", 0), ("member,email,roles\na,a@b.example,king", 0),
-        ("member,email,roles\na,a@b.example,administrator", 0), ("member,email,language\na,a@b.example,tlh", 0),
+        ("mizuki, aya@", 0),
+        ("a, a@b.example\na, A@b.example", 1),
+        ("a,a@b.example,c,d,e", 0),
+        (", a@b.example", 0),
+        ("member,email,roles\na,a@b.example,king", 0),
+        ("member,email,roles\na,a@b.example,administrator", 0),
+        ("member,email,language\na,a@b.example,tlh", 0),
     ],
-)  # fmt: skip
-def test_lines_that_are_wrong_say_so(text, line):
+)
+def test_invalid_invitation_line_reports_problem(text, line):
     assert read_invitation_lines(text)[0][line].problems
 
 
-def test_staff_roles_are_no_words_here():
+def test_staff_roles_are_not_recognized_in_invitation_list():
     for word in ("administrator", "case_manager", "officer", "auditor", "counsel", "system"):
         assert read_roles(word) == (None, (word,))
 
 
-def test_too_many_lines_and_a_broken_file():
+def test_oversized_invitation_list_and_corrupt_workbook_are_rejected():
     assert read_invitation_lines("a,a@b.example\n" * (MAX_LINES + 1))[0] == ()
     with pytest.raises(ReadError):
         convert_file_to_text(b"PK\x03\x04 no workbook")
 
 
 @given(st.text(max_size=200))
-def test_any_lines_are_read(text):
+def test_invitation_parser_does_not_raise_for_arbitrary_text(text):
     read_invitation_lines(text)
 
 
@@ -107,7 +115,7 @@ NOA = ("tsuki", "noa@tsuki.example", "Noa Kent")
         "1\ttsuki\tNoa Kent\tnoa@tsuki.example",
     ],
 )
-def test_usual_layouts_are_read_without_a_notice(text, as_file):
+def test_common_invitation_list_layouts_are_read_without_notice(text, as_file):
     parsed = read_invitation_table(text.encode() if as_file else text)
     (line,), report = parsed.lines, parsed.report
     assert (line.member, line.email, line.name) == NOA
@@ -135,7 +143,7 @@ def test_quoted_commas_survive_the_conversion_to_text():
     assert read_invitation_lines(text)[0][0].member == "Kent, Park, Roy"
 
 
-def test_a_second_table_keeps_its_own_columns():
+def test_second_table_in_invitation_list_uses_its_own_headings():
     text = "Company,Email,Name\nhoshi,io@hoshi.example,Io\n\nName,Company,Email\nNoa Kent,tsuki,noa@tsuki.example"
     line = read_invitation_table(text).lines[-1]
     assert (line.member, line.email, line.name) == NOA
@@ -150,7 +158,7 @@ def test_ditto_marks_repeat_and_error_values_are_rejected():
     ]
 
 
-def test_an_unknown_role_is_asked_about_once():
+def test_repeated_unknown_role_raises_one_import_question():
     text = "member,email,role\na,a@b.example,Boss\nb,b@b.example,boss"
     (question,) = read_invitation_table(text).report.questions
     for answer, roles, failed in (("signatory", {Role.signatory}, 0), ("administrator", None, 2)):

@@ -1,4 +1,4 @@
-"""A person leaves: the seat ends, what was signed stays, a colleague goes on; authority is nobody's to hand on."""
+"""Handing a seat over to a colleague: the old seat ends, and signing authority is not transferred."""
 
 from dataclasses import replace
 
@@ -20,7 +20,7 @@ from tests.members.conftest import (
     make_person,
     make_verified_claim,
 )
-from tests.members.seats.test_authority_claims import World, _newest_token, act_of
+from tests.members.seats.test_authority_claims import World, _newest_token, actor_for
 from tests.support.sessions import start_test_session
 
 
@@ -35,14 +35,14 @@ def hand_over(act, seat, email="next@mizuki.example", name="次 の人"):
 
 
 def accept(name="次 の人"):
-    stranger = replace(make_act(at=AT), person_id=None)
+    anonymous = replace(make_act(at=AT), person_id=None)
     accepted = db.run(
-        members.accept_invitation, stranger, token=_newest_token(), name=name, password=PASSWORD
+        members.accept_invitation, anonymous, token=_newest_token(), name=name, password=PASSWORD
     )
     return db.read(lambda s, _a: members.load_seat(s, accepted.seat_id), system_actor(AT))
 
 
-def test_the_colleague_goes_on_and_the_seat_ends(world):
+def test_accepted_handover_transfers_roles_and_ends_old_seat(world):
     db.run(
         members.grant_roles,
         world.manager,
@@ -50,43 +50,43 @@ def test_the_colleague_goes_on_and_the_seat_ends(world):
         roles=[Role.viewer, Role.contributor],
         title={"ja": "課長"},
     )
-    entered = start_test_session(world.clerk.id, world.seat.id, at=AT)
-    sent = hand_over(world.manager, world.seat)
-    assert sent.roles == {Role.viewer, Role.contributor}
+    grant = start_test_session(world.clerk.id, world.seat.id, at=AT)
+    invitation = hand_over(world.manager, world.seat)
+    assert invitation.roles == {Role.viewer, Role.contributor}
     assert (
         db.read(members.get_pending_successor, world.manager, seat_id=world.seat.id) == "next@mizuki.example"
     )
-    assert world.now().ended_at is None  # until it is accepted nothing changes
+    assert world.load_seat().ended_at is None  # until it is accepted nothing changes
     with pytest.raises(Conflict):
         hand_over(world.manager, world.seat, "third@mizuki.example")
-    new = accept()
-    assert (new.roles, new.title, new.member_id) == (
+    new_seat = accept()
+    assert (new_seat.roles, new_seat.title, new_seat.member_id) == (
         {Role.viewer, Role.contributor},
         {"ja": "課長"},
         world.member.id,
     )
-    assert world.now().ended_at == AT
-    assert db.read(lambda s, _a: identity.load_session(s, entered.token, AT), system_actor(AT)) is None
+    assert world.load_seat().ended_at == AT
+    assert db.read(lambda s, _a: identity.load_session(s, grant.token, AT), system_actor(AT)) is None
 
 
-@pytest.mark.parametrize("who", ["manager", "staff"])
-def test_authority_is_not_handed_over(world, who):
-    """Not even by staff, whose invitation vouches for a signatory otherwise."""
+@pytest.mark.parametrize("actor_name", ["manager", "staff"])
+def test_handover_does_not_transfer_signing_authority(world, actor_name):
+    """This also applies to staff, whose invitations normally verify a signatory."""
     make_verified_claim(world.seat, world.manager, world.staff)
-    hand_over(getattr(world, who), world.seat)
-    new = accept()
-    assert (new.granted, new.roles) == ({Role.viewer, Role.signatory}, {Role.viewer})
-    assert (new.standing, new.claim_id) == (None, None)
-    assert Role.signatory in make_verified_claim(new, world.manager, world.staff).seat.roles
+    hand_over(getattr(world, actor_name), world.seat)
+    new_seat = accept()
+    assert (new_seat.granted, new_seat.roles) == ({Role.viewer, Role.signatory}, {Role.viewer})
+    assert (new_seat.standing, new_seat.claim_id) == (None, None)
+    assert Role.signatory in make_verified_claim(new_seat, world.manager, world.staff).seat.roles
 
 
-def test_the_last_manager_hands_over_his_own_seat(world):
+def test_last_manager_can_hand_over_own_seat(world):
     hand_over(world.manager, world.boss_seat)
     assert accept().roles == {Role.manager}
-    assert world.now(world.boss_seat).ended_at == AT
+    assert world.load_seat(world.boss_seat).ended_at == AT
 
 
-def test_the_last_manager_does_not_just_leave(world):
+def test_last_manager_cannot_leave_but_staff_can_end_the_seat(world):
     for use_case, values in (
         (members.end_seat, {}),
         (members.grant_roles, {"roles": [Role.viewer]}),
@@ -99,18 +99,18 @@ def test_the_last_manager_does_not_just_leave(world):
     give_seat(second, world.member, Role.manager)
     assert not db.read(lambda s, _a: members.is_last_manager(s, world.boss_seat.id), world.manager)
     db.run(members.end_seat, world.manager, seat_id=world.boss_seat.id)
-    # the association may, knowing it
+    # Staff can remove the last manager.
     staff = world.staff
-    left = db.read(lambda s, _a: members.list_active_seats(s, world.member.id, Role.manager), staff)
-    db.run(members.end_seat, staff, seat_id=left[0].id)
+    remaining = db.read(lambda s, _a: members.list_active_seats(s, world.member.id, Role.manager), staff)
+    db.run(members.end_seat, staff, seat_id=remaining[0].id)
 
 
-def test_two_managers_who_end_each_other_leave_one(world):
+def test_managers_removing_each_other_concurrently_leaves_one(world):
     from tests.signoffs.test_races import at_once
 
     second = make_person("m2@mizuki.example", "M")
     seat = give_seat(second, world.member, Role.manager)
-    other = act_of(second, Role.manager, member=world.member)
+    other = actor_for(second, Role.manager, member=world.member)
     results = at_once(
         lambda: db.run(members.end_seat, world.manager, seat_id=seat.id) or "ended",
         lambda: db.run(members.end_seat, other, seat_id=world.boss_seat.id) or "ended",
@@ -122,7 +122,7 @@ def test_two_managers_who_end_each_other_leave_one(world):
     )
 
 
-def test_what_is_refused(world):
+def test_handover_rejects_invalid_address_wrong_actor_and_ended_seat(world):
     with pytest.raises(ValidationError):
         hand_over(world.manager, world.seat, "CLERK@mizuki.example")
     with pytest.raises(ValidationError):
@@ -132,7 +132,7 @@ def test_what_is_refused(world):
     with pytest.raises(NotFound):
         hand_over(world.manager, theirs)
     with pytest.raises(Forbidden):
-        hand_over(act_of(world.clerk, Role.signatory, member=world.member), world.seat)
+        hand_over(actor_for(world.clerk, Role.signatory, member=world.member), world.seat)
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)
     with pytest.raises(Conflict):
         hand_over(world.manager, world.seat)

@@ -1,4 +1,4 @@
-"""What may be tried with an invitation, its link and its mail. All of it has to fail, and to tell nothing."""
+"""Attacks on an invitation, its link and its email. Each must fail without revealing anything."""
 
 import logging
 import re
@@ -23,23 +23,23 @@ from portal.notifications.models import Message
 from tests.conftest import make_act
 from tests.identity.pages import Browser
 from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
-from tests.members.invitations.test_service import accept, house, invite, read, staff, stranger
+from tests.members.invitations.test_service import accept, anonymous, invite, mizuki, read_invitation, staff
 from tests.members.views.test_registry import NOW, app
-from tests.members.views.test_registry import staff as at_staff_desk
+from tests.members.views.test_registry import staff as staff_client
 
-__all__ = ["app", "at_staff_desk", "house"]
+__all__ = ["app", "mizuki", "staff_client"]
 pytestmark = pytest.mark.hostile("invitation")
 FREE_GUESSES = LIMITS["link"][0].free
 
 
-def offered_at(staff_browser, tmp_path, member, **more):
-    """Invite on the page; the link's path."""
+def invite_on_page(staff_browser, tmp_path, member, **more):
+    """Invite a user on the member's page and return the path of the invitation link."""
     fields = {"email": "aya@mizuki.example", "name": "水城 彩", "roles": ["viewer"], "language": "en", **more}
     staff_browser.post(f"/members/{member.id}/invite", **fields)
     return f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[-1]}"
 
 
-def state_of(id_):
+def get_state(id_):
     with db.get_database().readers() as session:
         return session.get(Invitation, id_).state.value
 
@@ -47,59 +47,59 @@ def state_of(id_):
 # --- the link -------------------------------------------------------------------------------------
 
 
-def test_used_twice(house, inbox):
-    invite(house)
+def test_accepted_invitation_cannot_be_accepted_declined_or_redirected(mizuki, inbox):
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
     accept(token)
-    for again in (
+    for respond in (
         lambda: accept(token, name="Somebody Else"),
-        lambda: db.run(members.decline_invitation, stranger(), token=token, reason=""),
+        lambda: db.run(members.decline_invitation, anonymous(), token=token, reason=""),
         lambda: db.run(
-            members.redirect_invitation, stranger(), token=token, name="X", email="x@mizuki.example"
+            members.redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example"
         ),
     ):
         with pytest.raises(Conflict):
-            again()
+            respond()
 
 
-def test_accepted_declined_and_redirected_at_once(house, inbox):
-    offered = invite(house)
+def test_only_one_of_concurrent_accept_decline_and_redirect_succeeds(mizuki, inbox):
+    invitation = invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
     barrier = threading.Barrier(3)
     outcomes = []
 
-    def answer(how):
+    def answer(action):
         barrier.wait()
         try:
-            how()
+            action()
             outcomes.append("done")
         except PortalError as error:
             outcomes.append(error)
 
-    ways = (
+    actions = (
         lambda: accept(token),
-        lambda: db.run(members.decline_invitation, stranger(), token=token, reason=""),
+        lambda: db.run(members.decline_invitation, anonymous(), token=token, reason=""),
         lambda: db.run(
-            members.redirect_invitation, stranger(), token=token, name="X", email="x@mizuki.example"
+            members.redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example"
         ),
     )
-    threads = [threading.Thread(target=answer, args=(way,)) for way in ways]
+    threads = [threading.Thread(target=answer, args=(way,)) for way in actions]
     [thread.start() for thread in threads]
     [thread.join(60) for thread in threads]
     assert outcomes.count("done") == 1, outcomes
-    assert state_of(offered.id) in {"accepted", "declined", "redirected"}
+    assert get_state(invitation.id) in {"accepted", "declined", "redirected"}
 
 
-def test_revoked(house, inbox):
-    offered = invite(house)
+def test_revoked_invitation_cannot_be_accepted(mizuki, inbox):
+    invitation = invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
-    db.run(members.revoke_invitation, staff(), invitation_id=offered.id)
+    db.run(members.revoke_invitation, staff(), invitation_id=invitation.id)
     with pytest.raises(Conflict):
         accept(token)
 
 
-def test_expired_by_a_second(house, inbox):
-    invite(house)
+def test_invitation_can_be_accepted_until_one_second_before_expiry(mizuki, inbox):
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
     for late in (timedelta(days=14), timedelta(days=14, seconds=1)):
         with pytest.raises(Conflict, match="expired"):
@@ -107,10 +107,10 @@ def test_expired_by_a_second(house, inbox):
     accept(token, AT + timedelta(days=14) - timedelta(seconds=1))
 
 
-def test_the_old_link_after_a_resending_and_after_a_reminder(house, inbox):
-    offered = invite(house)
+def test_resend_and_reminder_invalidate_earlier_invitation_links(mizuki, inbox):
+    invitation = invite(mizuki)
     read_invitation_tokens(inbox)
-    db.run(members.resend_invitation, staff(), invitation_id=offered.id)
+    db.run(members.resend_invitation, staff(), invitation_id=invitation.id)
     deliver_due(AT)
     members.send_due_invitation_reminders(system_actor(AT + timedelta(days=3)))
     newest = [token for token in read_invitation_tokens(inbox) if _is_known(token)]
@@ -122,46 +122,59 @@ def test_the_old_link_after_a_resending_and_after_a_reminder(house, inbox):
 
 def _is_known(token):
     try:
-        return bool(read(token))
+        return bool(read_invitation(token))
     except NotFound:
         return False
 
 
-def test_redirected(house, inbox):
-    invite(house)
+def test_redirected_invitation_cannot_be_accepted_and_sends_no_email(mizuki, inbox):
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
-    db.run(members.redirect_invitation, stranger(), token=token, name="X", email="x@mizuki.example")
+    db.run(members.redirect_invitation, anonymous(), token=token, name="X", email="x@mizuki.example")
     with pytest.raises(Conflict):
         accept(token)
     assert (
         len(read_invitation_tokens(inbox)) == 1
-    )  # naming a colleague sends nothing: no relay for anybody's words
+    )  # Naming a colleague sends no email, so the form cannot be used as a relay.
 
 
-def test_signed_in_with_another_address(house, inbox):
-    invite(house)
+def test_user_with_different_email_address_cannot_accept_invitation(mizuki, inbox):
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
     other = make_person("other@mizuki.example", "別 人")
     with pytest.raises(Conflict, match="for a different account"):
         db.run(members.accept_invitation, make_act(person_id=other.id, at=AT), token=token)
 
 
-def test_the_link_opens_no_account_that_is_there(house, inbox):
+def test_invitation_link_does_not_sign_in_to_existing_account(mizuki, inbox):
     make_person("aya@mizuki.example", password=PASSWORD)
-    invite(house)
+    invite(mizuki)
     with pytest.raises(Conflict, match="Sign in"):
         accept(read_invitation_tokens(inbox)[-1])
 
 
-def _mangled(token):
+def _altered_tokens(token):
     swapped = token.swapcase()
     wide = "".join(chr(ord(c) + 0xFEE0) if c.isalnum() else c for c in token)
     return {
-        "case": swapped, "space before": f" {token}", "space after": f"{token} ", "line break": f"{token}\n",
-        "overlong": token * 50, "a megabyte": "A" * (1 << 20), "cut": token[:-1], "longer": token + "A",
-        "empty": "", "nul": f"{token}\0", "wide letters": wide, "surrogate": "\udc80" * 43, "hash": _hash(token),
-        "wildcards": "%" * 43, "underscores": "_" * 43, "quote": "' OR '1'='1", "dots": "../" * 20,
-    }  # fmt: skip
+        "case": swapped,
+        "space before": f" {token}",
+        "space after": f"{token} ",
+        "line break": f"{token}\n",
+        "overlong": token * 50,
+        "a megabyte": "A" * (1 << 20),
+        "cut": token[:-1],
+        "longer": token + "A",
+        "empty": "",
+        "nul": f"{token}\0",
+        "wide letters": wide,
+        "surrogate": "\udc80" * 43,
+        "hash": _hash(token),
+        "wildcards": "%" * 43,
+        "underscores": "_" * 43,
+        "quote": "' OR '1'='1",
+        "dots": "../" * 20,
+    }
 
 
 def _hash(token):
@@ -170,35 +183,35 @@ def _hash(token):
     return hash_token(token)
 
 
-@pytest.mark.parametrize("how", sorted(_mangled("x" * 43)))
-def test_a_token_that_is_nearly_right(house, inbox, how):
-    invite(house)
+@pytest.mark.parametrize("alteration", sorted(_altered_tokens("x" * 43)))
+def test_altered_invitation_token_gives_same_error_as_unknown_token(mizuki, inbox, alteration):
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
-    assert _mangled(token)[how] != token
-    refusals = []
-    for use in (read, accept):
-        with pytest.raises(NotFound) as refusal:
-            use(_mangled(token)[how])
-        refusals.append(str(refusal.value))
+    assert _altered_tokens(token)[alteration] != token
+    errors = []
+    for use in (read_invitation, accept):
+        with pytest.raises(NotFound) as caught:
+            use(_altered_tokens(token)[alteration])
+        errors.append(str(caught.value))
     with pytest.raises(NotFound) as plain:
-        read("A" * 43)
-    assert set(refusals) == {str(plain.value)}  # the same words, however near
+        read_invitation("A" * 43)
+    assert set(errors) == {str(plain.value)}  # The message does not show how close a guess was.
 
 
-def test_the_member_has_left(house, inbox):
-    invite(house)
+def test_invitations_of_former_member_cannot_be_accepted_or_created(mizuki, inbox):
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
     db.run(
-        lambda s, a: s.execute(update(Member).where(Member.id == house.id).values(left_at=AT)),
+        lambda s, a: s.execute(update(Member).where(Member.id == mizuki.id).values(left_at=AT)),
         system_actor(AT),
     )
     with pytest.raises(Conflict, match="no longer a member"):
         accept(token)
     with pytest.raises(Conflict, match="no longer a member"):
-        invite(house, email="b@mizuki.example")
+        invite(mizuki, email="b@mizuki.example")
 
 
-def test_the_first_administrators_link_used_again(database, inbox):
+def test_first_administrator_invitation_cannot_be_reused_or_reissued(database, inbox):
     act = system_actor(AT)
     token = db.run(members.create_first_administrator, act, email="a@alliance.example", name="A")
     accept(token, name="A")
@@ -208,54 +221,62 @@ def test_the_first_administrators_link_used_again(database, inbox):
         db.run(members.create_first_administrator, act, email="b@alliance.example", name="B")
 
 
-def test_the_list_names_a_staff_role_or_somebody_elses_company(house, inbox):
-    act = make_act(Role.manager, member_id=house.id, at=AT)
+def test_manager_cannot_invite_to_staff_role_or_another_member(mizuki, inbox):
+    act = make_act(Role.manager, member_id=mizuki.id, at=AT)
     other = make_member("b", "B", "", "")
     with pytest.raises(Conflict):
-        invite(house, act, roles=[Role.administrator])
+        invite(mizuki, act, roles=[Role.administrator])
     with pytest.raises(NotFound):
         invite(other, act)
 
 
 # --- the mail -------------------------------------------------------------------------------------
 
-SMUGGLED = (
+UNSAFE_NAMES = (
     "水城 彩\r\nBcc: everybody@elsewhere.example", "a\nb", "a\u2028b", "a\u2029b", "a\u202eb", "a\u2066b\u2069",
     "a\u200fb", "a\0b", "a\x1bb", "a\u200bb", "a\ud800b",
 )  # fmt: skip
 
 
-@pytest.mark.parametrize("name", SMUGGLED, ids=range(len(SMUGGLED)))
-def test_a_name_with_line_breaks_or_direction_marks(house, inbox, name):
+@pytest.mark.parametrize("name", UNSAFE_NAMES, ids=range(len(UNSAFE_NAMES)))
+def test_invitee_name_with_control_or_bidi_characters_is_rejected(mizuki, inbox, name):
     with pytest.raises(ValidationError):
-        invite(house, name=name)
-    invite(house)
+        invite(mizuki, name=name)
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
     with pytest.raises(ValidationError):
         accept(token, name=name)
     with pytest.raises(ValidationError):
-        db.run(members.redirect_invitation, stranger(), token=token, name=name, email="x@mizuki.example")
+        db.run(members.redirect_invitation, anonymous(), token=token, name=name, email="x@mizuki.example")
 
 
 @pytest.mark.parametrize(
     "address",
-    ["a@mizuki.example\r\nBcc: x@elsewhere.example", "a@mizuki.example,x@elsewhere.example", "a@mizuki.example\n.",
-     "<a@mizuki.example>", "A <a@mizuki.example>", "a@mizuki.example\0", "a@mizuki.example b", "a\u202e@mizuki.example",
-     "a@mizuki.example\n"],
-)  # fmt: skip
-def test_an_address_with_a_header_in_it(house, inbox, address):
+    [
+        "a@mizuki.example\r\nBcc: x@elsewhere.example",
+        "a@mizuki.example,x@elsewhere.example",
+        "a@mizuki.example\n.",
+        "<a@mizuki.example>",
+        "A <a@mizuki.example>",
+        "a@mizuki.example\0",
+        "a@mizuki.example b",
+        "a\u202e@mizuki.example",
+        "a@mizuki.example\n",
+    ],
+)
+def test_invitee_address_cannot_inject_email_headers(mizuki, inbox, address):
     try:
-        invite(house, email=address)
+        invite(mizuki, email=address)
     except ValidationError:
         pass
     else:
         assert address.strip() == "a@mizuki.example"  # only space around it, which is cut off
-    offered = invite(house)
+    invitation = invite(mizuki)
     with pytest.raises(PortalError):
         db.run(
             members.correct_invitation_email,
             staff(),
-            invitation_id=offered.id,
+            invitation_id=invitation.id,
             email=address.replace("a@", "a@@"),
         )
     for text in _mails(inbox):
@@ -270,40 +291,48 @@ def _mails(inbox):
 # --- the pages ------------------------------------------------------------------------------------
 
 
-def test_more_roles_and_another_member_in_the_form(app, at_staff_desk, tmp_path):
+def test_acceptance_form_ignores_injected_roles_member_and_email(app, staff_client, tmp_path):
     member, other = make_member(), make_member("b", "B Inc.", "", "")
-    path = offered_at(at_staff_desk, tmp_path, member)
+    path = invite_on_page(staff_client, tmp_path, member)
     browser = Browser(app)
     browser.post(
-        path, answer="accept", name="水城 彩", password=PASSWORD, roles=["signatory", "manager", "administrator"],
-        member_id=other.id, member=other.id, email="admin@alliance.example", by_staff="1", authority="CEO",
-    )  # fmt: skip
+        path,
+        answer="accept",
+        name="水城 彩",
+        password=PASSWORD,
+        roles=["signatory", "manager", "administrator"],
+        member_id=other.id,
+        member=other.id,
+        email="admin@alliance.example",
+        by_staff="1",
+        authority="CEO",
+    )
     (seat,) = db.read(members.list_seats, system_actor(NOW), member_id=member.id)
     assert (seat.granted, seat.email) == ({Role.viewer}, "aya@mizuki.example")
     assert db.read(members.list_seats, system_actor(NOW), member_id=other.id) == ()
 
 
-def test_looking_prefetching_and_asking_for_the_head_do_nothing(app, at_staff_desk, tmp_path):
+def test_only_post_request_changes_invitation(app, staff_client, tmp_path):
     member = make_member()
-    path = offered_at(at_staff_desk, tmp_path, member)
+    path = invite_on_page(staff_client, tmp_path, member)
     client = app.test_client()
-    before = _invitations()
-    for ask in (client.get, client.head, client.options):
-        ask(path, headers={"Purpose": "prefetch", "Sec-Purpose": "prefetch", "User-Agent": "SafeLinks"})
+    before = _snapshot()
+    for request in (client.get, client.head, client.options):
+        request(path, headers={"Purpose": "prefetch", "Sec-Purpose": "prefetch", "User-Agent": "SafeLinks"})
     client.get(path + "?answer=accept&name=x&password=" + PASSWORD.replace(" ", "+"))
     for method in ("PUT", "DELETE", "PATCH"):
         assert client.open(path, method=method).status_code == 405
-    assert _invitations() == before
+    assert _snapshot() == before
 
 
-def _invitations():
+def _snapshot():
     with db.get_database().readers() as session:
         rows = session.execute(select(Invitation.__table__)).all()
-        people = session.scalar(select(identity_count()))
+        people = session.scalar(select(_person_count()))
     return [tuple(row) for row in rows], people
 
 
-def identity_count():
+def _person_count():
     from sqlalchemy import func
 
     from portal.identity.models import Person
@@ -311,60 +340,66 @@ def identity_count():
     return func.count(Person.id)
 
 
-def test_without_the_forms_token(app, at_staff_desk, tmp_path):
-    path = offered_at(at_staff_desk, tmp_path, make_member())
-    before = _invitations()
+def test_invitation_form_requires_csrf_token(app, staff_client, tmp_path):
+    path = invite_on_page(staff_client, tmp_path, make_member())
+    before = _snapshot()
     for fields in (
-        {"answer": "accept", "name": "x", "password": PASSWORD}, {"answer": "decline"},
+        {"answer": "accept", "name": "x", "password": PASSWORD},
+        {"answer": "decline"},
         {"answer": "redirect", "colleague": "x", "colleague_email": "x@mizuki.example"},
-    ):  # fmt: skip
+    ):
         assert app.test_client().post(path, data=fields).status_code == 400
         assert app.test_client().post(path, data={**fields, "csrf_token": "x"}).status_code == 400
-    assert _invitations() == before
+    assert _snapshot() == before
 
 
-def test_an_answer_that_is_none(app, at_staff_desk, tmp_path):
-    path = offered_at(at_staff_desk, tmp_path, make_member())
+def test_unknown_invitation_answer_is_rejected(app, staff_client, tmp_path):
+    path = invite_on_page(staff_client, tmp_path, make_member())
     browser = Browser(app)
-    before = _invitations()
+    before = _snapshot()
     for answer in ("", "ACCEPT", "revoke", "accept\0"[:6] + "x"):
         browser.post(path, 422, answer=answer, name="x", password=PASSWORD)
-    assert _invitations() == before
+    assert _snapshot() == before
 
 
-def test_guessing_is_slowed_down_and_answered_alike(app, at_staff_desk, tmp_path):
-    path = offered_at(at_staff_desk, tmp_path, make_member())
-    guesser, elsewhere = app.test_client(), {"REMOTE_ADDR": "198.51.100.7"}
-    here = {"REMOTE_ADDR": "192.0.2.66"}
+def test_guessing_invitation_tokens_is_rate_limited_with_uniform_responses(app, staff_client, tmp_path):
+    path = invite_on_page(staff_client, tmp_path, make_member())
+    guesser, other_ip = app.test_client(), {"REMOTE_ADDR": "198.51.100.7"}
+    attacker_ip = {"REMOTE_ADDR": "192.0.2.66"}
     bodies = set()
     for number in range(FREE_GUESSES):
-        answer = guesser.get(f"/invitation/{number:043d}", environ_overrides=here)
-        assert answer.status_code == 404
-        bodies.add(re.sub(r"[0-9a-f]{32}|value=\"[^\"]+\"|[0-9]{43}", "*", answer.get_data(as_text=True)))
+        response = guesser.get(f"/invitation/{number:043d}", environ_overrides=attacker_ip)
+        assert response.status_code == 404
+        bodies.add(re.sub(r"[0-9a-f]{32}|value=\"[^\"]+\"|[0-9]{43}", "*", response.get_data(as_text=True)))
     assert len(bodies) == 1
-    wait = [guesser.get(one, environ_overrides=here) for one in (f"/invitation/{'x' * 43}", path)]
-    assert [one.status_code for one in wait] == [429, 429]  # a right one is not told apart from a wrong one
-    assert guesser.get(path, environ_overrides=elsewhere).status_code == 200  # and nobody else is shut out
+    blocked = [guesser.get(item, environ_overrides=attacker_ip) for item in (f"/invitation/{'x' * 43}", path)]
+    assert [item.status_code for item in blocked] == [
+        429,
+        429,
+    ]  # Valid and invalid tokens get the same status.
+    assert (
+        guesser.get(path, environ_overrides=other_ip).status_code == 200
+    )  # Other IP addresses are not blocked.
 
 
-def test_opening_ones_own_link_often_is_no_guessing(app, at_staff_desk, tmp_path):
-    path = offered_at(at_staff_desk, tmp_path, make_member())
+def test_opening_valid_invitation_link_is_not_rate_limited(app, staff_client, tmp_path):
+    path = invite_on_page(staff_client, tmp_path, make_member())
     client = app.test_client()
     for _ in range(FREE_GUESSES + 5):
         assert client.get(path).status_code == 200
 
 
-def test_no_page_export_or_log_line_tells_the_token(app, at_staff_desk, tmp_path, caplog):
-    """As every role of the association, before and after it is sent."""
+def test_invitation_token_is_absent_from_staff_pages_and_logs(app, staff_client, tmp_path, caplog):
+    """The pages are checked for every staff role."""
     caplog.set_level(logging.DEBUG)
     member = make_member()
-    path = offered_at(at_staff_desk, tmp_path, member)
+    path = invite_on_page(staff_client, tmp_path, member)
     token = path.rpartition("/")[2]
     (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
     Browser(app).get(path)
     pages = [rule.rule for rule in app.url_map.iter_rules() if "GET" in rule.methods and not rule.arguments]
     pages += [f"/members/{member.id}", f"/invitations/{sent.id}", f"/invitations/{sent.id}/address"]
-    pages = [one for one in pages if one != "/inbox"]  # a laptop's own mailbox, by which the person reads it
+    pages = [url for url in pages if url != "/inbox"]  # The local inbox is where the invitee reads the email.
     assert len(pages) > 20
     for role in (Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator):
         email = f"{role}@alliance.example"
@@ -372,10 +407,10 @@ def test_no_page_export_or_log_line_tells_the_token(app, at_staff_desk, tmp_path
         give_seat(person, None, role)
         client = _signed_in(app, person)
         for page in pages:
-            answer = client.get(page)
-            for told in (token, _hash(token)):
-                assert told not in answer.get_data(as_text=True), (role, page)
-                assert told not in str(answer.headers)
+            response = client.get(page)
+            for secret in (token, _hash(token)):
+                assert secret not in response.get_data(as_text=True), (role, page)
+                assert secret not in str(response.headers)
     assert token not in caplog.text
     assert _hash(token) not in caplog.text
 
@@ -388,17 +423,17 @@ def _signed_in(app, person):
 
 
 @pytest.mark.asvs("3.4.5")
-def test_the_page_sends_its_address_to_nobody(app, at_staff_desk, tmp_path):
-    """Not even to this portal, whose own files it fetches; so it does not stand in their lines of any log."""
-    path = offered_at(at_staff_desk, tmp_path, make_member())
+def test_invitation_page_does_not_leak_token_through_referrer(app, staff_client, tmp_path):
+    """Even requests for the portal's own static files omit the path, which keeps it out of access logs."""
+    path = invite_on_page(staff_client, tmp_path, make_member())
     browser = Browser(app)
     sent = {"csrf_token": browser.token(path), "answer": "accept", "name": ""}
-    answers = [browser.client.get(path), browser.client.head(path), browser.client.post(path, data=sent)]
-    assert [answer.status_code for answer in answers] == [200, 200, 422]
-    assert {answer.headers["Referrer-Policy"] for answer in answers} == {"strict-origin"}
-    answer = answers[0]
-    assert answer.headers["Cache-Control"] == "no-store"
-    text = answer.get_data(as_text=True)
+    responses = [browser.client.get(path), browser.client.head(path), browser.client.post(path, data=sent)]
+    assert [response.status_code for response in responses] == [200, 200, 422]
+    assert {response.headers["Referrer-Policy"] for response in responses} == {"strict-origin"}
+    response = responses[0]
+    assert response.headers["Cache-Control"] == "no-store"
+    text = response.get_data(as_text=True)
     assert not re.search(r'(?:src|href|action)="(?:https?:)?//', text)
 
 
@@ -412,28 +447,28 @@ def _messages():
 
 @pytest.mark.asvs("14.2.4")
 @pytest.mark.parametrize("end", ["sent", "failed", "withdrawn", "bounced"])
-def test_the_outbox_holds_the_link_encrypted_and_wipes_it(house, inbox, end):
-    offered = invite(house)
+def test_outbox_encrypts_invitation_link_and_wipes_it_when_finished(mizuki, inbox, end):
+    invitation = invite(mizuki)
     (message,) = _messages()
     link = mailer.get_mailer().decrypt(message.secret)["path"]
     token = link.rpartition("/")[2]
     assert token.encode() not in message.secret
     assert token not in str(message.context)
     if end == "withdrawn":
-        db.run(members.revoke_invitation, staff(), invitation_id=offered.id)
+        db.run(members.revoke_invitation, staff(), invitation_id=invitation.id)
     elif end == "failed":
-        _refusing(f"550 spam, see http://localhost:8000{link}")
+        _reject_all_mail(f"550 spam, see http://localhost:8000{link}")
         deliver_due(AT)
     else:
         deliver_due(AT)
         if end == "bounced":
             from portal.notifications import bounces
-            from tests.notifications.test_bounces import report
+            from tests.notifications.test_bounces import make_report
 
-            found = bounces.process_bounces(
-                system_actor(AT), report(f"<{message.id}@x>", diagnostic=f"550 {link}")
+            result = bounces.process_bounces(
+                system_actor(AT), make_report(f"<{message.id}@x>", diagnostic=f"550 {link}")
             )
-            assert found.marked == 1
+            assert result.marked == 1
     (after,) = _messages()
     assert after.state.value == {"withdrawn": "failed"}.get(end, end)
     assert after.secret is None
@@ -444,18 +479,18 @@ def test_the_outbox_holds_the_link_encrypted_and_wipes_it(house, inbox, end):
         assert "550" in task.message_error
 
 
-def _refusing(words):
+def _reject_all_mail(reply):
     class Backend:
         def send(self, _name, _message):
-            raise PermanentMailError(words)
+            raise PermanentMailError(reply)
 
     mailer.configure_mailer(replace(mailer.get_mailer(), backend=Backend()))
 
 
-def test_reminders_do_not_leave_a_link_behind(house, inbox):
-    invite(house)
+def test_revoking_invitation_wipes_link_from_queued_reminder(mizuki, inbox):
+    invite(mizuki)
     deliver_due(AT)
     members.send_due_invitation_reminders(system_actor(AT + timedelta(days=3)))
-    offered = db.read(members.list_invitations, system_actor(AT), member_id=house.id)[0]
-    db.run(members.revoke_invitation, staff(), invitation_id=offered.id)
-    assert [one.secret for one in _messages()] == [None, None]
+    invitation = db.read(members.list_invitations, system_actor(AT), member_id=mizuki.id)[0]
+    db.run(members.revoke_invitation, staff(), invitation_id=invitation.id)
+    assert [message.secret for message in _messages()] == [None, None]

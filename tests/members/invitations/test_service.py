@@ -1,4 +1,4 @@
-"""Invitations: single use, expiring, replaceable; and everything a stranger may try with a link."""
+"""Invitations are single-use, expire and can be resent, and their links resist misuse."""
 
 import itertools
 import threading
@@ -28,11 +28,11 @@ from tests.members.conftest import (
 
 _NUMBERS = itertools.count()
 STAFF_ROLES = (Role.case_manager, Role.administrator)
-ALL = [Role.viewer, Role.contributor, Role.signatory, Role.manager]
+MEMBER_ROLES = [Role.viewer, Role.contributor, Role.signatory, Role.manager]
 
 
 @pytest.fixture
-def house(database, inbox):
+def mizuki(database, inbox):
     db.run(members.set_association, system_actor(AT), **ASSOCIATION)
     return make_member()
 
@@ -41,7 +41,7 @@ def staff():
     return make_act(*STAFF_ROLES, person_id=make_person(f"staff{next(_NUMBERS)}@alliance.example").id, at=AT)
 
 
-def invite(member, act=None, email="aya@mizuki.example", roles=ALL, **more):
+def invite(member, act=None, email="aya@mizuki.example", roles=MEMBER_ROLES, **more):
     values = {"name": "水城 彩", "authority": "General Counsel", "language": "ja", **more}
     return db.run(
         members.invite_person,
@@ -53,7 +53,7 @@ def invite(member, act=None, email="aya@mizuki.example", roles=ALL, **more):
     )
 
 
-def stranger(at=AT):
+def anonymous(at=AT):
     from dataclasses import replace
 
     return replace(make_act(at=at), person_id=None)
@@ -62,61 +62,61 @@ def stranger(at=AT):
 def accept(token, at=AT, **more):
     return db.run(
         members.accept_invitation,
-        stranger(at),
+        anonymous(at),
         token=token,
         **{"name": "水城 彩", "password": PASSWORD, **more},
     )
 
 
-def read(token):
-    return db.read(members.read_invitation, stranger(), token=token)
+def read_invitation(token):
+    return db.read(members.read_invitation, anonymous(), token=token)
 
 
-def test_from_invitation_to_seat(house, inbox):
-    offered = invite(house, staff(), title={"ja": "法務部長", "en": ""})
+def test_accepting_invitation_creates_seat_and_session(mizuki, inbox):
+    invitation = invite(mizuki, staff(), title={"ja": "法務部長", "en": ""})
     (token,) = read_invitation_tokens(inbox)
     assert len(token) >= 43  # 256 bits
-    assert read(token) == offered
+    assert read_invitation(token) == invitation
     accepted = accept(token)
-    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), stranger())
+    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), anonymous())
     assert (seat.roles, seat.title, seat.authority, seat.member_id) == (
-        set(ALL),
+        set(MEMBER_ROLES),
         {"ja": "法務部長"},
         "General Counsel",
-        house.id,
+        mizuki.id,
     )
-    view = db.read(lambda s, a: identity.load_session(s, accepted.entered.token, AT), stranger())
+    view = db.read(lambda s, a: identity.load_session(s, accepted.entered.token, AT), anonymous())
     assert (view.person_name, view.seat_id, view.email) == ("水城 彩", seat.id, "aya@mizuki.example")
-    assert read(token).state == "accepted"
+    assert read_invitation(token).state == "accepted"
 
 
-def test_the_token_is_nowhere_but_in_the_mail(house, inbox):
-    invite(house)
-    rows = db.read(lambda s, a: [*s.scalars(select(Invitation)), *s.scalars(select(Message))], stranger())
+def test_invitation_token_is_not_stored_in_plain_text(mizuki, inbox):
+    invite(mizuki)
+    rows = db.read(lambda s, a: [*s.scalars(select(Invitation)), *s.scalars(select(Message))], anonymous())
     (token,) = read_invitation_tokens(inbox)
-    for row in [*rows, *db.read(lambda s, a: s.scalars(select(Message)).all(), stranger())]:
+    for row in [*rows, *db.read(lambda s, a: s.scalars(select(Message)).all(), anonymous())]:
         assert token not in str(vars(row))
         assert token.encode() not in (getattr(row, "secret", None) or b"")
 
 
-def test_looking_changes_nothing(house, inbox):
-    invite(house)
+def test_reading_invitation_does_not_change_it(mizuki, inbox):
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
-    before = read(token)
+    before = read_invitation(token)
     for _ in range(3):
-        assert read(token) == before
+        assert read_invitation(token) == before
 
 
-def test_a_link_works_once(house, inbox):
-    invite(house)
+def test_invitation_cannot_be_accepted_twice(mizuki, inbox):
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
     accept(token)
     with pytest.raises(Conflict, match="already been accepted"):
         accept(token)
 
 
-def test_many_clicks_at_once_make_one_person_and_one_seat(house, inbox):
-    invite(house)
+def test_only_one_concurrent_acceptance_of_invitation_succeeds(mizuki, inbox):
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
     barrier = threading.Barrier(4)
     outcomes = []
@@ -131,84 +131,94 @@ def test_many_clicks_at_once_make_one_person_and_one_seat(house, inbox):
     threads = [threading.Thread(target=click) for _ in range(4)]
     [thread.start() for thread in threads]
     [thread.join(60) for thread in threads]
-    assert len([one for one in outcomes if isinstance(one, str)]) == 1
-    assert all(isinstance(one, str | Conflict) for one in outcomes)
+    assert len([outcome for outcome in outcomes if isinstance(outcome, str)]) == 1
+    assert all(isinstance(outcome, str | Conflict) for outcome in outcomes)
 
 
-def test_it_expires_after_fourteen_days(house, inbox):
-    offered = invite(house)
+def test_invitation_expires_after_fourteen_days(mizuki, inbox):
+    invitation = invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
-    assert not offered.expired(AT + timedelta(days=13, hours=23))
-    assert offered.expired(AT + timedelta(days=14))
+    assert not invitation.expired(AT + timedelta(days=13, hours=23))
+    assert invitation.expired(AT + timedelta(days=14))
     with pytest.raises(Conflict, match="expired"):
         accept(token, AT + timedelta(days=14))
     with pytest.raises(Conflict, match="expired"):
-        db.run(members.decline_invitation, stranger(AT + timedelta(days=15)), token=token, reason="")
+        db.run(members.decline_invitation, anonymous(AT + timedelta(days=15)), token=token, reason="")
 
 
-def test_sent_again_it_has_a_new_link_and_the_old_one_is_dead(house, inbox):
-    offered = invite(house)
+def test_resending_invitation_replaces_link_and_extends_expiry(mizuki, inbox):
+    invitation = invite(mizuki)
     (first,) = read_invitation_tokens(inbox)
     later = AT + timedelta(days=20)
-    again = db.run(members.resend_invitation, make_act(*STAFF_ROLES, at=later), invitation_id=offered.id)
-    assert (again.sendings, again.expires_at) == (2, later + timedelta(days=14))
+    resent = db.run(members.resend_invitation, make_act(*STAFF_ROLES, at=later), invitation_id=invitation.id)
+    assert (resent.sendings, resent.expires_at) == (2, later + timedelta(days=14))
     (second,) = set(read_invitation_tokens(inbox)) - {first}
     with pytest.raises(NotFound):
-        read(first)
+        read_invitation(first)
     with pytest.raises(NotFound):
         accept(first, later)
     accept(second, later)
     with pytest.raises(Conflict):
-        db.run(members.resend_invitation, make_act(*STAFF_ROLES, at=later), invitation_id=offered.id)
+        db.run(members.resend_invitation, make_act(*STAFF_ROLES, at=later), invitation_id=invitation.id)
 
 
-def test_a_dead_link_is_not_even_sent(house, inbox):
-    one, two = invite(house), invite(house, email="b@mizuki.example")
-    db.run(members.resend_invitation, make_act(*STAFF_ROLES, at=AT), invitation_id=one.id)
-    db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=two.id)
+def test_queued_email_with_replaced_or_revoked_link_is_not_sent(mizuki, inbox):
+    first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
+    db.run(members.resend_invitation, make_act(*STAFF_ROLES, at=AT), invitation_id=first_invitation.id)
+    db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=second_invitation.id)
     secrets = db.read(
-        lambda s, a: [row.secret for row in s.scalars(select(Message).order_by(Message.id))], stranger()
+        lambda s, a: [row.secret for row in s.scalars(select(Message).order_by(Message.id))], anonymous()
     )
     assert [secret is None for secret in secrets] == [True, True, False]
     (token,) = read_invitation_tokens(inbox)
     accept(token)
 
 
-def test_withdrawn_or_declined_it_cannot_be_accepted(house, inbox):
-    one, two = invite(house), invite(house, email="b@mizuki.example")
+def test_revoked_or_declined_invitation_cannot_be_accepted(mizuki, inbox):
+    first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
     first, second = read_invitation_tokens(inbox)
-    db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=one.id)
-    db.run(members.decline_invitation, stranger(), token=second, reason="Ask 山田 instead")
+    db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=first_invitation.id)
+    db.run(members.decline_invitation, anonymous(), token=second, reason="Ask 山田 instead")
     for token in (first, second):
         with pytest.raises(Conflict, match="revoked"):
             accept(token)
-    assert read(second).reason == "Ask 山田 instead"
+    assert read_invitation(second).reason == "Ask 山田 instead"
     with pytest.raises(Conflict):
-        db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=two.id)
+        db.run(
+            members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=second_invitation.id
+        )
 
 
 @pytest.mark.parametrize("token", ["", "x", "a" * 43, "%00", "' OR 1=1 --", "🦊"])
-def test_links_that_never_were(house, inbox, token):
-    invite(house)
-    for answer in (read, accept):
+def test_unknown_invitation_token_raises_not_found(mizuki, inbox, token):
+    invite(mizuki)
+    for use_token in (read_invitation, accept):
         with pytest.raises(NotFound):
-            answer(token)
+            use_token(token)
 
 
-@pytest.mark.parametrize(("values", "where"), [({"password": "short"}, "password"), ({"password": None}, "password"), ({"name": " "}, "name"), ({"password": "aya@mizuki.example"}, "password")])  # fmt: skip
-def test_a_bad_password_or_name_leaves_it_pending(house, inbox, values, where):
-    invite(house, name="")
+@pytest.mark.parametrize(
+    ("values", "field"),
+    [
+        ({"password": "short"}, "password"),
+        ({"password": None}, "password"),
+        ({"name": " "}, "name"),
+        ({"password": "aya@mizuki.example"}, "password"),
+    ],
+)
+def test_invalid_password_or_name_leaves_invitation_pending(mizuki, inbox, values, field):
+    invite(mizuki, name="")
     (token,) = read_invitation_tokens(inbox)
-    with pytest.raises(ValidationError) as refusal:
+    with pytest.raises(ValidationError) as caught:
         accept(token, **values)
-    assert where in [problem.where for problem in refusal.value.problems]
-    assert read(token).state == "pending"
+    assert field in [problem.where for problem in caught.value.problems]
+    assert read_invitation(token).state == "pending"
     accept(token)
 
 
-def test_the_link_alone_never_opens_an_existing_account(house, inbox):
+def test_invitation_for_existing_account_requires_owner_to_sign_in(mizuki, inbox):
     owner = make_person(password="seven crows above the harbour")
-    invite(house)
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
     with pytest.raises(Conflict, match="Sign in"):
         accept(token)
@@ -217,12 +227,12 @@ def test_the_link_alone_never_opens_an_existing_account(house, inbox):
         db.run(members.accept_invitation, make_act(person_id=other.id, at=AT), token=token)
     accepted = db.run(members.accept_invitation, make_act(person_id=owner.id, at=AT), token=token)
     assert (accepted.person_id, accepted.entered) == (owner.id, None)
-    assert identity.sign_in(stranger(), email=owner.email, password="seven crows above the harbour")
+    assert identity.sign_in(anonymous(), email=owner.email, password="seven crows above the harbour")
 
 
-def test_somebody_signed_in_cannot_take_a_strangers_invitation(house, inbox):
+def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, inbox):
     other = make_person("ken@x.example")
-    invite(house)
+    invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
     with pytest.raises(Conflict, match="for a different account"):
         db.run(
@@ -234,73 +244,81 @@ def test_somebody_signed_in_cannot_take_a_strangers_invitation(house, inbox):
         )
 
 
-def test_a_signatory_invited_by_the_member_itself_waits_to_be_verified(house, inbox):
+def test_signatory_invited_by_manager_is_unverified(mizuki, inbox):
     boss = make_person("boss@mizuki.example")
-    give_seat(boss, house, Role.manager)
-    invite(house, make_act(Role.manager, member_id=house.id, person_id=boss.id, at=AT))
+    give_seat(boss, mizuki, Role.manager)
+    invite(mizuki, make_act(Role.manager, member_id=mizuki.id, person_id=boss.id, at=AT))
     accepted = accept(read_invitation_tokens(inbox)[0])
-    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), stranger())
+    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), anonymous())
     assert seat.unverified
     assert Role.signatory not in seat.roles
 
 
-def test_nobody_invites_himself(house, inbox):
+def test_manager_cannot_invite_own_email_address(mizuki, inbox):
     boss = make_person("boss@mizuki.example")
-    act = make_act(Role.manager, member_id=house.id, person_id=boss.id, at=AT)
+    act = make_act(Role.manager, member_id=mizuki.id, person_id=boss.id, at=AT)
     with pytest.raises(Forbidden):
-        invite(house, act, email="BOSS@mizuki.example")
+        invite(mizuki, act, email="BOSS@mizuki.example")
 
 
-def test_who_may_invite_whom(house, inbox):
+def test_invitation_permissions_are_limited_by_role_and_member(mizuki, inbox):
     other = make_member("b", "B", "", "")
-    manager = make_act(Role.manager, member_id=house.id, at=AT)
+    manager = make_act(Role.manager, member_id=mizuki.id, at=AT)
     with pytest.raises(NotFound):
         invite(other, manager)
     with pytest.raises(NotFound):
         invite(None, manager, roles=[Role.officer])
     with pytest.raises(Forbidden):
-        invite(house, make_act(Role.signatory, member_id=house.id, at=AT))
+        invite(mizuki, make_act(Role.signatory, member_id=mizuki.id, at=AT))
     with pytest.raises(Forbidden):
         invite(None, make_act(Role.case_manager, at=AT), roles=[Role.administrator])
     with pytest.raises(Conflict):
-        invite(house, roles=[Role.administrator])
-    offered = invite(other)
+        invite(mizuki, roles=[Role.administrator])
+    invitation = invite(other)
     for use_case in (members.resend_invitation, members.revoke_invitation):
         with pytest.raises(NotFound):
-            db.run(use_case, manager, invitation_id=offered.id)
+            db.run(use_case, manager, invitation_id=invitation.id)
     with pytest.raises(NotFound):
         db.read(members.list_invitations, manager, member_id=other.id)
 
 
-@pytest.mark.parametrize(("values", "where"), [({"email": "nobody"}, "email"), ({"authority": " "}, "authority"), ({"name": "x" * 201}, "name"), ({"authority": "x" * 501}, "authority")])  # fmt: skip
-def test_bad_invitations(house, inbox, values, where):
-    with pytest.raises(ValidationError) as refusal:
-        invite(house, **values)
-    assert [problem.where for problem in refusal.value.problems] == [where]
+@pytest.mark.parametrize(
+    ("values", "field"),
+    [
+        ({"email": "nobody"}, "email"),
+        ({"authority": " "}, "authority"),
+        ({"name": "x" * 201}, "name"),
+        ({"authority": "x" * 501}, "authority"),
+    ],
+)
+def test_invalid_invitation_is_rejected_with_field_error(mizuki, inbox, values, field):
+    with pytest.raises(ValidationError) as caught:
+        invite(mizuki, **values)
+    assert [problem.where for problem in caught.value.problems] == [field]
 
 
-def test_an_address_is_invited_once_at_a_time(house, inbox):
-    offered = invite(house)
+def test_already_invited_or_seated_address_cannot_be_invited_again(mizuki, inbox):
+    invitation = invite(mizuki)
     with pytest.raises(Conflict, match="has already been invited"):
-        invite(house, email="AYA@mizuki.example")
-    invite(make_member("b", "B", "", ""))  # another member is another matter
-    db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=offered.id)
-    invite(house)
+        invite(mizuki, email="AYA@mizuki.example")
+    invite(make_member("b", "B", "", ""))  # Another member can invite the same address.
+    db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=invitation.id)
+    invite(mizuki)
     accept(read_invitation_tokens(inbox)[-1])
     with pytest.raises(Conflict, match="already has access"):
-        invite(house)
+        invite(mizuki)
 
 
-def test_the_list_shows_what_became_of_the_mail(house, inbox):
-    invite(house)
+def test_invitation_list_shows_email_delivery_state(mizuki, inbox):
+    invite(mizuki)
     act = make_act(Role.case_manager, at=AT)
-    assert db.read(members.list_invitations, act, member_id=house.id)[0].message_state == "queued"
+    assert db.read(members.list_invitations, act, member_id=mizuki.id)[0].message_state == "queued"
     read_invitation_tokens(inbox)
-    assert db.read(members.list_invitations, act, member_id=house.id)[0].message_state == "sent"
+    assert db.read(members.list_invitations, act, member_id=mizuki.id)[0].message_state == "sent"
 
 
-def test_the_first_administrator(database, inbox):
-    lost = db.run(
+def test_only_newest_command_line_invitation_creates_first_administrator(database, inbox):
+    replaced_token = db.run(
         members.create_first_administrator,
         system_actor(AT),
         email="sakura@alliance.example",
@@ -313,9 +331,9 @@ def test_the_first_administrator(database, inbox):
         name="雲野 さくら",
     )
     with pytest.raises(Conflict):
-        accept(lost)
+        accept(replaced_token)
     accepted = accept(token, name="雲野 さくら")
-    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), stranger())
+    seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), anonymous())
     assert (seat.member_id, seat.roles) == (None, {Role.administrator, Role.case_manager})
     with pytest.raises(Conflict):
         db.run(members.create_first_administrator, system_actor(AT), email="b@alliance.example", name="B")
@@ -328,7 +346,7 @@ def test_the_first_administrator(database, inbox):
         )
 
 
-def test_every_state_has_its_row():
+def test_invitation_transitions_cover_all_states_and_start_only_from_pending():
     assert set(INVITATION_MOVES) == set(InvitationState)
     assert all(
         not INVITATION_MOVES[state] for state in InvitationState if state is not InvitationState.pending

@@ -1,4 +1,4 @@
-"""A table against the registry: what was shown is changed, and nothing else."""
+"""Importing a table into the registry changes only what the preview showed."""
 
 import pytest
 
@@ -10,40 +10,40 @@ from tests.conftest import make_act
 
 STAFF = make_act(Role.case_manager)
 NUMBER = "8000000000001"
-THERE = f"code,name,category,country,weight,corporate number\na,Aoba,film,US,3,\nb,Biwa,music,JP,1,{NUMBER}\n,@Cocoa,games,JP,1,\n"
+EXISTING_CSV = f"code,name,category,country,weight,corporate number\na,Aoba,film,US,3,\nb,Biwa,music,JP,1,{NUMBER}\n,@Cocoa,games,JP,1,\n"
 
 
 def plan(text: str):
     return db.read(members.plan_import, STAFF, data=text.encode())
 
 
-def take(text: str, shown: str | None = None):
+def run_import(text: str, shown: str | None = None):
     return db.run(members.import_members, STAFF, data=text.encode(), shown=shown)
 
 
-def test_only_what_the_file_says_changes(database):
-    take(THERE)
+def test_member_import_changes_only_columns_in_file(database):
+    run_import(EXISTING_CSV)
     text = "code,name,category\na,Aoba Pictures,film\nb,Biwa,music\nd,Daichi,film\n"
-    found = plan(text)
-    assert [one.outcome for one in found.lines] == ["changed", "same", "new"]
-    assert [vars(one) for one in found.lines[0].changes] == [
+    preview = plan(text)
+    assert [line.outcome for line in preview.lines] == ["changed", "same", "new"]
+    assert [vars(change) for change in preview.lines[0].changes] == [
         {"column": "name_en", "before": "Aoba", "after": "Aoba Pictures"}
     ]
-    assert [one.names["en"] for one in found.absent] == ["@Cocoa"]
-    changed, _new = take(text, found.digest)
+    assert [member.names["en"] for member in preview.absent] == ["@Cocoa"]
+    changed, _new = run_import(text, preview.digest)
     assert (changed.names["en"], changed.country, changed.weight) == ("Aoba Pictures", "US", 3)
     exported = members.write_members_csv(db.read(members.list_members, STAFF)).decode()
-    assert [one.outcome for one in plan(exported).lines] == ["same"] * 4
+    assert [line.outcome for line in plan(exported).lines] == ["same"] * 4
 
 
-def test_nothing_is_overwritten_unseen(database):
-    take(THERE)
+def test_member_import_with_stale_or_missing_preview_is_rejected(database):
+    run_import(EXISTING_CSV)
     mine, theirs = (f"code,name,category\na,{name},film\n" for name in ("Mine", "Theirs"))
-    seen = plan(mine).digest
-    take(theirs, plan(theirs).digest)
-    for shown in (seen, None):
+    stale_digest = plan(mine).digest
+    run_import(theirs, plan(theirs).digest)
+    for shown in (stale_digest, None):
         with pytest.raises(StaleDataError):
-            take(mine, shown)
+            run_import(mine, shown)
 
 
 @pytest.mark.parametrize(
@@ -54,40 +54,40 @@ def test_nothing_is_overwritten_unseen(database):
         (f"z,{'Z' * 201},film,", "line 2, column name"),
     ],
 )
-def test_what_the_registry_cannot_take_is_said_with_its_line(database, rows, where):
-    take(THERE)
+def test_member_import_reports_line_of_conflicting_or_invalid_row(database, rows, where):
+    run_import(EXISTING_CSV)
     text = f"code,name,category,corporate number\n{rows}\n"
-    with pytest.raises(ValidationError) as refusal:
-        take(text, plan(text).digest)
-    assert [one.where for one in refusal.value.problems] == [where]
+    with pytest.raises(ValidationError) as caught:
+        run_import(text, plan(text).digest)
+    assert [problem.where for problem in caught.value.problems] == [where]
     assert plan(text).report.failed == 1
 
 
 @pytest.mark.parametrize(
     "cells", ["a,Aoba,#N/A,Atlantis,12", "a,Aoba,-,不明,N/A", "a 1,Aoba,film,US,", "b,Biwa,music,JP,8E+12"]
 )
-def test_an_unusable_cell_keeps_the_stored_value(database, cells):
-    take(THERE)
-    found = plan(f"code,name,category,country,corporate number\n{cells}\n")
-    assert (found.problems, [line.outcome for line in found.lines]) == ((), ["same"])
+def test_member_import_keeps_stored_value_for_unusable_cell(database, cells):
+    run_import(EXISTING_CSV)
+    preview = plan(f"code,name,category,country,corporate number\n{cells}\n")
+    assert (preview.problems, [line.outcome for line in preview.lines]) == ((), ["same"])
 
 
-def test_a_reading_is_optional_and_never_erased(database):
+def test_member_import_treats_kana_reading_as_optional_and_never_erases_it(database):
     roster = "コード,社名,フリガナ,業種\nk,楓出版,{},{}\n"
     assert [notice.code for notice in plan(roster.format("", "")).report.notices] == ["missing-readings"]
-    take(roster.format("", ""))
+    run_import(roster.format("", ""))
     for text in (roster.format("", "出版"), roster.format("カエデ", "出版")):
-        take(text, plan(text).digest)
-    found = plan(roster.format("", "出版"))
-    assert (found.lines[0].outcome, found.report.notices) == ("same", ())
+        run_import(text, plan(text).digest)
+    preview = plan(roster.format("", "出版"))
+    assert (preview.lines[0].outcome, preview.report.notices) == ("same", ())
 
 
-def test_a_japanese_name_stored_as_english_is_moved(database):
-    take("name_en\nかえで書房\n")
+def test_member_import_moves_japanese_name_out_of_english_field(database):
+    run_import("name_en\nかえで書房\n")
     text = "Company\nかえで書房\n"
-    assert [member.names for member in take(text, plan(text).digest)] == [{"ja": "かえで書房"}]
+    assert [member.names for member in run_import(text, plan(text).digest)] == [{"ja": "かえで書房"}]
 
 
-def test_a_code_stored_in_full_width_still_matches(database):
+def test_member_import_matches_code_stored_in_full_width(database):
     db.run(members.create_member, STAFF, row=members.MemberRow({"en": "Aoba"}, slug="０７"))
     assert plan("code,name\n０７,Aoba\n").lines[0].outcome == "same"

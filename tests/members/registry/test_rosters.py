@@ -1,4 +1,4 @@
-"""Everyday rosters: other people's headings, untidy cells, and warnings that keep the row."""
+"""Reading typical member rosters: varied headings, untidy cells, and warnings that do not drop the row."""
 
 import pytest
 
@@ -67,7 +67,7 @@ def test_a_bad_optional_cell_warns_and_keeps_the_row(heading, cell, cause):
     assert cause in str(warning.message)
 
 
-def test_a_column_that_may_name_people_is_left_out_until_it_is_chosen():
+def test_ambiguous_name_column_is_ignored_until_mapped():
     text = "法人名,カナ,Name\n楓出版,カエデ,Jo Bell"
     parsed = read(text)
     assert parsed.rows[0].names == {"ja": "楓出版"}
@@ -77,20 +77,20 @@ def test_a_column_that_may_name_people_is_left_out_until_it_is_chosen():
 
 
 @pytest.mark.parametrize("header", ["", "Betrieb,Ort\n"])
-def test_names_without_a_known_heading_are_found_by_their_legal_forms(header):
+def test_name_column_without_known_heading_is_detected_by_legal_forms(header):
     parsed = read(f"{header}Zaunkönig GmbH,Bonn\nLerche AG,Bern")
     assert [row.names["en"] for row in parsed.rows] == ["Zaunkönig GmbH", "Lerche AG"]
     assert "guessed-column" in [notice.code for notice in parsed.report.notices]
 
 
-def test_an_unknown_word_is_answered_once():
+def test_repeated_unknown_country_raises_one_import_question():
     text = "name,country\nWren,Albion\nLark,Albion"
     (question,) = read(text).report.questions
     assert [row.country for row in read(text, answers={question.key: "GB"}).rows] == ["GB", "GB"]
     assert len(read(text, answers={question.key: "nonsense"}).report.warnings) == 2
 
 
-def test_the_export_is_read_back_unchanged():
+def test_member_csv_export_round_trips():
     rows = (
         MemberRow({"en": "=Equals  Ltd.", "ja": "株式会社\u3000楓"}, "カエデ", slug="-k"),
         MemberRow({"en": "かえで書房"}, kind="association", weight=3),
@@ -101,6 +101,6 @@ def test_the_export_is_read_back_unchanged():
 
 
 @pytest.mark.parametrize("heading", ["Employer", "Firma", "Raison sociale"])
-def test_the_company_is_preferred_to_a_contact_name(heading):
+def test_company_column_is_preferred_to_contact_name_column(heading):
     (row,) = read_members_csv(f"Name,{heading}\nIda Berg,Nordlicht AG\n".encode()).rows
     assert row.names == {"en": "Nordlicht AG"}

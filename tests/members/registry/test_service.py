@@ -1,4 +1,4 @@
-"""The registry: enter, edit, search, import; whose members one sees."""
+"""The member registry: creating, editing, searching and importing members, and who can see them."""
 
 import pytest
 
@@ -15,7 +15,7 @@ from tests.members.conftest import ASSOCIATION, AT, make_member
 STAFF = make_act(Role.case_manager, Role.administrator, at=AT)
 
 
-def test_enter_and_edit(database):
+def test_member_edit_is_saved_and_logged_and_stale_edit_is_rejected(database):
     view = make_member()
     row = members.member_row(
         {
@@ -37,21 +37,21 @@ def test_enter_and_edit(database):
 
 
 @pytest.mark.parametrize("field", ["slug", "corporate_number", "lei"])
-def test_what_identifies_a_member_belongs_to_one(database, field):
+def test_member_code_corporate_number_and_lei_are_unique(database, field):
     values = {"slug": "mizuki", "corporate_number": "5835678256246", "lei": "213800KUD8LAJWSQ9D15"}
     make_member(**{"slug": "first", field: values[field]})
     with pytest.raises(Conflict, match=r"Mizuki|水城"):
         make_member(**{"slug": "second", "en": "Other", "ja": "", field: values[field]})
 
 
-def test_bad_values_are_all_named(database):
-    with pytest.raises(ValidationError) as refusal:
+def test_member_needs_valid_country_but_no_reading_or_category(database):
+    with pytest.raises(ValidationError) as caught:
         make_member(kana="", category="", country="XX")
-    assert {problem.where for problem in refusal.value.problems} == {"country"}
+    assert {problem.where for problem in caught.value.problems} == {"country"}
 
 
 @pytest.mark.parametrize(
-    ("search", "found"),
+    ("search", "expected_count"),
     [
         ("mizuki", 1),
         ("MIZUKI", 1),
@@ -69,13 +69,13 @@ def test_bad_values_are_all_named(database):
         ("nothing", 0),
     ],
 )
-def test_search(database, search, found):
+def test_member_search_ignores_case_width_and_script_and_escapes_wildcards(database, search, expected_count):
     make_member()
     make_member("eclair", "Studio Éclair SAS", "", "", "animation", country="FR")
-    assert len(db.read(members.list_members, STAFF, search=search)) == found
+    assert len(db.read(members.list_members, STAFF, search=search)) == expected_count
 
 
-def test_categories(database):
+def test_member_categories_are_listed_and_filter_members(database):
     make_member()
     make_member("b", "B", "", "", "film")
     assert db.read(members.list_member_categories, STAFF) == ("film", "music")
@@ -88,21 +88,21 @@ CSV = (
 )
 
 
-def test_import_enters_all_and_may_be_repeated(database):
+def test_repeated_member_import_adds_only_new_rows(database):
     assert len(db.run(members.import_members, STAFF, data=CSV.encode())) == 2
     assert db.run(members.import_members, STAFF, data=CSV.encode()) == ()
     more = CSV + "c,C Inc.,,,film,US,\n"
     assert [view.slug for view in db.run(members.import_members, STAFF, data=more.encode())] == ["c"]
 
 
-def test_import_enters_nothing_where_one_row_is_bad(database):
-    with pytest.raises(ValidationError) as refusal:
+def test_member_import_with_invalid_row_creates_nothing(database):
+    with pytest.raises(ValidationError) as caught:
         db.run(members.import_members, STAFF, data=(CSV + "c,,,,film,US,\n").encode())
-    assert refusal.value.problems[0].where == "line 4, column name_en"
+    assert caught.value.problems[0].where == "line 4, column name_en"
     assert db.read(members.list_members, STAFF) == ()
 
 
-def test_who_may(database):
+def test_manager_reads_only_own_member_and_auditor_cannot_create_members(database):
     mine, other = make_member(), make_member("b", "B", "", "")
     manager = make_act(Role.manager, Role.signatory, member_id=mine.id, at=AT)
     assert db.read(members.get_member, manager, member_id=mine.id).id == mine.id
@@ -120,22 +120,22 @@ def test_who_may(database):
         )
 
 
-def test_roll_members_come_in_the_order_asked_for(database):
-    one, two = (
+def test_roll_members_are_returned_in_requested_order(database):
+    first, second = (
         make_member(),
         make_member(
             "n", "Northlight Pictures Ltd", "ノースライト・ピクチャーズ", "ノースライト", "film", country="GB"
         ),
     )
-    roll = db.read(lambda session, act: members.roll_members(session, [two.id, one.id]), STAFF)
+    roll = db.read(lambda session, act: members.roll_members(session, [second.id, first.id]), STAFF)
     assert [(row.member_id, row.language, row.weight) for row in roll] == [
-        (two.id, "en", 1),
-        (one.id, "ja", 1),
+        (second.id, "en", 1),
+        (first.id, "ja", 1),
     ]
     with pytest.raises(NotFound):
         db.read(lambda session, act: members.roll_members(session, ["x" * 32]), STAFF)
-    names = db.read(lambda session, act: members.member_names(session, [one.id, "unknown"]), STAFF)
-    assert names == {one.id: one.names}
+    names = db.read(lambda session, act: members.member_names(session, [first.id, "unknown"]), STAFF)
+    assert names == {first.id: first.names}
 
 
 @pytest.mark.parametrize(
@@ -148,25 +148,25 @@ def test_roll_members_come_in_the_order_asked_for(database):
         ({"zh": "甲", "en": "A"}, "CN", "zh"),
     ],
 )
-def test_the_language_of_a_name(names, country, language):
+def test_original_name_language_depends_on_country_and_available_names(names, country, language):
     assert original_language(names, country) == language
 
 
-def test_the_association(database):
+def test_association_update_rejects_stale_invalid_and_unauthorized_changes(database):
     with pytest.raises(NotFound):
         db.read(lambda session, act: members.get_association(session), STAFF)
     first = db.run(members.set_association, STAFF, **ASSOCIATION)
     assert db.read(lambda session, act: members.get_association(session), STAFF) == first
-    again = db.run(members.set_association, STAFF, **{**ASSOCIATION, "code": "NEW"}, shown=first.digest)
-    assert again.code == "NEW"
+    updated = db.run(members.set_association, STAFF, **{**ASSOCIATION, "code": "NEW"}, shown=first.digest)
+    assert updated.code == "NEW"
     with pytest.raises(StaleDataError):
         db.run(members.set_association, STAFF, **ASSOCIATION, shown=first.digest)
-    with pytest.raises(ValidationError) as refusal:
+    with pytest.raises(ValidationError) as caught:
         db.run(
             members.set_association,
             system_actor(AT),
             **{**ASSOCIATION, "code": "f c", "contact": "no", "names": {}, "order_rule": "x"},
         )
-    assert {problem.where for problem in refusal.value.problems} == {"code", "contact", "names", "order_rule"}
+    assert {problem.where for problem in caught.value.problems} == {"code", "contact", "names", "order_rule"}
     with pytest.raises(Forbidden):
         db.run(members.set_association, make_act(Role.officer), **ASSOCIATION)

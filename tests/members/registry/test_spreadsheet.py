@@ -1,4 +1,4 @@
-"""Members tables: what is understood, what is refused, with line, column and reason."""
+"""Parsing member tables: accepted formats, and errors with their line, column and reason."""
 
 import csv
 import io
@@ -15,18 +15,18 @@ HEADER = "slug,name_en,name_ja,name_kana,category,country,contact_email\n"
 GOOD = "mizuki,Mizuki Music Publishing Inc.,水城音楽出版株式会社,ミズキオンガクシュッパン,music,JP,aya@mizuki.example\n"
 
 
-def wheres(data: str | bytes) -> list[str]:
+def list_problem_locations(data: str | bytes) -> list[str]:
     return [
         problem.where
         for problem in read_members_csv(data.encode() if isinstance(data, str) else data).problems
     ]
 
 
-def test_a_plain_table():
-    read = read_members_csv((HEADER + GOOD).encode())
-    assert read.problems == ()
-    assert read.lines == (2,)
-    row = read.rows[0]
+def test_plain_member_csv_is_parsed():
+    parsed = read_members_csv((HEADER + GOOD).encode())
+    assert parsed.problems == ()
+    assert parsed.lines == (2,)
+    row = parsed.rows[0]
     assert row.names == {"en": "Mizuki Music Publishing Inc.", "ja": "水城音楽出版株式会社"}
     assert (row.slug, row.reading, row.category, row.country, row.weight) == (
         "mizuki",
@@ -38,37 +38,37 @@ def test_a_plain_table():
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp932"])
-@pytest.mark.parametrize("sign", [",", "\t", ";"])
-@pytest.mark.parametrize("end", ["\n", "\r\n"])
-def test_encodings_separators_and_line_ends(encoding, sign, end):
-    out = io.StringIO(newline="")
-    writer = csv.writer(out, delimiter=sign, lineterminator=end)
+@pytest.mark.parametrize("delimiter", [",", "\t", ";"])
+@pytest.mark.parametrize("line_ending", ["\n", "\r\n"])
+def test_member_csv_is_parsed_in_any_encoding_delimiter_and_line_ending(encoding, delimiter, line_ending):
+    buffer = io.StringIO(newline="")
+    writer = csv.writer(buffer, delimiter=delimiter, lineterminator=line_ending)
     writer.writerow(["会員コード", "英語名", "会社名", "フリガナ", "業種", "国コード", "メールアドレス"])
     writer.writerow(["takahashi", "Takahashi, Inc.", "高橋映像株式会社", "ﾀｶﾊｼｴｲｿﾞｳ", "animation", "jp", ""])
-    read = read_members_csv(out.getvalue().encode(encoding))
-    assert read.problems == ()
-    (row,) = read.rows
+    parsed = read_members_csv(buffer.getvalue().encode(encoding))
+    assert parsed.problems == ()
+    (row,) = parsed.rows
     assert row.names == {"en": "Takahashi, Inc.", "ja": "高橋映像株式会社"}
     assert (row.reading, row.country) == ("タカハシエイゾウ", "JP")
 
 
-def test_every_synonym_finds_its_column():
+def test_every_heading_synonym_maps_to_its_column():
     values = {"country": "JP", "kind": "company", "contact_email": "a@a.example", "name_ja": "楓"}
     for column, headings in COLUMNS.items():
         for heading in headings:
             name = "" if column in {"name_en", "name_ja"} else ",name_en"
             value = values.get(column, "x")
-            read = read_members_csv(f"{heading.upper()}{name}\n{value}{',X' if name else ''}\n".encode())
-            assert read.columns[0] == column or heading in COLUMNS["name_en"], heading
+            parsed = read_members_csv(f"{heading.upper()}{name}\n{value}{',X' if name else ''}\n".encode())
+            assert parsed.columns[0] == column or heading in COLUMNS["name_en"], heading
 
 
-def test_characters_outside_the_bmp_and_variants_stay():
+def test_non_bmp_and_variant_kanji_are_preserved_in_member_names():
     data = (
         HEADER
         + "y,Yoshida,𠮷田アニメーション合同会社,ヨシダ,animation,JP,\nt,T,髙橋﨑株式会社,タカハシ,film,JP,\n"
     )
-    read = read_members_csv(data.encode())
-    assert [row.names["ja"] for row in read.rows] == ["𠮷田アニメーション合同会社", "髙橋﨑株式会社"]
+    parsed = read_members_csv(data.encode())
+    assert [row.names["ja"] for row in parsed.rows] == ["𠮷田アニメーション合同会社", "髙橋﨑株式会社"]
 
 
 @pytest.mark.parametrize(
@@ -87,9 +87,9 @@ def test_characters_outside_the_bmp_and_variants_stay():
         ('a,"A\nInc.",,,music,JP,\nb,,,,music,JP,\n', ["line 4, column name_en"]),
     ],
 )
-def test_problems_name_line_and_column(rows, where):
-    found = wheres(HEADER + rows)
-    assert found == (where or ["line 2, column name_en"])
+def test_member_csv_errors_name_line_and_column(rows, where):
+    locations = list_problem_locations(HEADER + rows)
+    assert locations == (where or ["line 2, column name_en"])
 
 
 @pytest.mark.parametrize(
@@ -105,13 +105,13 @@ def test_problems_name_line_and_column(rows, where):
         (("name_en\n" + "A\n" * 5_002).encode(), "line 5002"),
     ],
 )
-def test_files_that_cannot_be_read(data, where):
-    read = read_members_csv(data)
-    assert [problem.where for problem in read.problems] == [where]
-    assert read.rows == ()
+def test_unreadable_member_file_gives_one_error_and_no_rows(data, where):
+    parsed = read_members_csv(data)
+    assert [problem.where for problem in parsed.problems] == [where]
+    assert parsed.rows == ()
 
 
-def test_identifiers_are_checked_by_their_check_digits():
+def test_corporate_number_and_lei_check_digits_are_validated():
     good = member_row(
         {
             "name_en": "A",
@@ -130,42 +130,42 @@ def test_identifiers_are_checked_by_their_check_digits():
 @pytest.mark.parametrize(
     ("text", "weight"), [("", 1), ("3", 3), ("１２", 12), ("2口", 2), ("4.0", 4), ('"1,200"', 1200)]
 )
-def test_weights(text, weight):
+def test_member_weight_is_parsed_from_common_number_formats(text, weight):
     assert read_members_csv(f"name_en,category,weight\nA,x,{text}\n".encode()).rows[0].weight == weight
 
 
 @pytest.mark.parametrize("text", ["0", "-1", "1.5", "many", "なし", "-", "1.000", "#N/A", "99999999"])
-def test_bad_weights(text):
-    assert wheres(f"name_en,category,weight\nA,x,{text}\n") == ["line 2, column weight"]
+def test_invalid_member_weight_is_rejected(text):
+    assert list_problem_locations(f"name_en,category,weight\nA,x,{text}\n") == ["line 2, column weight"]
 
 
-def test_unknown_columns_are_left_out_and_said_to_be():
+def test_unknown_columns_are_reported_as_ignored():
     assert read_members_csv(b"name_en,category,works,memo\nA,x,9,y\n").ignored == ("works", "memo")
 
 
 @given(st.binary(max_size=300))
-def test_any_bytes_give_rows_or_problems(data):
-    read = read_members_csv(data)
-    assert read.rows or read.problems or read_members_csv(data).ignored is not None
+def test_member_csv_parser_does_not_raise_for_arbitrary_bytes(data):
+    parsed = read_members_csv(data)
+    assert len(parsed.rows) == len(parsed.lines)
 
 
 @given(st.text(max_size=200))
-def test_any_text_gives_rows_or_problems(text):
-    read = read_members_csv((HEADER + text).encode("utf-8", "surrogatepass"))
-    assert len(read.rows) == len(read.lines)
-    for row in read.rows:
+def test_member_csv_parser_returns_only_valid_rows_for_arbitrary_text(text):
+    parsed = read_members_csv((HEADER + text).encode("utf-8", "surrogatepass"))
+    assert len(parsed.rows) == len(parsed.lines)
+    for row in parsed.rows:
         assert get_member_row_errors(row, require_reading=False) == ()
 
 
-def test_countries_are_countries():
+def test_country_codes_exclude_regions_and_language_codes():
     assert {"JP", "US", "FR", "GB", "KR", "TW"} <= get_member_country_codes()
     assert not {"EU", "UN", "ZZ", "JA", "EN"} & get_member_country_codes()
 
 
 @pytest.mark.shared
-def test_the_real_catalogue_is_understood_as_it_stands(shared_data):
-    read = read_members_csv((shared_data / "catalogue" / "members.csv").read_bytes())
-    assert read.problems == ()
-    assert len(read.rows) == 36
-    assert read.ignored == ("works",)
-    assert all(row.reading and row.names["ja"] and row.names["en"] for row in read.rows)
+def test_shared_member_catalogue_is_parsed_without_errors(shared_data):
+    parsed = read_members_csv((shared_data / "catalogue" / "members.csv").read_bytes())
+    assert parsed.problems == ()
+    assert len(parsed.rows) == 36
+    assert parsed.ignored == ("works",)
+    assert all(row.reading and row.names["ja"] and row.names["en"] for row in parsed.rows)

@@ -1,4 +1,4 @@
-"""Whose word an authority rests on: the association's own seats, one's own authority, the name verified."""
+"""Who controls staff seats, and how signing authority depends on a stated basis and the verified name."""
 
 import pytest
 
@@ -21,7 +21,7 @@ from tests.members.conftest import (
 )
 
 
-def now(seat_id):
+def load_seat(seat_id):
     return db.read(lambda s, _a: members.load_seat(s, seat_id), system_actor(AT))
 
 
@@ -30,7 +30,7 @@ def rename(person, name):
     return db.run(identity.edit_account, act, name=name, language="ja")
 
 
-def act_of(person, *roles):
+def actor_for(person, *roles):
     return make_act(*roles, person_id=person.id, at=AT)
 
 
@@ -38,10 +38,10 @@ def act_of(person, *roles):
 
 
 @pytest.mark.parametrize("role", [Role.officer, Role.auditor, Role.administrator])
-def test_a_case_manager_does_not_manage_the_associations_seats(database, role):
+def test_case_manager_cannot_manage_staff_seats(database, role):
     give_seat(make_person("first@alliance.example"), None, Role.administrator)
     seat = give_seat(make_person(), None, role)
-    act = act_of(make_person("c@alliance.example"), Role.case_manager)
+    act = actor_for(make_person("c@alliance.example"), Role.case_manager)
     for use_case, values in (
         (members.end_seat, {}),
         (members.grant_roles, {"roles": [role]}),
@@ -49,14 +49,14 @@ def test_a_case_manager_does_not_manage_the_associations_seats(database, role):
     ):
         with pytest.raises(Forbidden):
             db.run(use_case, act, seat_id=seat.id, **values)
-    administrator = act_of(make_person("a@alliance.example"), Role.administrator)
+    administrator = actor_for(make_person("a@alliance.example"), Role.administrator)
     db.run(members.end_seat, administrator, seat_id=seat.id)
-    assert now(seat.id).ended_at == AT
+    assert load_seat(seat.id).ended_at == AT
 
 
-def test_nor_its_invitations(database, inbox):
+def test_case_manager_cannot_resend_or_revoke_staff_invitations(database, inbox):
     db.run(members.set_association, system_actor(AT), **ASSOCIATION)
-    sent = db.run(
+    invitation = db.run(
         members.invite_person,
         system_actor(AT),
         email="o@alliance.example",
@@ -64,19 +64,19 @@ def test_nor_its_invitations(database, inbox):
         roles=[Role.officer],
         member_id=None,
     )
-    act = act_of(make_person("c@alliance.example"), Role.case_manager)
+    act = actor_for(make_person("c@alliance.example"), Role.case_manager)
     for use_case in (members.resend_invitation, members.revoke_invitation):
         with pytest.raises(Forbidden):
-            db.run(use_case, act, invitation_id=sent.id)
-    administrator = act_of(make_person("a@alliance.example"), Role.administrator)
-    assert db.run(members.resend_invitation, administrator, invitation_id=sent.id).sendings == 2
-    db.run(members.revoke_invitation, administrator, invitation_id=sent.id)
+            db.run(use_case, act, invitation_id=invitation.id)
+    administrator = actor_for(make_person("a@alliance.example"), Role.administrator)
+    assert db.run(members.resend_invitation, administrator, invitation_id=invitation.id).sendings == 2
+    db.run(members.revoke_invitation, administrator, invitation_id=invitation.id)
 
 
 # --- one's own authority --------------------------------------------------------------------------
 
 
-def test_a_signatory_always_has_an_authority(database):
+def test_signatory_seat_requires_basis_of_authority(database):
     member, person = make_member(), make_person()
     for authority in ("", "  "):
         with pytest.raises(ValidationError):
@@ -86,14 +86,14 @@ def test_a_signatory_always_has_an_authority(database):
 # --- the name that was verified -------------------------------------------------------------------
 
 
-def test_a_renamed_signatory_signs_nothing_until_verified_again(database, inbox):
+def test_renamed_signatory_loses_role_until_verified_again(database, inbox):
     member, person = make_member(), make_person()
     seat = give_seat(person, member, Role.signatory, Role.viewer, authority="Director")
     assert seat.roles == {Role.signatory, Role.viewer}
-    rename(person, "水城　彩")  # another space is no other name
-    assert not now(seat.id).unverified
+    rename(person, "水城　彩")  # A different kind of space is not a name change.
+    assert not load_seat(seat.id).unverified
     rename(person, "Somebody Else")
-    renamed = now(seat.id)
+    renamed = load_seat(seat.id)
     assert renamed.unverified
     assert renamed.roles == {Role.viewer}
     chosen, _ = db.read(lambda s, _a: members.seat_for_session(s, person.id, seat.id), system_actor(AT))
@@ -102,25 +102,25 @@ def test_a_renamed_signatory_signs_nothing_until_verified_again(database, inbox)
         db.read(lambda s, _a: members.list_active_seats(s, member.id, Role.signatory), system_actor(AT)) == ()
     )
     boss = make_act(Role.manager, member_id=member.id, person_id=make_person("b@x.example").id, at=AT)
-    staff = act_of(make_person("s@alliance.example", "局"), Role.case_manager)
-    again = make_verified_claim(seat, boss, staff).seat
-    assert (again.roles, again.verified_name) == ({Role.signatory, Role.viewer}, "Somebody Else")
+    staff = actor_for(make_person("s@alliance.example", "局"), Role.case_manager)
+    verified = make_verified_claim(seat, boss, staff).seat
+    assert (verified.roles, verified.verified_name) == ({Role.signatory, Role.viewer}, "Somebody Else")
 
 
-def test_a_renamed_officer_does_not_countersign(database):
+def test_renamed_officer_loses_role_until_name_is_restored(database):
     person = make_person(name="空木 誠")
     seat = give_seat(person, None, Role.officer, Role.auditor)
     rename(person, "Somebody Else")
-    assert now(seat.id).roles == {Role.auditor}
+    assert load_seat(seat.id).roles == {Role.auditor}
     rename(person, "空木 誠")
-    assert now(seat.id).roles == {Role.officer, Role.auditor}
+    assert load_seat(seat.id).roles == {Role.officer, Role.auditor}
 
 
-def test_who_accepts_under_another_name_than_invited_is_verified_first(database, inbox):
-    """Staff vouched for the name they wrote, not for whatever is typed under the link."""
+def test_signatory_accepting_under_different_name_is_unverified(database, inbox):
+    """Staff verified the name in the invitation, not the name that the invitee enters."""
     db.run(members.set_association, system_actor(AT), **ASSOCIATION)
     member = make_member()
-    staff = act_of(make_person("s@alliance.example"), Role.case_manager)
+    staff = actor_for(make_person("s@alliance.example"), Role.case_manager)
     seats = {}
     for address, invited, typed in (
         ("a@x.example", "水城 彩", "水城彩"),
@@ -128,15 +128,23 @@ def test_who_accepts_under_another_name_than_invited_is_verified_first(database,
         ("c@x.example", "", "水城 彩"),
     ):
         db.run(
-            members.invite_person, staff, email=address, name=invited, roles=[Role.signatory], member_id=member.id,
+            members.invite_person,
+            staff,
+            email=address,
+            name=invited,
+            roles=[Role.signatory],
+            member_id=member.id,
             authority="Director",
-        )  # fmt: skip
-        stranger = make_act(at=AT, person_id="")
+        )
+        anonymous = make_act(at=AT, person_id="")
         from dataclasses import replace
 
         accepted = db.run(
-            members.accept_invitation, replace(stranger, person_id=None), token=read_invitation_tokens(inbox)[-1],
-            name=typed, password=PASSWORD,
-        )  # fmt: skip
-        seats[address] = now(accepted.seat_id)
+            members.accept_invitation,
+            replace(anonymous, person_id=None),
+            token=read_invitation_tokens(inbox)[-1],
+            name=typed,
+            password=PASSWORD,
+        )
+        seats[address] = load_seat(accepted.seat_id)
     assert [seat.unverified for seat in seats.values()] == [False, True, False]

@@ -1,4 +1,4 @@
-"""Nobody signs who may not: claims of authority, and everything that is tried to come by one."""
+"""Claims of signing authority: the workflow, attempts to gain authority improperly, and expiry warnings."""
 
 from dataclasses import replace
 from datetime import date, timedelta
@@ -43,14 +43,14 @@ from tests.support.sessions import start_test_session
 LATER = AT + timedelta(days=1)
 
 
-def act_of(person, *roles, member=None, at=AT):
+def actor_for(person, *roles, member=None, at=AT):
     return make_act(
         *roles, person_id=person.id, person_name=person.name, member_id=member and member.id, at=at
     )
 
 
 class World:
-    """A member with a manager and a clerk; two people of the association who verify."""
+    """A member with a manager and a clerk, and two staff users who can verify claims."""
 
     def __init__(self):
         self.member = make_member()
@@ -58,15 +58,15 @@ class World:
         self.clerk = make_person("clerk@mizuki.example", "水城 彩")
         self.boss_seat = give_seat(self.boss, self.member, Role.manager)
         self.seat = give_seat(self.clerk, self.member, Role.viewer)
-        self.manager = act_of(self.boss, Role.manager, member=self.member)
+        self.manager = actor_for(self.boss, Role.manager, member=self.member)
         self.first = make_person("first@alliance.example", "雲野 さくら")
         self.second = make_person("second@alliance.example", "空木 誠")
         give_seat(self.first, None, Role.case_manager, Role.administrator)
         give_seat(self.second, None, Role.case_manager)
-        self.staff = act_of(self.first, Role.case_manager, Role.administrator)
-        self.colleague = act_of(self.second, Role.case_manager)
+        self.staff = actor_for(self.first, Role.case_manager, Role.administrator)
+        self.colleague = actor_for(self.second, Role.case_manager)
 
-    def now(self, seat=None, at=AT):
+    def load_seat(self, seat=None, at=AT):
         return db.read(lambda s, _a: members.load_seat(s, (seat or self.seat).id), system_actor(at))
 
 
@@ -83,23 +83,27 @@ def refuse(act, view, reason="The extract is of another company."):
     return db.run(members.refuse_authority, act, claim_id=view.id, shown=view.digest, reason=reason)
 
 
-def get(act, view):
+def reload_claim(act, view):
     return db.read(members.get_claim, act, claim_id=view.id)
 
 
-# --- as it should go ------------------------------------------------------------------------------
+# --- normal flow --- ------------------------------------------------------------------------------
 
 
-def test_from_claim_to_withdrawal(world):
+def test_signatory_role_starts_on_verification_and_ends_on_withdrawal(world):
     claimed = submit_claim(world.manager, world.seat)
     assert (claimed.state, claimed.seat.roles) == ("claimed", {Role.viewer})
-    assert [one.name for one in claimed.evidence] == ["poa.pdf"]
-    assert [one.id for one in db.read(members.list_pending_claims, world.staff)] == [claimed.id]
-    done = verify_claim(world.staff, claimed)
-    assert (done.state, done.verified_name, done.verified_by_name) == ("verified", "水城 彩", "雲野 さくら")
-    assert done.seat.roles == {Role.viewer, Role.signatory}
+    assert [file.name for file in claimed.evidence] == ["poa.pdf"]
+    assert [claim.id for claim in db.read(members.list_pending_claims, world.staff)] == [claimed.id]
+    verified = verify_claim(world.staff, claimed)
+    assert (verified.state, verified.verified_name, verified.verified_by_name) == (
+        "verified",
+        "水城 彩",
+        "雲野 さくら",
+    )
+    assert verified.seat.roles == {Role.viewer, Role.signatory}
     assert db.read(members.list_pending_claims, world.staff) == ()
-    ended = withdraw(world.manager, done)
+    ended = withdraw(world.manager, verified)
     assert (ended.state, ended.closed_by_name, ended.reason) == (
         "withdrawn",
         "社長 一郎",
@@ -107,7 +111,7 @@ def test_from_claim_to_withdrawal(world):
     )
     assert ended.seat.roles == {Role.viewer}
     with pytest.raises(Conflict):
-        verify_claim(world.staff, get(world.staff, claimed))
+        verify_claim(world.staff, reload_claim(world.staff, claimed))
     # and again from the start
     assert make_verified_claim(world.seat, world.manager, world.staff).seat.roles == {
         Role.viewer,
@@ -116,65 +120,70 @@ def test_from_claim_to_withdrawal(world):
     assert len(db.read(members.list_seat_claims, world.staff, seat_id=world.seat.id)) == 2
 
 
-def test_who_is_told(world):
-    done = verify_claim(world.staff, submit_claim(world.manager, world.seat))
-    withdraw(world.staff, done)
+def test_claim_notifies_staff_and_decisions_notify_claimant_and_signatory(world):
+    verified = verify_claim(world.staff, submit_claim(world.manager, world.seat))
+    withdraw(world.staff, verified)
     with db.get_database().readers() as session:
         rows = session.execute(
             sa.select(Message.recipient, Message.context).where(Message.template == "members/authority")
         )
-        told = sorted((context["what"], to) for to, context in rows)
+        notified = sorted((context["what"], to) for to, context in rows)
     people = ["boss@mizuki.example", "clerk@mizuki.example"]
-    assert told == sorted(
+    assert notified == sorted(
         [("waiting", "first@alliance.example"), ("waiting", "second@alliance.example")]
         + [(what, to) for what in ("verified", "withdrawn") for to in people]
     )
 
 
-def test_a_question_is_asked_and_answered_before_the_decision(world):
+def test_claim_accepts_questions_and_evidence_only_until_decided(world):
     claimed = submit_claim(world.manager, world.seat)
     asked = db.run(members.ask_about_authority, world.staff, claim_id=claimed.id, question="Who signed it?")
     assert (asked.state, asked.question) == ("claimed", "Who signed it?")
     scan = members.EvidenceUpload("scan.png", png())
     answered = db.run(
-        members.add_evidence, world.manager, claim_id=claimed.id, answer="The director.", uploads=[scan, scan], files=STORE
-    )  # fmt: skip
+        members.add_evidence,
+        world.manager,
+        claim_id=claimed.id,
+        answer="The director.",
+        uploads=[scan, scan],
+        files=STORE,
+    )
     assert answered.answer == "The director."
-    assert [one.media_type for one in answered.evidence] == [
+    assert [file.media_type for file in answered.evidence] == [
         "application/pdf",
         "image/png",
     ]  # the same file counts once
     with pytest.raises(StaleDataError):  # staff has not read the answer
         verify_claim(world.staff, claimed)
     assert verify_claim(world.staff, answered).state == "verified"
-    for late in (
+    for late_action in (
         lambda: db.run(members.ask_about_authority, world.staff, claim_id=claimed.id, question="More?"),
         lambda: db.run(
             members.add_evidence, world.manager, claim_id=claimed.id, answer="x", uploads=[], files=STORE
         ),
     ):
         with pytest.raises(Conflict):
-            late()
+            late_action()
 
 
-def test_a_refusal_says_why_and_leaves_what_is_verified(world):
-    standing = make_verified_claim(world.seat, world.manager, world.staff)
+def test_rejecting_claim_requires_reason_and_keeps_verified_authority(world):
+    current = make_verified_claim(world.seat, world.manager, world.staff)
     second = submit_claim(world.manager, world.seat, words="Director")
     with pytest.raises(ValidationError):
         refuse(world.staff, second, reason=" ")
     assert refuse(world.staff, second).state == "refused"
-    assert world.now().standing.id == standing.id
-    assert Role.signatory in world.now().roles
+    assert world.load_seat().standing.id == current.id
+    assert Role.signatory in world.load_seat().roles
 
 
-def test_staff_claims_too_and_a_colleague_verifies(world):
+def test_claim_by_staff_must_be_verified_by_another_staff_user(world):
     claimed = submit_claim(world.staff, world.seat)
     with pytest.raises(Forbidden):
         verify_claim(world.staff, claimed)
     assert verify_claim(world.colleague, claimed).state == "verified"
 
 
-def test_an_officer_is_claimed_by_an_administrator_and_verified_by_another(world):
+def test_officer_claim_needs_administrator_and_different_verifier(world):
     person = make_person("o@alliance.example", "会長 次郎")
     seat = give_seat(person, None, Role.auditor)
     office = {"kind": members.AuthorityKind.office, "words": "President", "document_date": None}
@@ -191,47 +200,58 @@ def test_an_officer_is_claimed_by_an_administrator_and_verified_by_another(world
 # --- hostile ----------------------------------------------------------------------------------------
 
 
-def test_nobody_claims_for_himself(world):
+def test_manager_cannot_claim_authority_for_own_seat(world):
     with pytest.raises(Forbidden):
         submit_claim(world.manager, world.boss_seat)
-    assert world.now(world.boss_seat).granted == {Role.manager}
+    assert world.load_seat(world.boss_seat).granted == {Role.manager}
 
 
-def test_nor_through_a_seat_of_his_at_another_company(world):
+def test_user_cannot_claim_authority_for_own_seat_at_another_member(world):
     other = make_member("b", "B Inc.", "", "")
-    there = give_seat(world.boss, other, Role.viewer)
+    other_seat = give_seat(world.boss, other, Role.viewer)
     with pytest.raises(NotFound):
-        submit_claim(world.manager, there)
-    with pytest.raises(Forbidden):  # nor as a manager of both
-        submit_claim(act_of(world.boss, Role.manager, member=other), there)
-    staff_too = act_of(world.boss, Role.case_manager, Role.administrator)
-    with pytest.raises(Forbidden):  # nor from a seat at the association
-        submit_claim(staff_too, there)
+        submit_claim(world.manager, other_seat)
+    with pytest.raises(Forbidden):  # As a manager of both members.
+        submit_claim(actor_for(world.boss, Role.manager, member=other), other_seat)
+    staff_too = actor_for(world.boss, Role.case_manager, Role.administrator)
+    with pytest.raises(Forbidden):  # From a staff seat.
+        submit_claim(staff_too, other_seat)
 
 
-def test_nor_through_a_second_account_that_bears_his_name(world):
+def test_manager_cannot_claim_authority_for_account_with_same_name(world):
     twin = make_person("ichiro@private.example", "社長　一郎")
     seat = give_seat(twin, world.member, Role.viewer)
     with pytest.raises(Forbidden):
         submit_claim(world.manager, seat)
 
 
-def test_nor_by_an_invitation_to_a_second_address(world):
-    db.run(members.set_association, system_actor(AT), names={"en": "Fictional Content Alliance"}, code="FCA",
-           address={}, contact="office@alliance.example")  # fmt: skip
+def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
+    db.run(
+        members.set_association,
+        system_actor(AT),
+        names={"en": "Fictional Content Alliance"},
+        code="FCA",
+        address={},
+        contact="office@alliance.example",
+    )
     from tests.members.conftest import PASSWORD
 
     db.run(
-        members.invite_person, world.manager, email="ichiro@private.example", name="", roles=[Role.signatory],
-        member_id=world.member.id, authority="Director",
-    )  # fmt: skip
+        members.invite_person,
+        world.manager,
+        email="ichiro@private.example",
+        name="",
+        roles=[Role.signatory],
+        member_id=world.member.id,
+        authority="Director",
+    )
     token = _newest_token()
-    stranger = replace(make_act(at=AT), person_id=None)
-    accepted = db.run(members.accept_invitation, stranger, token=token, name="社長 一郎", password=PASSWORD)
+    anonymous = replace(make_act(at=AT), person_id=None)
+    accepted = db.run(members.accept_invitation, anonymous, token=token, name="社長 一郎", password=PASSWORD)
     seat = db.read(lambda s, _a: members.load_seat(s, accepted.seat_id), system_actor(AT))
     assert (seat.roles, seat.granted) == (set(), {Role.signatory})
     (waiting,) = db.read(members.list_pending_claims, world.staff)
-    with pytest.raises(Forbidden):  # the claimant bears the name of the person concerned
+    with pytest.raises(Forbidden):  # The claimant has the same name as the signatory.
         verify_claim(world.staff, waiting)
 
 
@@ -242,18 +262,18 @@ def _newest_token():
     return read_invitation_tokens(mailer.get_mailer().backend.folder)[-1]
 
 
-def test_a_member_verifies_nothing_not_even_for_another(world):
+def test_member_users_cannot_verify_or_reject_claims(world):
     claimed = submit_claim(world.manager, world.seat)
-    second = act_of(make_person("m2@mizuki.example", "M"), Role.manager, member=world.member)
-    for act in (world.manager, second, act_of(world.clerk, Role.signatory, member=world.member)):
+    second = actor_for(make_person("m2@mizuki.example", "M"), Role.manager, member=world.member)
+    for act in (world.manager, second, actor_for(world.clerk, Role.signatory, member=world.member)):
         with pytest.raises(Forbidden):
             verify_claim(act, claimed)
         with pytest.raises(Forbidden):
             refuse(act, claimed)
-    assert world.now().roles == {Role.viewer}
+    assert world.load_seat().roles == {Role.viewer}
 
 
-def test_the_person_concerned_does_not_verify_from_a_seat_at_the_association(world):
+def test_staff_user_cannot_verify_claim_for_own_member_seat(world):
     seat = give_seat(world.second, world.member, Role.viewer)
     claimed = submit_claim(world.manager, seat)
     with pytest.raises(Forbidden):
@@ -261,70 +281,71 @@ def test_the_person_concerned_does_not_verify_from_a_seat_at_the_association(wor
     assert verify_claim(world.staff, claimed).state == "verified"
 
 
-def test_the_database_itself_knows_that_two_people_are_needed(world):
+def test_database_requires_verifier_who_is_not_the_claimant(world):
     claimed = submit_claim(world.staff, world.seat)
-    with pytest.raises(IntegrityError), db.transaction() as session:
+    with pytest.raises(IntegrityError, match=r"(?i)check constraint"), db.transaction() as session:
         session.execute(
-            sa.update(Authority).where(Authority.id == claimed.id)
+            sa.update(Authority)
+            .where(Authority.id == claimed.id)
             .values(state="verified", verified_by=world.first.id, verified_at=AT, verified_name="x")
-        )  # fmt: skip
-    with pytest.raises(IntegrityError), db.transaction() as session:
+        )
+    with pytest.raises(IntegrityError, match=r"(?i)check constraint"), db.transaction() as session:
         session.execute(sa.update(Authority).where(Authority.id == claimed.id).values(state="verified"))
 
 
-def test_what_was_replaced_cannot_be_verified_any_more(world):
+def test_replaced_claim_cannot_be_verified(world):
     older = submit_claim(world.manager, world.seat, words="Director")
     newer = submit_claim(world.manager, world.seat, words="Emperor")
-    with pytest.raises(StaleDataError):  # the page of before the rewording
+    with pytest.raises(StaleDataError):  # The page was opened before the new claim.
         verify_claim(world.staff, older)
     with pytest.raises(Conflict):
-        verify_claim(world.staff, get(world.staff, older))
+        verify_claim(world.staff, reload_claim(world.staff, older))
     with pytest.raises(StaleDataError):
         verify_claim(world.staff, newer, shown=older.digest)
     assert verify_claim(world.staff, newer).seat.authority == "Emperor"
 
 
-def test_a_name_changed_under_the_verifiers_eyes(world):
+def test_name_change_during_review_makes_claim_verification_stale(world):
     claimed = submit_claim(world.manager, world.seat)
-    db.run(identity.edit_account, act_of(world.clerk), name="Somebody Else", language="ja")
+    db.run(identity.edit_account, actor_for(world.clerk), name="Somebody Else", language="ja")
     with pytest.raises(StaleDataError):
         verify_claim(world.staff, claimed)
-    done = verify_claim(world.staff, get(world.staff, claimed))
-    assert done.verified_name == "Somebody Else"
-    db.run(identity.edit_account, act_of(world.clerk), name="水城 彩", language="ja")
-    assert world.now().roles == {Role.viewer}
+    verified = verify_claim(world.staff, reload_claim(world.staff, claimed))
+    assert verified.verified_name == "Somebody Else"
+    db.run(identity.edit_account, actor_for(world.clerk), name="水城 彩", language="ja")
+    assert world.load_seat().roles == {Role.viewer}
 
 
-def test_it_ends_by_itself_and_does_not_come_back(world):
+def test_authority_expires_without_restoring_replaced_authority(world):
     end = AT + timedelta(days=10)
     older = make_verified_claim(world.seat, world.manager, world.staff, words="for good")
-    done = make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
-    assert get(world.staff, older).state == "withdrawn"  # replaced: it does not stand again behind it
-    assert Role.signatory in world.now(at=end).roles
-    after = world.now(at=end + timedelta(seconds=1))
+    verified = make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
+    assert reload_claim(world.staff, older).state == "withdrawn"  # A replaced authority is never restored.
+    assert Role.signatory in world.load_seat(at=end).roles
+    after = world.load_seat(at=end + timedelta(seconds=1))
     assert after.roles == {Role.viewer}
     assert after.expired(end + timedelta(seconds=1))
-    assert get(world.staff, done).expired(end + timedelta(seconds=1))
-    found = db.read(
+    assert reload_claim(world.staff, verified).expired(end + timedelta(seconds=1))
+    signatories = db.read(
         lambda s, _a: members.list_active_seats(s, world.member.id, Role.signatory),
         system_actor(LATER + timedelta(days=30)),
     )
-    assert found == ()
+    assert signatories == ()
 
 
-def test_another_members_claims_and_documents_do_not_exist(world):
+def test_another_members_claims_and_evidence_raise_not_found(world):
     other = make_member("b", "B Inc.", "", "")
-    spy = act_of(make_person("spy@b.example", "Spy"), Role.manager, Role.signatory, member=other)
+    outsider = actor_for(make_person("spy@b.example", "Spy"), Role.manager, Role.signatory, member=other)
     claimed = submit_claim(world.manager, world.seat)
-    here = {"claim_id": claimed.id}
+    claim_args = {"claim_id": claimed.id}
     for use_case, values in (
-        (members.get_claim, here),
-        (members.withdraw_authority, {**here, "reason": "x"}),
-        (members.add_evidence, {**here, "answer": "x", "uploads": [], "files": STORE}),
-        (members.verify_authority, {**here, "shown": claimed.digest}),
-        (members.refuse_authority, {**here, "shown": claimed.digest, "reason": "x"}),
-        (members.ask_about_authority, {**here, "question": "x"}),
-        (members.read_evidence, {**here, "file_id": claimed.evidence[0].id, "files": STORE}),
+        (members.get_claim, claim_args),
+        (members.withdraw_authority, {**claim_args, "reason": "x"}),
+        (members.add_evidence, {**claim_args, "answer": "x", "uploads": [], "files": STORE}),
+        (members.verify_authority, {**claim_args, "shown": claimed.digest}),
+        (members.refuse_authority, {**claim_args, "shown": claimed.digest, "reason": "x"}),
+        (members.ask_about_authority, {**claim_args, "question": "x"}),
+        (members.read_evidence, {**claim_args, "file_id": claimed.evidence[0].id, "files": STORE}),
         (members.list_seat_claims, {"seat_id": world.seat.id}),
         (
             members.claim_authority,
@@ -332,51 +353,55 @@ def test_another_members_claims_and_documents_do_not_exist(world):
         ),
     ):
         with pytest.raises(NotFound):
-            db.run(use_case, spy, **values)
+            db.run(use_case, outsider, **values)
         absent = {**values, **{key: new_id() for key in ("claim_id", "seat_id") if key in values}}
         with pytest.raises(NotFound):
-            db.run(use_case, spy, **absent)
+            db.run(use_case, outsider, **absent)
 
 
-def test_who_reads_a_document(world):
+def test_evidence_is_readable_only_by_manager_staff_and_signatory_concerned(world):
     claimed = submit_claim(world.manager, world.seat)
-    mine = {"claim_id": claimed.id, "file_id": claimed.evidence[0].id, "files": STORE}
+    file_args = {"claim_id": claimed.id, "file_id": claimed.evidence[0].id, "files": STORE}
     readers = [
         world.manager,
         world.staff,
-        act_of(make_person("a@alliance.example", "A"), Role.auditor),
-        act_of(world.clerk, Role.viewer, member=world.member),
+        actor_for(make_person("a@alliance.example", "A"), Role.auditor),
+        actor_for(world.clerk, Role.viewer, member=world.member),
     ]
     for act in readers:
-        assert db.read(members.read_evidence, act, **mine)[1] == PDF
+        assert db.read(members.read_evidence, act, **file_args)[1] == PDF
     for role in (Role.viewer, Role.contributor, Role.signatory):
-        colleague = act_of(make_person(f"{role}@mizuki.example", role), role, member=world.member)
+        colleague = actor_for(make_person(f"{role}@mizuki.example", role), role, member=world.member)
         with pytest.raises(NotFound):
-            db.read(members.read_evidence, colleague, **mine)
+            db.read(members.read_evidence, colleague, **file_args)
     # a file is reached through its own claim only
     other = submit_claim(world.manager, world.seat, words="Director")
     with pytest.raises(NotFound):
-        db.read(members.read_evidence, world.staff, **{**mine, "claim_id": other.id})
+        db.read(members.read_evidence, world.staff, **{**file_args, "claim_id": other.id})
 
 
 @pytest.mark.parametrize("data", [HTML, SVG, png(60_000, 60_000), b"", PDF[:9]])
-def test_what_is_no_document_backs_nothing(world, data):
+def test_invalid_evidence_file_is_rejected_in_claim_and_follow_up(world, data):
     with pytest.raises(ValidationError):
         submit_claim(world.manager, world.seat, members.EvidenceUpload("poa.pdf", data))
     claimed = submit_claim(world.manager, world.seat)
     with pytest.raises(ValidationError):
         db.run(
-            members.add_evidence, world.manager, claim_id=claimed.id, answer="", files=STORE,
+            members.add_evidence,
+            world.manager,
+            claim_id=claimed.id,
+            answer="",
+            files=STORE,
             uploads=[members.EvidenceUpload("poa.pdf", data)],
-        )  # fmt: skip
+        )
 
 
-def test_there_are_so_many_files_and_no_more(world):
-    many = [members.EvidenceUpload(f"{n}.pdf", PDF + bytes([48 + n])) for n in range(MAX_FILES + 1)]
-    many = [members.EvidenceUpload(one.name, one.data + b"%%EOF") for one in many]
+def test_evidence_upload_over_file_limit_is_rejected(world):
+    uploads = [members.EvidenceUpload(f"{n}.pdf", PDF + bytes([48 + n])) for n in range(MAX_FILES + 1)]
+    uploads = [members.EvidenceUpload(upload.name, upload.data + b"%%EOF") for upload in uploads]
     with pytest.raises(ValidationError):
-        submit_claim(world.manager, world.seat, *many)
-    claimed = submit_claim(world.manager, world.seat, *many[:-1])
+        submit_claim(world.manager, world.seat, *uploads)
+    claimed = submit_claim(world.manager, world.seat, *uploads[:-1])
     assert len(claimed.evidence) == MAX_FILES
     with pytest.raises(ValidationError):
         db.run(
@@ -384,19 +409,19 @@ def test_there_are_so_many_files_and_no_more(world):
             world.manager,
             claim_id=claimed.id,
             answer="",
-            uploads=many[-1:],
+            uploads=uploads[-1:],
             files=STORE,
         )
 
 
-def test_documents_are_written_once(world):
+def test_database_rejects_changing_or_deleting_evidence(world):
     claimed = submit_claim(world.manager, world.seat)
     for statement in (sa.delete(AuthorityFile), sa.update(AuthorityFile).values(name="other.pdf")):
         with pytest.raises(sa.exc.DBAPIError), db.transaction() as session:
             session.execute(statement.where(AuthorityFile.authority_id == claimed.id))
 
 
-def test_a_box_makes_no_signatory(world):
+def test_grant_roles_cannot_add_signatory_or_officer_without_claim(world):
     for act in (world.manager, world.staff):
         with pytest.raises(Conflict, match="request verification of the user’s signing authority"):
             db.run(members.grant_roles, act, seat_id=world.seat.id, roles=[Role.viewer, Role.signatory])
@@ -405,19 +430,19 @@ def test_a_box_makes_no_signatory(world):
         db.run(members.grant_roles, world.staff, seat_id=seat.id, roles=[Role.auditor, Role.officer])
 
 
-def test_the_role_taken_and_given_back_needs_another_authority(world):
+def test_removed_signatory_role_needs_new_verification_to_return(world):
     make_verified_claim(world.seat, world.manager, world.staff)
-    entered = start_test_session(world.clerk.id, world.seat.id, at=AT)
+    grant = start_test_session(world.clerk.id, world.seat.id, at=AT)
     db.run(members.grant_roles, world.manager, seat_id=world.seat.id, roles=[Role.viewer])
-    assert world.now().standing is None
-    assert db.read(lambda s, _a: identity.load_session(s, entered.token, AT), system_actor(AT)) is None
+    assert world.load_seat().standing is None
+    assert db.read(lambda s, _a: identity.load_session(s, grant.token, AT), system_actor(AT)) is None
     with pytest.raises(Conflict):
         db.run(members.grant_roles, world.manager, seat_id=world.seat.id, roles=[Role.viewer, Role.signatory])
     submit_claim(world.manager, world.seat)
-    assert world.now().roles == {Role.viewer}
+    assert world.load_seat().roles == {Role.viewer}
 
 
-def test_an_ended_seat_gets_no_authority(world):
+def test_authority_cannot_be_claimed_or_verified_for_ended_seat(world):
     claimed = submit_claim(world.manager, world.seat)
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)
     with pytest.raises(Conflict):
@@ -425,13 +450,13 @@ def test_an_ended_seat_gets_no_authority(world):
     with pytest.raises(Conflict):
         submit_claim(world.manager, world.seat)
     assert db.read(members.list_pending_claims, world.staff) == ()
-    # who comes back begins anew: the earlier authority was the earlier seat's
-    again = give_seat(world.clerk, world.member, Role.viewer)
-    assert again.standing is None
+    # A returning user starts without authority, which belonged to the earlier seat.
+    new_seat = give_seat(world.clerk, world.member, Role.viewer)
+    assert new_seat.standing is None
 
 
 @pytest.mark.asvs("8.2.1", "8.2.2", "8.3.1")
-def test_a_proof_for_one_claim_is_none_for_another(world):
+def test_verifying_claim_requires_fresh_step_up_for_that_claim(world):
     first = submit_claim(world.manager, world.seat)
     other_seat = give_seat(make_person("two@mizuki.example", "Two"), world.member, Role.viewer)
     second = submit_claim(world.manager, other_seat)
@@ -442,23 +467,23 @@ def test_a_proof_for_one_claim_is_none_for_another(world):
         verify_claim(replace(world.staff, proof=None), first)
     with pytest.raises(StepUpRequiredError):
         verify_claim(replace(world.staff, proof=replace(proof, at=AT - timedelta(minutes=6))), first)
-    with pytest.raises(StepUpRequiredError):  # a proof for withdrawing is none for verifying
+    with pytest.raises(StepUpRequiredError):  # A proof for verifying does not cover withdrawing.
         withdraw(replace(world.staff, proof=proof), first)
     assert verify_claim(replace(world.staff, proof=proof), first).state == "verified"
 
 
-def test_withdrawing_signs_out(world):
-    done = make_verified_claim(world.seat, world.manager, world.staff)
-    entered = start_test_session(world.clerk.id, world.seat.id, at=AT)
+def test_withdrawing_authority_requires_reason_and_ends_sessions(world):
+    verified = make_verified_claim(world.seat, world.manager, world.staff)
+    grant = start_test_session(world.clerk.id, world.seat.id, at=AT)
     with pytest.raises(ValidationError):
-        withdraw(world.manager, done, reason=" ")
-    withdraw(world.manager, done)
-    assert db.read(lambda s, _a: identity.load_session(s, entered.token, AT), system_actor(AT)) is None
+        withdraw(world.manager, verified, reason=" ")
+    withdraw(world.manager, verified)
+    assert db.read(lambda s, _a: identity.load_session(s, grant.token, AT), system_actor(AT)) is None
     with pytest.raises(Conflict):
-        withdraw(world.manager, done)
+        withdraw(world.manager, verified)
 
 
-def test_two_verifiers_at_once_verify_once(world):
+def test_concurrent_decisions_on_claim_leave_consistent_state(world):
     from tests.signoffs.test_races import at_once
 
     claimed = submit_claim(world.manager, world.seat)
@@ -467,17 +492,17 @@ def test_two_verifiers_at_once_verify_once(world):
         lambda: refuse(world.colleague, claimed),
         lambda: withdraw(world.manager, claimed, reason=""),
     )
-    decided = [one for one in results if isinstance(one, members.ClaimView)]
-    final = get(world.staff, claimed).state
-    assert final in {one.state for one in decided}
-    assert len({one.state for one in decided if one.state != "withdrawn"}) <= 1
-    assert (Role.signatory in world.now().roles) == (final == "verified")
+    decided = [claim for claim in results if isinstance(claim, members.ClaimView)]
+    final = reload_claim(world.staff, claimed).state
+    assert final in {claim.state for claim in decided}
+    assert len({claim.state for claim in decided if claim.state != "withdrawn"}) <= 1
+    assert (Role.signatory in world.load_seat().roles) == (final == "verified")
 
 
-# --- before it ends -------------------------------------------------------------------------------
+# --- expiry warnings------------------------------------------------------------------------------
 
 
-def warned():
+def list_warned_recipients():
     with db.get_database().readers() as session:
         rows = session.execute(
             sa.select(Message.recipient, Message.context).where(Message.template == "members/authority")
@@ -485,7 +510,7 @@ def warned():
         return sorted(to for to, context in rows if context["what"] == "ending")
 
 
-def test_its_people_are_told_once_thirty_days_ahead(world):
+def test_authority_expiry_warning_is_sent_once_thirty_days_ahead(world):
     end = AT + timedelta(days=60)
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
     early, day = system_actor(end - timedelta(days=31)), system_actor(end - timedelta(days=30))
@@ -495,29 +520,32 @@ def test_its_people_are_told_once_thirty_days_ahead(world):
     assert db.run(members.send_expiry_warnings, day) == 1
     assert not db.read(members.has_expiring_authority, day)
     assert db.run(members.send_expiry_warnings, day) == 0
-    assert warned() == [
-        "boss@mizuki.example", "clerk@mizuki.example", "first@alliance.example", "second@alliance.example",
-    ]  # fmt: skip
-    assert world.now(at=day.at).days_left(day.at) == 30
-    assert world.now(at=early.at).days_left(early.at) is None
+    assert list_warned_recipients() == [
+        "boss@mizuki.example",
+        "clerk@mizuki.example",
+        "first@alliance.example",
+        "second@alliance.example",
+    ]
+    assert world.load_seat(at=day.at).days_left(day.at) == 30
+    assert world.load_seat(at=early.at).days_left(early.at) is None
 
 
-def test_many_workers_warn_once(world):
+def test_concurrent_workers_send_authority_expiry_warning_once(world):
     from tests.signoffs.test_races import at_once
 
     end = AT + timedelta(days=20)
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
     results = at_once(*(lambda: db.run(members.send_expiry_warnings, system_actor(AT)) for _ in range(4)))
-    assert sum(one for one in results if isinstance(one, int)) == 1
-    assert len(warned()) == 4
+    assert sum(result for result in results if isinstance(result, int)) == 1
+    assert len(list_warned_recipients()) == 4
 
 
-def test_of_what_is_over_nobody_is_told(world):
+def test_no_authority_expiry_warning_is_due_for_ended_seat(world):
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=AT + timedelta(days=20))
     db.run(members.end_seat, world.manager, seat_id=world.seat.id)
     assert not db.read(members.has_expiring_authority, system_actor(AT))
 
 
-def test_a_document_of_tomorrow_is_a_slip(world):
+def test_claim_with_future_document_date_is_rejected(world):
     with pytest.raises(ValidationError):
         submit_claim(world.manager, world.seat, document_date=date(2027, 1, 1))

@@ -1,4 +1,4 @@
-"""Seats: who acts for whom; nobody makes himself a signatory; what ends with a seat."""
+"""Seats: who acts for which member, that users cannot grant themselves roles, and what ends with a seat."""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -31,38 +31,38 @@ def manager_of(member, person=None):
     return make_act(Role.manager, member_id=member.id, person_id=person and person.id, at=AT)
 
 
-def test_one_person_two_companies(database):
-    one, two, person = make_member(), make_member("b", "B", "", ""), make_person()
+def test_seat_is_selected_automatically_only_if_user_has_exactly_one(database):
+    first_member, second_member, person = make_member(), make_member("b", "B", "", ""), make_person()
     assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_actor(AT)) == (None, 0)
-    first = give_seat(person, one, Role.viewer)
+    first = give_seat(person, first_member, Role.viewer)
     assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_actor(AT)) == (first, 1)
-    second = give_seat(person, two, Role.signatory, authority="Director")
+    second = give_seat(person, second_member, Role.signatory, authority="Director")
     assert db.read(lambda s, a: members.seat_for_session(s, person.id, None), system_actor(AT)) == (None, 2)
     chosen, count = db.read(lambda s, a: members.seat_for_session(s, person.id, second.id), system_actor(AT))
-    assert (chosen.member_names, chosen.roles, count) == (two.names, {Role.signatory}, 2)
+    assert (chosen.member_names, chosen.roles, count) == (second_member.names, {Role.signatory}, 2)
 
 
-def test_a_session_acts_only_from_a_seat_of_its_person(database):
+def test_session_can_choose_only_its_own_users_seat(database):
     member, person, other = make_member(), make_person(password=PASSWORD), make_person("ken@x.example")
     mine, theirs = give_seat(person, member, Role.viewer), give_seat(other, member, Role.viewer)
-    entered = identity.sign_in(make_act(at=AT), email=person.email, password=PASSWORD)
+    grant = identity.sign_in(make_act(at=AT), email=person.email, password=PASSWORD)
     act = make_act(person_id=person.id, at=AT)
-    chosen = db.run(members.choose_seat, act, session_id=entered.session_id, seat_id=mine.id)
-    assert db.read(lambda s, a: identity.load_session(s, entered.token, AT), act) is None
+    chosen = db.run(members.choose_seat, act, session_id=grant.session_id, seat_id=mine.id)
+    assert db.read(lambda s, a: identity.load_session(s, grant.token, AT), act) is None
     with pytest.raises(NotFound):
-        db.run(members.choose_seat, act, session_id=entered.session_id, seat_id=theirs.id)
-    with pytest.raises(NotFound):  # nor somebody else's session
+        db.run(members.choose_seat, act, session_id=grant.session_id, seat_id=theirs.id)
+    with pytest.raises(NotFound):  # Another user's session.
         db.run(
             members.choose_seat,
             make_act(person_id=other.id, at=AT),
-            session_id=entered.session_id,
+            session_id=grant.session_id,
             seat_id=theirs.id,
         )
     view = db.read(lambda s, a: identity.load_session(s, chosen.token, AT), act)
     assert view.seat_id == mine.id
 
 
-def test_a_manager_claims_a_signatory_and_the_association_verifies(database, inbox):
+def test_managers_claim_takes_effect_only_after_staff_verification(database, inbox):
     member, boss, clerk = make_member(), make_person(name="社長 一郎"), make_person("clerk@mizuki.example")
     give_seat(boss, member, Role.manager)
     seat = give_seat(clerk, member, Role.viewer)
@@ -81,7 +81,7 @@ def test_a_manager_claims_a_signatory_and_the_association_verifies(database, inb
     assert verify_claim(staff, reworded).seat.authority == "Emperor"
 
 
-def test_nobody_makes_himself_anything(database):
+def test_user_cannot_grant_own_role(database):
     member, boss = make_member(), make_person()
     seat = give_seat(boss, member, Role.manager)
     act = manager_of(member, boss)
@@ -97,7 +97,7 @@ def test_nobody_makes_himself_anything(database):
     assert db.run(members.grant_roles, act, seat_id=seat.id, roles=[Role.manager]).roles == {Role.manager}
 
 
-def test_staff_with_a_claimed_seat_cannot_verify_themselves(database):
+def test_staff_user_added_as_signatory_cannot_verify_own_claim(database):
     member, person = make_member(), make_person()
     give_seat(person, None, Role.case_manager)
     manager = manager_of(member, make_person("boss@mizuki.example"))
@@ -116,8 +116,8 @@ def test_staff_with_a_claimed_seat_cannot_verify_themselves(database):
         verify_claim(act, waiting)
 
 
-def test_a_reader_verified_by_staff_does_not_become_a_signatory_unverified(database):
-    """What staff vouched for when it gave a reader's seat is not an authority to sign."""
+def test_signatory_role_added_to_staff_created_viewer_is_unverified(database):
+    """Creating a viewer's seat does not mean that staff verified signing authority."""
     member, person = make_member(), make_person()
     give_seat(person, member, Role.viewer)
     manager = manager_of(member, make_person("boss@mizuki.example"))
@@ -133,7 +133,7 @@ def test_a_reader_verified_by_staff_does_not_become_a_signatory_unverified(datab
     assert seat.granted == {Role.viewer, Role.signatory}
 
 
-def test_members_and_association_have_different_roles(database):
+def test_member_and_staff_roles_are_rejected_on_wrong_kind_of_seat(database):
     member, person = make_member(), make_person()
     with pytest.raises(Conflict):
         give_seat(person, member, Role.officer)
@@ -151,7 +151,7 @@ def test_members_and_association_have_different_roles(database):
         )
 
 
-def test_another_companys_seats_do_not_exist(database):
+def test_another_members_seats_raise_not_found(database):
     mine, other, person = make_member(), make_member("b", "B", "", ""), make_person()
     seat = give_seat(person, other, Role.viewer)
     act = manager_of(mine)
@@ -167,7 +167,7 @@ def test_another_companys_seats_do_not_exist(database):
             db.run(use_case, act, **values)
 
 
-def test_managing_needs_a_fresh_proof_and_the_role(database):
+def test_ending_seat_requires_manager_role_and_fresh_step_up(database):
     member, person = make_member(), make_person()
     seat = give_seat(person, member, Role.viewer)
     stale = replace(manager_of(member), proof=StepUpProof(None, "", AT - timedelta(minutes=6)))
@@ -177,26 +177,26 @@ def test_managing_needs_a_fresh_proof_and_the_role(database):
         db.run(members.end_seat, make_act(Role.signatory, member_id=member.id, at=AT), seat_id=seat.id)
 
 
-def test_the_end_of_a_seat_ends_its_sessions(database):
+def test_ending_seat_ends_its_sessions(database):
     member, person = make_member(), make_person(password=PASSWORD)
     seat = give_seat(person, member, Role.viewer)
-    entered = identity.sign_in(make_act(at=AT), email=person.email, password=PASSWORD)
-    entered = db.run(
+    grant = identity.sign_in(make_act(at=AT), email=person.email, password=PASSWORD)
+    grant = db.run(
         members.choose_seat,
         make_act(person_id=person.id, at=AT),
-        session_id=entered.session_id,
+        session_id=grant.session_id,
         seat_id=seat.id,
     )
-    assert db.read(lambda s, a: identity.load_session(s, entered.token, AT), system_actor(AT)) is not None
+    assert db.read(lambda s, a: identity.load_session(s, grant.token, AT), system_actor(AT)) is not None
     db.run(members.end_seat, manager_of(member), seat_id=seat.id)
-    assert db.read(lambda s, a: identity.load_session(s, entered.token, AT), system_actor(AT)) is None
+    assert db.read(lambda s, a: identity.load_session(s, grant.token, AT), system_actor(AT)) is None
     assert db.read(lambda s, a: members.list_person_seats(s, person.id), system_actor(AT)) == ()
     with pytest.raises(Conflict):
         db.run(members.end_seat, manager_of(member), seat_id=seat.id)
     assert give_seat(person, member, Role.viewer).id != seat.id  # may come back
 
 
-def test_the_last_administrator_stays(database):
+def test_last_administrator_cannot_be_removed_or_demoted(database):
     person, second = make_person(), make_person("b@x.example")
     seat = give_seat(person, None, Role.administrator)
     act = make_act(Role.administrator, person_id=second.id, at=AT)
@@ -209,11 +209,11 @@ def test_the_last_administrator_stays(database):
 
 
 @pytest.mark.parametrize("with_member", [True, False])
-def test_the_database_itself_allows_one_live_seat(database, with_member):
+def test_database_allows_one_active_seat_per_person_and_member(database, with_member):
     member, person = make_member(), make_person()
     give_seat(person, member if with_member else None, Role.viewer if with_member else Role.officer)
 
-    def second(session, act):
+    def insert_duplicate(session, act):
         session.execute(
             insert(Seat).values(
                 id=new_id(),
@@ -225,18 +225,18 @@ def test_the_database_itself_allows_one_live_seat(database, with_member):
             )
         )
 
-    with pytest.raises(IntegrityError), db.transaction() as session:
-        second(session, system_actor(AT))
+    with pytest.raises(IntegrityError, match=r"(?i)unique constraint"), db.transaction() as session:
+        insert_duplicate(session, system_actor(AT))
 
 
-def test_whom_to_write_to(database):
+def test_active_seats_are_filtered_by_role(database):
     member = make_member()
     give_seat(make_person(), member, Role.signatory, authority="Director", title={"ja": "法務部長"})
     give_seat(make_person("v@x.example"), member, Role.viewer)
-    found = db.read(
+    seats = db.read(
         lambda s, a: members.list_active_seats(s, member.id, Role.signatory, Role.manager), system_actor(AT)
     )
-    assert [(seat.email, seat.language, seat.title) for seat in found] == [
+    assert [(seat.email, seat.language, seat.title) for seat in seats] == [
         ("aya@mizuki.example", "ja", {"ja": "法務部長"})
     ]
     assert len(db.read(lambda s, a: members.list_active_seats(s, member.id), system_actor(AT))) == 2

@@ -42,7 +42,7 @@ def list_staff() -> tuple[members.SeatView, ...]:
     return db.read(members.list_seats, SYSTEM, member_id=None)
 
 
-def test_one_page_and_a_second_factor_lead_home(sqlite_database, tmp_path):
+def test_setup_page_creates_association_and_administrator_with_second_factor(sqlite_database, tmp_path):
     browser = Browser(small_app(tmp_path))
     assert "Setup is not complete" in browser.get("/")
     path = f"/setup/{create_link()}"
@@ -53,7 +53,7 @@ def test_one_page_and_a_second_factor_lead_home(sqlite_database, tmp_path):
     second_factor = browser.post(path, **FIELDS)
     assert browser.where("/settings").startswith("/account/second-factor")
     assert 'name="password"' not in browser.get(second_factor)
-    assert browser.sets_up_a_second_factor(second_factor) == "/"
+    assert browser.set_up_second_factor(second_factor) == "/"
 
     home = browser.get("/")
     assert ">Send your first letter</a>" in home
@@ -67,7 +67,7 @@ def test_one_page_and_a_second_factor_lead_home(sqlite_database, tmp_path):
     Browser(browser.client.application).get(path, 404)
 
 
-def test_another_officer_is_invited(sqlite_database):
+def test_setup_invites_officer_if_administrator_does_not_countersign(sqlite_database):
     token = create_link()
     answers = replace(ANSWERS, countersigns=False, officer_name="Ken Baba", officer_email="HANA@jara.example")
     with pytest.raises(ValidationError) as error:
@@ -82,7 +82,7 @@ def test_another_officer_is_invited(sqlite_database):
     assert Role.officer not in list_staff()[0].granted
 
 
-def test_all_errors_are_reported_together_and_nothing_is_created(sqlite_database):
+def test_invalid_setup_reports_all_errors_and_creates_nothing(sqlite_database):
     answers = members.SetupAnswers("a\u202eb", "nobody", "short", " ", "xx", "Asia/Atlantis")
     with pytest.raises(ValidationError) as error:
         db.run(members.complete_setup, VISITOR, token=create_link(), answers=answers)
@@ -90,22 +90,22 @@ def test_all_errors_are_reported_together_and_nothing_is_created(sqlite_database
     assert db.read(members.needs_setup, SYSTEM)
 
 
-def test_the_link_is_hashed_expires_and_comes_only_from_the_command_line(sqlite_database):
+def test_setup_link_is_hashed_expires_and_comes_only_from_command_line(sqlite_database):
     token = create_link()
     assert db.read(
         lambda session, _act: session.scalar(sa.select(Challenge.token_hash)), SYSTEM
     ) == hash_token(token)
-    for act, given in ((VISITOR, "x" * 43), (replace(VISITOR, at=NOW + timedelta(hours=24)), token)):
+    for act, candidate in ((VISITOR, "x" * 43), (replace(VISITOR, at=NOW + timedelta(hours=24)), token)):
         with pytest.raises(NotFound):
-            db.read(members.check_setup_link, act, token=given)
+            db.read(members.check_setup_link, act, token=candidate)
         with pytest.raises(NotFound):
-            db.run(members.complete_setup, act, token=given, answers=ANSWERS)
+            db.run(members.complete_setup, act, token=candidate, answers=ANSWERS)
     with pytest.raises(Forbidden):
         db.run(members.create_setup_link, VISITOR)
 
 
 @pytest.mark.parametrize("existing", ["administrator", "association"])
-def test_the_link_dies_once_the_installation_is_in_use(sqlite_database, existing):
+def test_setup_link_is_invalid_once_installation_is_in_use(sqlite_database, existing):
     token = create_link()
     if existing == "association":
         db.run(members.set_association, SYSTEM, **ASSOCIATION)
@@ -120,7 +120,7 @@ def test_the_link_dies_once_the_installation_is_in_use(sqlite_database, existing
         db.run(members.complete_setup, VISITOR, token=token, answers=ANSWERS)
 
 
-def test_concurrent_submissions_create_one_administrator(database):
+def test_concurrent_setup_submissions_create_one_administrator(database):
     def submit(token: str) -> bool:
         answers = replace(ANSWERS, email=f"{hash_token(token)[:8]}@jara.example")
         try:
@@ -148,5 +148,5 @@ def test_concurrent_submissions_create_one_administrator(database):
         ("3 X", "a@9.example", "REF"),
     ],
 )
-def test_reference_code(name, email, code):
+def test_reference_code_is_derived_from_association_name_or_email_domain(name, email, code):
     assert derive_reference_code(name, email) == code

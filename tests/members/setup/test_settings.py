@@ -50,7 +50,7 @@ def browser(admin, tmp_path) -> Browser:
     return browser
 
 
-def test_each_page_changes_only_its_own_settings(browser):
+def test_each_settings_page_changes_only_its_own_settings(browser):
     menu = browser.get("/settings").partition("<main")[2].partition("</main>")[0]
     for path in re.findall(r'href="([^"]+)"', menu):
         browser.get(path)
@@ -67,7 +67,7 @@ def test_each_page_changes_only_its_own_settings(browser):
     assert (settings["assurance"], settings["timezone"]) == ("standard", "America/Lima")
 
 
-def test_invitations_default_to_the_association_s_language(browser):
+def test_invitations_default_to_association_language(browser):
     for path in (f"/members/{make_member().id}/invite", "/members/invitations"):
         assert '<option selected value="en">' in browser.get(path)
 
@@ -99,7 +99,7 @@ def test_a_sole_administrator_becomes_the_officer(browser):
 
 
 @pytest.mark.parametrize("obstacle", ["strict", "colleague", "no proof"])
-def test_self_appointment_is_refused(admin, obstacle):
+def test_self_appointment_as_officer_fails_at_strict_with_colleague_or_without_step_up(admin, obstacle):
     if obstacle == "strict":
         db.run(members.change_assurance, admin, level=Assurance.strict)
     elif obstacle == "colleague":

@@ -1,4 +1,4 @@
-"""Pages of the registry, seats and invitations, as people use them."""
+"""The member registry, seat and invitation pages."""
 
 import html
 import io
@@ -51,11 +51,11 @@ def staff(app):
 
 
 @pytest.fixture
-def stranger(app):
+def anonymous(app):
     return Browser(app)
 
 
-def person_at(app, member, *roles, email="aya@mizuki.example"):
+def sign_in_member_user(app, member, *roles, email="aya@mizuki.example"):
     act = system_actor(NOW)
     person = db.run(
         identity.create_person, act, email=email, name="水城 彩", language="ja", password=PASSWORD
@@ -67,35 +67,44 @@ def person_at(app, member, *roles, email="aya@mizuki.example"):
 
 
 def member_fields(**changes):
-    return {"kind": "company", "name_en": "Kumo Toys Inc.", "name_ja": "くも玩具株式会社", "name_kana": "クモガング", "category": "toys", "country": "JP", "weight": "1", **changes}  # fmt: skip
+    return {
+        "kind": "company",
+        "name_en": "Kumo Toys Inc.",
+        "name_ja": "くも玩具株式会社",
+        "name_kana": "クモガング",
+        "category": "toys",
+        "country": "JP",
+        "weight": "1",
+        **changes,
+    }
 
 
-def test_enter_edit_search(staff):
+def test_staff_create_edit_and_search_members(staff):
     assert "No members found" in staff.get("/members")
-    place = staff.post("/members/new", **member_fields())
-    assert "くも玩具株式会社" in staff.get(place)
+    member_path = staff.post("/members/new", **member_fields())
+    assert "くも玩具株式会社" in staff.get(member_path)
     text = staff.post("/members/new", 422, **member_fields(country="XX", name_kana=""))
     assert "Kumo Toys Inc." in text
     assert text.count("field-bad") == 1
-    shown = staff.get(place + "/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
-    staff.post(place + "/edit", **member_fields(weight="5"), shown=shown)
+    shown = staff.get(member_path + "/edit").split('name="shown"')[1].split('value="')[1].split('"')[0]
+    staff.post(member_path + "/edit", **member_fields(weight="5"), shown=shown)
     assert "Another user has changed this member" in staff.post(
-        place + "/edit", 422, **member_fields(weight="6"), shown=shown
+        member_path + "/edit", 422, **member_fields(weight="6"), shown=shown
     )
     assert "くも玩具" in staff.get("/members?search=ｸﾓ&category=toys")
     assert "No members found" in staff.get("/members?search=zzz")
     assert "already belongs" not in staff.get("/members")
 
 
-def test_import_shows_before_it_enters(staff):
+def test_member_import_page_previews_changes_before_applying_them(staff):
     def upload(text, status):
         token = staff.token("/members/import")
-        answer = staff.client.post(
+        response = staff.client.post(
             "/members/import", data={"csrf_token": token, "file": (io.BytesIO(text.encode()), "members.csv")}
         )
-        assert answer.status_code == status
-        PageValidator(answer.get_data(as_text=True))
-        return answer.get_data(as_text=True)
+        assert response.status_code == status
+        PageValidator(response.get_data(as_text=True))
+        return response.get_data(as_text=True)
 
     assert "line 2, column name_en" in upload(CSV.replace("Kumo Toys Inc.", "#REF!"), 422)
     assert "recognise the country “XX”" in upload(CSV.replace(",JP,", ",XX,"), 200)
@@ -120,19 +129,19 @@ def test_import_shows_before_it_enters(staff):
     )
 
 
-def test_the_import_mapping_can_be_changed_and_is_remembered(staff):
+def test_member_import_column_mapping_can_be_changed_and_is_saved(staff):
     data = "Rights holder,Email\nÉtoile Films,a@etoile.example\n".encode("cp1252")
 
     def send(status, previous="", path="/members/import", **fields):
         hidden = re.findall(r'name="(table|shown|import-state)"[^>]*? value="([^"]*)"', previous)
         sent = {name: html.unescape(value) for name, value in hidden} or {"file": (io.BytesIO(data), "m.csv")}
-        answer = staff.client.post(
+        response = staff.client.post(
             path, data={"csrf_token": staff.token("/members/import"), **sent, **fields}
         )
-        assert answer.status_code == status
+        assert response.status_code == status
         if status != 303:
-            PageValidator(answer.text)
-        return answer.text
+            PageValidator(response.text)
+        return response.text
 
     page = send(422)
     assert "No column of member names" in page
@@ -148,7 +157,7 @@ def test_the_import_mapping_can_be_changed_and_is_remembered(staff):
     assert "Lune Films" in send(200)
 
 
-def test_from_invitation_to_seat(app, staff, stranger, tmp_path):
+def test_invited_manager_accepts_on_page_and_enrols_second_factor(app, staff, anonymous, tmp_path):
     member = make_member()
     fields = {
         "email": "aya@mizuki.example",
@@ -166,43 +175,43 @@ def test_from_invitation_to_seat(app, staff, stranger, tmp_path):
     assert "Email sent" in page
     assert token not in page
     path = f"/invitation/{token}"
-    assert "水城音楽出版株式会社" in stranger.get(path)
-    assert "error" in stranger.post(path, 422, answer="accept", name="水城 彩", password="short")
-    assert stranger.post(path, answer="accept", name="水城 彩", password=PASSWORD) == "/"
-    assert "水城 彩" in stranger.get("/seats")
+    assert "水城音楽出版株式会社" in anonymous.get(path)
+    assert "error" in anonymous.post(path, 422, answer="accept", name="水城 彩", password="short")
+    assert anonymous.post(path, answer="accept", name="水城 彩", password=PASSWORD) == "/"
+    assert "水城 彩" in anonymous.get("/seats")
     assert "already been accepted" in Browser(app).get(path)
-    manager = stranger
+    manager = anonymous
     assert manager.where("/") == "/account/second-factor?next=/"
-    assert manager.sets_up_a_second_factor("/account/second-factor?next=/") == "/"
+    assert manager.set_up_second_factor("/account/second-factor?next=/") == "/"
     assert "General Counsel" in manager.get(f"/members/{member.id}")
 
 
-def test_decline(app, staff, stranger, tmp_path):
+def test_declined_invitation_shows_escaped_reason_to_staff(app, staff, anonymous, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
     path = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[0]}"
-    assert stranger.post(path, answer="decline", reason="<b>Ask</b> 山田") == path
-    stranger.get(path)
+    assert anonymous.post(path, answer="decline", reason="<b>Ask</b> 山田") == path
+    anonymous.get(path)
     assert "&lt;b&gt;Ask&lt;/b&gt; 山田" in staff.get(f"/members/{member.id}")
 
 
-def test_resend_and_withdraw(staff, stranger, tmp_path):
+def test_staff_resend_and_revoke_invitation_on_member_page(staff, anonymous, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="en")
     act = system_actor(NOW)
-    offered = db.read(members.list_invitations, act, member_id=member.id)[0]
+    invitation = db.read(members.list_invitations, act, member_id=member.id)[0]
     (first,) = read_invitation_tokens(tmp_path / "outbox")
-    staff.post(f"/invitations/{offered.id}/resend", page=f"/members/{member.id}")
+    staff.post(f"/invitations/{invitation.id}/resend", page=f"/members/{member.id}")
     (second,) = set(read_invitation_tokens(tmp_path / "outbox")) - {first}
-    stranger.get(f"/invitation/{first}", 404)
-    stranger.get(f"/invitation/{second}")
-    staff.post(f"/invitations/{offered.id}/revoke", page=f"/members/{member.id}")
-    assert "was revoked" in stranger.get(f"/invitation/{second}")
+    anonymous.get(f"/invitation/{first}", 404)
+    anonymous.get(f"/invitation/{second}")
+    staff.post(f"/invitations/{invitation.id}/revoke", page=f"/members/{member.id}")
+    assert "was revoked" in anonymous.get(f"/invitation/{second}")
 
 
-def test_a_second_company_for_somebody_with_an_account(app, staff, tmp_path):
+def test_existing_user_accepts_second_seat_and_must_choose_between_seats(app, staff, tmp_path):
     first, second = make_member(), make_member("b", "B Inc.", "", "")
-    browser = person_at(app, first, Role.viewer)
+    browser = sign_in_member_user(app, first, Role.viewer)
     staff.post(f"/members/{second.id}/invite", email="aya@mizuki.example", roles=["viewer"], language="en")
     path = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[0]}"
     assert "/sign-in?next=/invitation" in Browser(app).get(path)
@@ -225,7 +234,7 @@ def test_a_second_company_for_somebody_with_an_account(app, staff, tmp_path):
     )
 
 
-def test_many(staff, tmp_path):
+def test_bulk_invitation_page_sends_only_valid_previewed_lines(staff, tmp_path):
     make_member()
     good = "mizuki, aya@mizuki.example, 水城 彩, General Counsel"
     fields = {"roles": ["viewer", "signatory"], "language": "ja"}
@@ -240,23 +249,23 @@ def test_many(staff, tmp_path):
     assert "Will be invited" in preview("code,company,email,authority\nA7,mizuki,a@b.example,CEO")[0]
     mixed = good + "\nmizuki musik publishing, b@b.example,, Director"
     assert "Possible matches: 水城音楽出版株式会社" in preview("水城音楽, b@b.example,, Director")[0]
-    text, of_mixed = preview(mixed)
+    text, mixed_digest = preview(mixed)
     assert "” not found." in text
     assert "Possible matches: 水城音楽出版株式会社" in text
     assert "line 2" in staff.post(
-        "/members/invitations", 422, lines=mixed, **fields, confirm="yes", shown=of_mixed
+        "/members/invitations", 422, lines=mixed, **fields, confirm="yes", shown=mixed_digest
     )
     assert "The list has changed since the preview" in staff.post(
-        "/members/invitations", 422, lines=good, **fields, confirm="yes", shown=of_mixed
+        "/members/invitations", 422, lines=good, **fields, confirm="yes", shown=mixed_digest
     )
     assert read_invitation_tokens(tmp_path / "outbox") == []
-    staff.post("/members/invitations", lines=mixed, **fields, confirm="right", shown=of_mixed)
+    staff.post("/members/invitations", lines=mixed, **fields, confirm="right", shown=mixed_digest)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 1
     text, _ = preview(good)
     assert "has already been invited" in text
 
 
-def test_a_file_becomes_lines(staff):
+def test_uploaded_invitation_file_is_converted_to_editable_lines(staff):
     make_member()
     data = {
         "file": (io.BytesIO("会員,メール\nmizuki,aya@mizuki.example\n".encode("cp932")), "list.csv"),
@@ -279,7 +288,7 @@ def test_a_file_becomes_lines(staff):
     assert "Will be invited" in text  # The file is read as before if the chosen encoding does not fit.
 
 
-def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
+def test_invitee_refers_colleague_and_staff_invite_the_colleague(app, staff, anonymous, tmp_path):
     member = make_member()
     staff.post(
         f"/members/{member.id}/invite",
@@ -289,30 +298,32 @@ def test_a_colleague_is_named_and_invited(app, staff, stranger, tmp_path):
         language="ja",
     )
     path = f"/invitation/{read_invitation_tokens(tmp_path / 'outbox')[0]}"
-    named = {
+    referral = {
         "answer": "redirect",
         "colleague": "水城 彩",
         "colleague_email": "aya@mizuki.example",
         "why": "法務部です",
     }
-    assert "field-bad" in stranger.post(path, 422, **{**named, "colleague": ""})
-    assert stranger.post(path, **named) == path
-    assert "We have not contacted your colleague" in stranger.get(
+    assert "field-bad" in anonymous.post(path, 422, **{**referral, "colleague": ""})
+    assert anonymous.post(path, **referral) == path
+    assert "We have not contacted your colleague" in anonymous.get(
         path
-    ) or "ご紹介いただいた方には" in stranger.get(path)
-    assert len(read_invitation_tokens(tmp_path / "outbox")) == 1  # nobody was written to
+    ) or "ご紹介いただいた方には" in anonymous.get(path)
+    assert len(read_invitation_tokens(tmp_path / "outbox")) == 1  # The colleague has not been emailed.
     home = staff.get("/")
     assert "山田 一郎 suggested inviting 水城 彩 (aya@mizuki.example) instead." in home
-    here = re.search(r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite suggested colleague', home).group(1)
-    assert "anyone with the invitation link could have suggested them" in staff.get(here)
-    staff.post(f"{here}/named", page=here)
+    invitation_path = re.search(
+        r'href="(/invitations/[0-9a-f]{32})"[^>]*>\s*Invite suggested colleague', home
+    ).group(1)
+    assert "anyone with the invitation link could have suggested them" in staff.get(invitation_path)
+    staff.post(f"{invitation_path}/named", page=invitation_path)
     assert len(read_invitation_tokens(tmp_path / "outbox")) == 2
     assert "suggested inviting" not in staff.get("/")
     sent = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
-    assert "山田 一郎" in staff.get(f"/invitations/{sent[0].id}")  # what came before
+    assert "山田 一郎" in staff.get(f"/invitations/{sent[0].id}")  # The history shows the first invitee.
 
 
-def test_reminders_can_be_switched_off_and_set(staff, tmp_path):
+def test_invitation_reminders_can_be_turned_off_and_on(staff, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
     (sent,) = db.read(members.list_invitations, system_actor(NOW), member_id=member.id)
@@ -325,7 +336,7 @@ def test_reminders_can_be_switched_off_and_set(staff, tmp_path):
     assert 'value="3, 7, 11"' in staff.get("/settings/reminders")
 
 
-def test_a_wrong_address_is_mended(staff, stranger, tmp_path):
+def test_correcting_invitation_address_revokes_old_link_and_sends_new_one(staff, anonymous, tmp_path):
     member = make_member()
     staff.post(f"/members/{member.id}/invite", email="x@mizuki.example", roles=["viewer"], language="ja")
     (first,) = read_invitation_tokens(tmp_path / "outbox")
@@ -336,40 +347,40 @@ def test_a_wrong_address_is_mended(staff, stranger, tmp_path):
     )
     assert "not a valid email address" in staff.post(path, 422, email="nobody", name="")
     staff.post(path, email="aya@mizuki.example", name="水城 彩")
-    stranger.get(f"/invitation/{first}")
-    assert "was revoked" in stranger.get(f"/invitation/{first}")
+    anonymous.get(f"/invitation/{first}")
+    assert "was revoked" in anonymous.get(f"/invitation/{first}")
     (second,) = set(read_invitation_tokens(tmp_path / "outbox")) - {first}
-    assert "aya@mizuki.example" in stranger.get(f"/invitation/{second}")
+    assert "aya@mizuki.example" in anonymous.get(f"/invitation/{second}")
 
 
-def test_seats_are_managed_with_a_fresh_proof(app, staff):
+def test_seat_page_omits_signatory_role_and_requires_step_up_to_end_seat(app, staff):
     member = make_member()
-    manager = person_at(app, member, Role.manager)
-    clerk = person_at(app, member, Role.viewer, email="clerk@mizuki.example")
+    manager = sign_in_member_user(app, member, Role.manager)
+    clerk = sign_in_member_user(app, member, Role.viewer, email="clerk@mizuki.example")
     seat = next(
-        one
-        for one in db.read(members.list_seats, system_actor(NOW), member_id=member.id)
-        if one.email.startswith("clerk")
+        candidate
+        for candidate in db.read(members.list_seats, system_actor(NOW), member_id=member.id)
+        if candidate.email.startswith("clerk")
     )
     path = f"/seats/{seat.id}"
-    assert 'value="signatory"' not in manager.get(path)  # nobody is made a signatory by a box
+    assert 'value="signatory"' not in manager.get(path)  # There is no checkbox for the signatory role.
     manager.post(path, 422, roles=["viewer", "signatory"], do="save")
     assert db.read(lambda s, _a: members.load_seat(s, seat.id), system_actor(NOW)).granted == {Role.viewer}
     restore_step_up(app)
     assert 'name="password"' in manager.get(path)
-    answer = manager.client.post(
+    response = manager.client.post(
         path, data={"csrf_token": manager.token(path), "roles": "viewer", "do": "end"}
     )
-    assert answer.status_code == 422
-    assert 'name="password"' in answer.get_data(as_text=True)
+    assert response.status_code == 422
+    assert 'name="password"' in response.get_data(as_text=True)
     assert "password" in manager.post(path, 422, roles=["viewer"], do="end", password="wrong")
     manager.post(path, roles=["viewer"], do="end", password=PASSWORD)
-    assert "/sign-in" in clerk.where("/account")  # the end of the seat ends what acted from it
+    assert "/sign-in" in clerk.where("/account")  # Ending a seat ends its sessions.
 
 
-def test_whose_pages_are_whose(app, staff):
+def test_registry_pages_restrict_managers_auditors_and_anonymous_users(app, staff):
     mine, other = make_member(), make_member("b", "B Inc.", "", "")
-    manager = person_at(app, mine, Role.manager)
+    manager = sign_in_member_user(app, mine, Role.manager)
     manager.get(f"/members/{mine.id}")
     manager.get(f"/members/{mine.id}/invite")
     for path in (
@@ -401,7 +412,7 @@ def test_whose_pages_are_whose(app, staff):
         assert "/sign-in" in Browser(app).where(path)
 
 
-def test_the_association(staff):
+def test_administrator_edits_association_and_invites_staff(staff):
     assert "架空コンテンツ連合会" in staff.get("/association/edit")
     text = staff.get("/association/edit")
     shown = text.split('name="shown"')[1].split('value="')[1].split('"')[0]
@@ -451,6 +462,6 @@ def test_the_association(staff):
         "/inbox",
     ],
 )
-def test_pages_are_pages_in_japanese_too(staff, path):
+def test_registry_pages_render_in_japanese(staff, path):
     staff.post("/language", page="/account", language="ja", next="/account")
     assert '<html lang="ja"' in staff.get(path)
