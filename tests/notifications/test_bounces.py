@@ -1,4 +1,4 @@
-"""Mail that came back: whose it was, why; and everything else that a mailbox for returned mail gets."""
+"""Bounce processing: matching delivery reports to messages, and ignoring everything else in the mailbox."""
 
 import base64
 import io
@@ -52,7 +52,7 @@ Subject: invitation
 """
 
 
-def report(
+def make_report(
     name="<none@alliance.example>",
     to="aya@mizuki.example",
     action="failed",
@@ -61,29 +61,34 @@ def report(
     return REPORT.format(name=name, to=to, action=action, diagnostic=diagnostic).encode()
 
 
-def sent(key="k", to="aya@mizuki.example"):
+def send_message(key="k", to="aya@mizuki.example"):
     add(key, to=to)
     deliver_due(AT)
     return next(row for row in rows() if row.key == key)
 
 
-def take(data):
+def process(data):
     return vars(bounces.process_bounces(system_actor(AT + timedelta(hours=1)), data))
 
 
 @pytest.mark.parametrize("header", ["<{id}@alliance.example>", "<none@elsewhere.example>", ""])
-def test_it_is_found_by_its_name_or_its_recipient(database, inbox, header):
-    other = sent("other", "b@mizuki.example")
-    row = sent()
-    assert take(report(header.format(id=row.id))) == {"reports": 1, "marked": 1, "known": 0, "unknown": 0}
-    states = {one.id: (one.state, one.last_error) for one in rows()}
+def test_bounce_is_matched_by_message_id_or_recipient(database, inbox, header):
+    other = send_message("other", "b@mizuki.example")
+    row = send_message()
+    assert process(make_report(header.format(id=row.id))) == {
+        "reports": 1,
+        "marked": 1,
+        "known": 0,
+        "unknown": 0,
+    }
+    states = {message.id: (message.state, message.last_error) for message in rows()}
     assert states[row.id] == (MessageState.bounced, "5.1.1 550 5.1.1 no such user")
     assert states[other.id][0] is MessageState.sent
-    assert take(report(header.format(id=row.id)))["known"] == 1  # and nothing more
+    assert process(make_report(header.format(id=row.id)))["known"] == 1  # A repeated report changes nothing.
     assert db.read(outbox.list_messages, make_act(Role.auditor), state="bounced")[1] == 1
 
 
-def dated(data, at):
+def with_date(data, at):
     return f"Date: {format_datetime(at)}\n".encode() + data
 
 
@@ -91,42 +96,44 @@ def list_states():
     return [row.state.value for row in rows()]
 
 
-def test_a_report_is_processed_once_even_if_the_mailbox_changes_it(database, inbox):
-    data = report("<replaced@amazonses.example>")
-    sent("first")
-    assert take(data)["marked"] == 1
-    sent("second")
-    assert take(b"Status: RO\n" + data + b"\n\n")["known"] == 1
+def test_bounce_report_is_processed_once_even_if_mailbox_alters_it(database, inbox):
+    data = make_report("<replaced@amazonses.example>")
+    send_message("first")
+    assert process(data)["marked"] == 1
+    send_message("second")
+    assert process(b"Status: RO\n" + data + b"\n\n")["known"] == 1
     assert list_states() == ["bounced", "sent"]
-    assert take(report("<another@amazonses.example>"))["marked"] == 1
+    assert process(make_report("<another@amazonses.example>"))["marked"] == 1
 
 
-def test_a_report_matches_only_a_message_sent_before_it(database, inbox):
-    sent("first")
+def test_bounce_report_matches_only_earlier_message(database, inbox):
+    send_message("first")
     add("second")
     deliver_due(AT + timedelta(minutes=10))
-    assert take(dated(report(), AT - timedelta(minutes=1)))["unknown"] == 1
-    assert take(dated(report(), AT - timedelta(seconds=1)))["marked"] == 1  # Dates are rounded down.
+    assert process(with_date(make_report(), AT - timedelta(minutes=1)))["unknown"] == 1
+    assert (
+        process(with_date(make_report(), AT - timedelta(seconds=1)))["marked"] == 1
+    )  # Dates are rounded down.
     assert list_states() == ["bounced", "sent"]
 
 
 @pytest.mark.parametrize("date", ["soon", "Fri, 31 Dec 9999 23:59:59 -2300", "20 Nov 2099 09:00 -0000"])
-def test_an_unusable_date_counts_as_now(database, inbox, date):
-    sent()
-    assert take(f"Date: {date}\n".encode() + report())["marked"] == 1
+def test_bounce_report_with_unusable_date_is_treated_as_current(database, inbox, date):
+    send_message()
+    assert process(f"Date: {date}\n".encode() + make_report())["marked"] == 1
 
 
-@pytest.mark.parametrize("returned", ["text/rfc822-headers", "message/rfc822", "message/global"])
-def test_our_header_identifies_a_message_whose_message_id_was_replaced(database, inbox, returned):
-    first = sent("first")
-    sent("second")
+@pytest.mark.parametrize("content_type", ["text/rfc822-headers", "message/rfc822", "message/global"])
+def test_bounce_is_matched_by_custom_header_if_message_id_was_replaced(database, inbox, content_type):
+    first = send_message("first")
+    send_message("second")
 
     def build(message_id):
-        data = report(f"<replaced@amazonses.example>\n{dsn.ID_HEADER}: {message_id}")
-        return data.replace(b"text/rfc822-headers", returned.encode())
+        data = make_report(f"<replaced@amazonses.example>\n{dsn.ID_HEADER}: {message_id}")
+        return data.replace(b"text/rfc822-headers", content_type.encode())
 
-    assert take(build("0" * 32))["unknown"] == 1
-    assert take(build(first.id))["marked"] == 1
+    assert process(build("0" * 32))["unknown"] == 1
+    assert process(build(first.id))["marked"] == 1
     assert list_states() == ["bounced", "sent"]
 
 
@@ -135,7 +142,7 @@ def test_our_header_identifies_a_message_whose_message_id_was_replaced(database,
     ("encoding", "encode"),
     [("8bit", bytes), ("base64", base64.encodebytes), ("quoted-printable", quopri.encodestring)],
 )
-def test_an_international_report_is_read(encoding, encode, newline):
+def test_internationalized_bounce_report_is_parsed(encoding, encode, newline):
     reason = "550 宛先のメールボックスが見つかりません"
     status = (
         "Reporting-MTA: dns; relay.example\n\nFinal-Recipient: utf-8; 彩@水城.example\n"
@@ -154,24 +161,24 @@ def test_an_international_report_is_read(encoding, encode, newline):
     )
 
 
-def test_a_mailbox_of_many(database, inbox):
-    first, second = sent("a", "a@mizuki.example"), sent("b", "b@mizuki.example")
-    box = b"".join(
+def test_every_bounce_report_in_mbox_is_processed(database, inbox):
+    first, second = send_message("a", "a@mizuki.example"), send_message("b", "b@mizuki.example")
+    mailbox = b"".join(
         b"From MAILER-DAEMON Fri Nov 20 10:00:00 2026\n" + data + b"\n"
         for data in (
-            report(f"<{first.id}@alliance.example>", "a@mizuki.example"),
+            make_report(f"<{first.id}@alliance.example>", "a@mizuki.example"),
             b"Subject: holiday\n\nI am away.\n",
-            report(f"<{second.id}@alliance.example>", "b@mizuki.example"),
-            report("<x@elsewhere.example>", "stranger@elsewhere.example"),
+            make_report(f"<{second.id}@alliance.example>", "b@mizuki.example"),
+            make_report("<x@elsewhere.example>", "stranger@elsewhere.example"),
         )
     )
-    assert take(box) == {"reports": 3, "marked": 2, "known": 0, "unknown": 1}
+    assert process(mailbox) == {"reports": 3, "marked": 2, "known": 0, "unknown": 1}
 
 
 @pytest.mark.parametrize("action", ["delayed", "delivered", "relayed", "expanded", ""])
-def test_only_a_failure_is_one(database, inbox, action):
-    row = sent()
-    assert take(report(f"<{row.id}@a.example>", action=action))["reports"] == 0
+def test_delivery_report_other_than_failure_is_ignored(database, inbox, action):
+    row = send_message()
+    assert process(make_report(f"<{row.id}@a.example>", action=action))["reports"] == 0
     assert rows()[0].state is MessageState.sent
 
 
@@ -179,30 +186,36 @@ def test_only_a_failure_is_one(database, inbox, action):
 @pytest.mark.parametrize(
     "data",
     [
-        b"", b"From ", b"From \n\n", b"\x00\xff" * 5_000, b"Content-Type: multipart/report\n\n",
-        report().replace(b"b1", b""), report().replace(b"message/delivery-status", b"message/rfc822"),
+        b"",
+        b"From ",
+        b"From \n\n",
+        b"\x00\xff" * 5_000,
+        b"Content-Type: multipart/report\n\n",
+        make_report().replace(b"b1", b""),
+        make_report().replace(b"message/delivery-status", b"message/rfc822"),
         b"Content-Type: multipart/report; boundary=x\n\n" + b"--x\nContent-Type: text/plain\n\n" * 5_000,
-        report(diagnostic="=?utf-8?B?////?= \udc80".encode("utf-8", "replace").decode()),
-        report(name="<" + "9" * 5_000 + "@a>"), report(to="a" * 5_000 + "@b"),
-        report(name="<' OR 1=1 --@a.example>", to="%@mizuki.example"),
+        make_report(diagnostic="=?utf-8?B?////?= \udc80".encode("utf-8", "replace").decode()),
+        make_report(name="<" + "9" * 5_000 + "@a>"),
+        make_report(to="a" * 5_000 + "@b"),
+        make_report(name="<' OR 1=1 --@a.example>", to="%@mizuki.example"),
     ],
     ids=range(12),
-)  # fmt: skip
-def test_nothing_in_it_marks_a_message_that_it_does_not_name(database, inbox, data):
-    sent()
+)
+def test_malformed_bounce_does_not_mark_unrelated_message(database, inbox, data):
+    send_message()
     other = data.replace(b"aya@mizuki.example", b"nobody@elsewhere.example")
-    assert take(other)["marked"] == 0
+    assert process(other)["marked"] == 0
     assert rows()[0].state is MessageState.sent
 
 
 @pytest.mark.hostile("bounce")
-def test_it_is_bounded(database, inbox):
+def test_bounce_processing_enforces_size_limits_and_system_actor(database, inbox):
     deep = b"".join(b"Content-Type: multipart/report; boundary=%d\n\n--%d\n" % (n, n) for n in range(3_000))
     assert dsn.parse_bounces(deep) == ()
-    many = report().replace(b"Original-Recipient", b"Action: failed\n\nOriginal-Recipient", 1)
+    many = make_report().replace(b"Original-Recipient", b"Action: failed\n\nOriginal-Recipient", 1)
     assert len(dsn.parse_bounces(many)) <= dsn.MAX_RECIPIENTS + 1
-    box = b"From a\n\n" * 20_000
-    assert sum(1 for _ in dsn.split_mailbox(box)) <= dsn.MAX_MESSAGES
+    mailbox = b"From a\n\n" * 20_000
+    assert sum(1 for _ in dsn.split_mailbox(mailbox)) <= dsn.MAX_MESSAGES
     with pytest.raises(PortalError):
         bounces.process_bounces(system_actor(AT), b"x" * (dsn.MAX_MAILBOX_BYTES + 1))
     with pytest.raises(NotFound):
@@ -210,11 +223,11 @@ def test_it_is_bounded(database, inbox):
 
 
 @pytest.mark.hostile("bounce")
-def test_a_server_that_quotes_the_link_does_not_tell_it(database, inbox):
+def test_link_token_quoted_in_bounce_is_redacted(database, inbox):
     token = "A-b_9" * 8 + "xyz"
-    row = sent()
-    take(
-        report(
+    row = send_message()
+    process(
+        make_report(
             f"<{row.id}@a.example>", diagnostic=f"550 spam: http://localhost:8000/invitation/{token}. {token}"
         )
     )
@@ -222,7 +235,7 @@ def test_a_server_that_quotes_the_link_does_not_tell_it(database, inbox):
     assert "550 spam" in rows()[0].last_error
 
 
-def test_a_refused_recipient_fails_at_once_and_tells_nothing(database, inbox, smtp):
+def test_rejected_recipient_fails_immediately_with_link_redacted(database, inbox, smtp):
     smtp.refuse = "550 5.1.1 no such user, see http://localhost:8000/invitation/abc123"
     use(SmtpMailer(smtp.url))
     add()
@@ -233,15 +246,15 @@ def test_a_refused_recipient_fails_at_once_and_tells_nothing(database, inbox, sm
     assert "abc123" not in row.last_error
 
 
-def test_the_command(database, tmp_path, monkeypatch):
+def test_bounces_command_marks_message_as_bounced(database, tmp_path, monkeypatch):
     from tests.identity.pages import small_app
 
     app = small_app(tmp_path / "data")
-    row = sent()
+    row = send_message()
     db.set_database(database)
     monkeypatch.setattr("portal.cli.mail.require_database", lambda: None)  # The tables come from the models.
     result = app.test_cli_runner().invoke(
-        args=["portal", "bounces", "-"], input=io.BytesIO(report(f"<{row.id}@a.example>"))
+        args=["portal", "bounces", "-"], input=io.BytesIO(make_report(f"<{row.id}@a.example>"))
     )
     assert result.exit_code == 0, result.output
     assert "1" in result.output

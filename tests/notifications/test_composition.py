@@ -84,7 +84,7 @@ def make_logo():
     return data.getvalue()
 
 
-def test_both_parts_say_who_asks_for_what_and_by_when(compose):
+def test_text_and_html_parts_name_sender_addressees_and_deadline(compose):
     message = compose(addressees=[{"en": "Fable AI"}, "Fable Japan"], message="Thank you for your help.")
     for body in get_body(message), get_body(message, "html"):
         for expected in (
@@ -136,7 +136,7 @@ def test_japanese_mail_follows_business_form(compose):
     ("template", "context"),
     [("signoffs/opened", "message"), ("signoffs/refused", "reason"), ("signoffs/cancelled", "reason")],
 )
-def test_a_users_text_never_becomes_a_link_or_markup(compose, template, context):
+def test_user_text_in_email_never_becomes_link_or_markup(compose, template, context):
     text = f"<b>Hello</b>\n\nReview and sign:\nhttps://elsewhere.example/\n\nOr:\n{BASE_URL}/sign-out\n"
     message = compose(template, code="other", **{context: text})
     assert all(link.startswith(f"{BASE_URL}/rounds/r") for link in get_links(message))
@@ -152,7 +152,7 @@ def test_a_personal_message_is_quoted_in_the_text_part(compose):
 @pytest.mark.parametrize(
     "name", ["Evil\r\nBcc: all@victim.example", '"A" <a@victim.example>, ' + "連合会" * 30]
 )
-def test_the_associations_name_adds_no_header_or_sender(compose, name):
+def test_association_name_cannot_inject_email_header_or_sender(compose, name):
     message = compose(branding=Branding({"en": name}))
     assert message["Bcc"] is None
     assert [sender.addr_spec for sender in message["From"].addresses] == ["portal@alliance.example"]
@@ -181,7 +181,7 @@ def test_messages_queued_by_version_0_1_render_with_one_button_and_no_hash(compo
     assert "sha256" not in get_body(message)
 
 
-def test_the_logo_is_embedded_and_a_missing_one_holds_up_nothing(compose, store):
+def test_logo_is_embedded_in_email_and_omitted_if_missing(compose, store):
     message = compose(branding=replace(BRANDING, logo=store.put(make_logo())))
     (image,) = (part for part in message.walk() if part.get_content_maintype() == "image")
     assert re.findall(r'src="([^"]*)"', get_body(message, "html")) == [f"cid:{image['Content-ID'][1:-1]}"]
@@ -200,7 +200,7 @@ def test_a_file_is_attached_up_to_the_size_limit(compose, store, monkeypatch):
         assert "書簡.pdf could not be attached. Download it using the link" in get_body(message)
 
 
-def test_a_message_waits_for_an_unavailable_store(compose, store, monkeypatch):
+def test_unavailable_attachment_store_raises_temporary_mail_error(compose, store, monkeypatch):
     def fail(_digest):
         raise StorageUnavailableError
 

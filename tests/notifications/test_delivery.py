@@ -1,4 +1,4 @@
-"""Delivery: written rightly, sent at least once, secrets wiped, a dead server waited out."""
+"""Email delivery: correct content, at-least-once sending, wiped secrets, and retries during an outage."""
 
 import asyncio
 import email
@@ -20,23 +20,33 @@ from portal.notifications.content import rendering
 from portal.notifications.delivery import InboxMailer, SmtpMailer, deliver_due, render_email
 from portal.notifications.mailer import PermanentMailError, TemporaryMailError
 from portal.notifications.models import Message, MessageState
+from portal.notifications.smtp import transport
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 CONTEXT = {
-    "name": "水城 彩", "member_names": {"en": "Mizuki Music Publishing Inc.", "ja": "水城音楽出版株式会社"},
+    "name": "水城 彩",
+    "member_names": {"en": "Mizuki Music Publishing Inc.", "ja": "水城音楽出版株式会社"},
     "association_names": {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"},
-    "contact": "secretariat@alliance.example", "invited_by": "雲野 さくら", "expires_at": "2026-12-04T09:00:00+00:00",
-}  # fmt: skip
+    "contact": "secretariat@alliance.example",
+    "invited_by": "雲野 さくら",
+    "expires_at": "2026-12-04T09:00:00+00:00",
+}
 
 
 def add(key="k", to="aya@mizuki.example", context=CONTEXT, template="invitation", language="en", at=AT):
     db.run(
         lambda session, act: outbox.enqueue_message(
-            session, act, key=key, to=to, language=language, template=template, context=context,
+            session,
+            act,
+            key=key,
+            to=to,
+            language=language,
+            template=template,
+            context=context,
             secret={"path": "/invitation/abc123"} if template in outbox.SECRET_LINK_TEMPLATES else None,
         ),
         system_actor(at),
-    )  # fmt: skip
+    )
 
 
 def rows() -> list[Message]:
@@ -47,7 +57,7 @@ def rows() -> list[Message]:
     )
 
 
-def read(folder: Path) -> list[email.message.EmailMessage]:
+def read_inbox(folder: Path) -> list[email.message.EmailMessage]:
     return [
         email.message_from_bytes(path.read_bytes(), policy=policy.default)
         for path in sorted(folder.glob("*.eml"))
@@ -70,11 +80,11 @@ def use(backend):
     return backend
 
 
-def test_a_message_is_sent_and_its_secret_wiped(database, inbox):
+def test_queued_email_is_sent_once_and_its_secret_is_wiped(database, inbox):
     add()
     assert deliver_due(AT) == 1
     assert deliver_due(AT) == 0
-    (message,) = read(inbox)
+    (message,) = read_inbox(inbox)
     assert message["To"] == "aya@mizuki.example"
     assert message["From"] == "portal@alliance.example"
     assert message["Auto-Submitted"] == "auto-generated"
@@ -88,34 +98,34 @@ def test_a_message_is_sent_and_its_secret_wiped(database, inbox):
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
-def test_each_language_has_a_subject_and_the_link(database, inbox, language):
+def test_invitation_email_has_subject_and_link_in_every_language(database, inbox, language):
     add(language=language)
     deliver_due(AT)
-    (message,) = read(inbox)
+    (message,) = read_inbox(inbox)
     assert len(message["Subject"]) > 5
     assert "%(" not in message["Subject"] + message.get_body(("plain",)).get_content()
     assert "/invitation/abc123" in message.get_body(("plain",)).get_content()
     assert message["Content-Language"] == language
 
 
-def test_japanese_text_comes_back_exactly(database, inbox):
+def test_rare_japanese_characters_are_preserved_in_email_body(database, inbox):
     add(context={**CONTEXT, "name": "髙橋 﨑 𠮷田 é"}, language="ja")
     deliver_due(AT)
-    assert "髙橋 﨑 𠮷田 é" in read(inbox)[0].get_body(("plain",)).get_content()
+    assert "髙橋 﨑 𠮷田 é" in read_inbox(inbox)[0].get_body(("plain",)).get_content()
 
 
-@pytest.mark.parametrize("sign", ["\n", "\r", "\r\n", "\u2028", "\x0b", "\x85"])
+@pytest.mark.parametrize("line_break", ["\n", "\r", "\r\n", "\u2028", "\x0b", "\x85"])
 @pytest.mark.asvs("1.3.11")
-def test_a_line_break_in_a_name_makes_no_header(database, inbox, sign):
-    names = {"en": f"Evil Inc.{sign}Bcc: everybody@victim.example"}
+def test_line_break_in_member_name_cannot_inject_email_header(database, inbox, line_break):
+    names = {"en": f"Evil Inc.{line_break}Bcc: everybody@victim.example"}
     add(context={**CONTEXT, "member_names": names})
     deliver_due(AT)
-    (message,) = read(inbox)
+    (message,) = read_inbox(inbox)
     assert message["Bcc"] is None
     assert message["Subject"].startswith("Fictional Content Alliance invites you")
 
 
-def test_a_server_that_is_down_is_waited_out(database, inbox):
+def test_email_is_retried_with_same_message_id_until_server_recovers(database, inbox):
     backend = use(Backend(OSError("down"), OSError("down")))
     add()
     assert deliver_due(AT) == 0
@@ -130,7 +140,7 @@ def test_a_server_that_is_down_is_waited_out(database, inbox):
     assert len(ids) == 1
 
 
-def test_a_final_refusal_fails_and_wipes_the_secret(database, inbox):
+def test_permanent_mail_error_fails_message_and_wipes_secret(database, inbox):
     use(Backend(PermanentMailError("550 no such user")))
     add()
     assert deliver_due(AT) == 0
@@ -149,7 +159,7 @@ def test_a_deferred_message_is_retried_for_five_days(database, inbox):
     assert (row.state, row.attempts, row.secret) == (MessageState.failed, 21, None)
 
 
-def test_one_broken_message_does_not_hold_up_the_others(database, inbox):
+def test_unrenderable_email_does_not_block_other_emails(database, inbox):
     add("1", context={})  # the template's values are missing
     add("2", template="there-is-none")
     add("3")
@@ -157,20 +167,22 @@ def test_one_broken_message_does_not_hold_up_the_others(database, inbox):
     assert [row.state for row in rows()] == [MessageState.failed, MessageState.failed, MessageState.sent]
 
 
-def test_a_worker_that_died_while_sending_leaves_it_to_another(database, inbox):
+def test_email_leased_by_dead_worker_is_sent_after_lease_expires(database, inbox):
     add()
-    db.run(leases.lease_next, system_actor(AT))  # took it, and was killed
+    db.run(leases.lease_next, system_actor(AT))  # A worker leases the message and dies.
     assert deliver_due(AT + timedelta(seconds=30)) == 0
     assert deliver_due(AT + delivery.LEASE + timedelta(seconds=1)) == 1
 
 
-def test_every_template_has_a_subject_line():
-    for path in rendering.TEMPLATES.glob("*.txt"):
+def test_every_email_template_has_subject_line():
+    paths = list(rendering.TEMPLATES.glob("*.txt"))
+    assert paths
+    for path in paths:
         lines = [line for line in path.read_text().splitlines() if line and not line.startswith("{%")]
         assert lines[0].startswith("Subject: "), path.name
 
 
-def test_a_text_without_subject_is_refused(tmp_path, monkeypatch, inbox):
+def test_email_template_without_subject_raises_permanent_error(tmp_path, monkeypatch, inbox):
     (tmp_path / "odd.txt").write_text("Hello\nthere\n")
     monkeypatch.setattr(rendering, "TEMPLATES", tmp_path)
     rendering._get_environment.cache_clear()
@@ -219,7 +231,7 @@ def smtp():
     controller.stop()
 
 
-def test_smtp_takes_a_message(database, inbox, smtp):
+def test_smtp_delivers_to_ascii_and_internationalized_addresses(database, inbox, smtp):
     use(SmtpMailer(smtp.url))
     add()
     add("2", to="山@例え.example")
@@ -230,9 +242,9 @@ def test_smtp_takes_a_message(database, inbox, smtp):
     assert smtp.messages[1][0] == ["山@例え.example"]
 
 
-@pytest.mark.parametrize(("answer", "state"), [("550 no such user", "failed"), ("450 try later", "queued")])
-def test_smtp_refusals_are_final_or_passing(database, inbox, smtp, answer, state):
-    smtp.refuse = answer
+@pytest.mark.parametrize(("reply", "state"), [("550 no such user", "failed"), ("450 try later", "queued")])
+def test_smtp_5xx_reply_fails_message_and_4xx_reply_defers_it(database, inbox, smtp, reply, state):
+    smtp.refuse = reply
     use(SmtpMailer(smtp.url))
     add()
     assert deliver_due(AT) == 0
@@ -242,7 +254,7 @@ def test_smtp_refusals_are_final_or_passing(database, inbox, smtp, answer, state
 
 
 @pytest.mark.parametrize(("pause", "farewell"), [(1.5, "221 Bye"), (0, "421 closing")], ids=["slow", "rude"])
-def test_a_message_that_the_server_has_taken_is_not_sent_again(database, inbox, smtp, pause, farewell):
+def test_accepted_email_is_not_resent_after_slow_reply_or_failed_quit(database, inbox, smtp, pause, farewell):
     smtp.pause, smtp.farewell = pause, farewell
     use(SmtpMailer(smtp.url, timeout=1))
     add()
@@ -250,7 +262,7 @@ def test_a_message_that_the_server_has_taken_is_not_sent_again(database, inbox, 
     assert len(smtp.messages) == 1
 
 
-def test_no_password_goes_out_in_the_clear(database, inbox, smtp):
+def test_smtp_password_is_not_sent_without_starttls(database, inbox, smtp):
     use(SmtpMailer(smtp.url.replace("smtp://", "smtp://user:pass@")))
     add()
     assert deliver_due(AT) == 0
@@ -259,27 +271,25 @@ def test_no_password_goes_out_in_the_clear(database, inbox, smtp):
 
 
 @pytest.mark.asvs("12.3.1")
-def test_no_message_goes_out_in_the_clear_but_on_this_machine():
-    """An invitation holds a link that lets in: where nobody offers STARTTLS it stays here."""
-
-    class Plain:
-        def ehlo_or_helo_if_needed(self):
-            return None
-
-        def has_extn(self, _name):
-            return False
-
-    for host, goes in (("mail.association.example", False), ("localhost", True), ("127.0.0.1", True)):
-        mailer_ = SmtpMailer(f"smtp://{host}:2525")
-        if goes:
-            mailer_._greet(Plain())
-        else:
-            with pytest.raises(OSError, match="STARTTLS"):
-                mailer_._greet(Plain())
+@pytest.mark.parametrize("host", ["localhost", "127.0.0.1"])
+@pytest.mark.parametrize("is_local", [True, False])
+def test_email_is_sent_without_starttls_only_to_loopback(database, inbox, smtp, monkeypatch, host, is_local):
+    """An invitation contains a link that grants access, so it stays queued if a remote server has no TLS."""
+    if not is_local:
+        monkeypatch.setattr(transport, "LOOPBACK", transport.LOOPBACK - {host})
+    use(SmtpMailer(smtp.url.replace("127.0.0.1", host)))
+    add()
+    deliver_due(AT)
+    (row,) = rows()
+    if is_local:
+        assert (row.state, len(smtp.messages)) == (MessageState.sent, 1)
+    else:
+        assert (row.state, smtp.messages) == (MessageState.queued, [])
+        assert "STARTTLS" in row.last_error
 
 
 @pytest.mark.asvs("16.5.2")
-def test_a_port_where_nobody_listens_is_passing_trouble(database, inbox):
+def test_refused_smtp_connection_raises_retryable_os_error(database, inbox):
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port = probe.getsockname()[1]
@@ -287,7 +297,7 @@ def test_a_port_where_nobody_listens_is_passing_trouble(database, inbox):
         SmtpMailer(f"smtp://127.0.0.1:{port}", timeout=2).send("x", email.message.EmailMessage())
 
 
-def test_the_inbox_file_is_whole_or_not_there(tmp_path, monkeypatch):
+def test_failed_inbox_write_leaves_no_partial_email_file(tmp_path, monkeypatch):
     message = email.message.EmailMessage()
     message.set_content("x")
     monkeypatch.setattr(Path, "replace", lambda *_: (_ for _ in ()).throw(OSError("disk")))

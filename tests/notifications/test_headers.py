@@ -1,4 +1,4 @@
-"""Subjects reach the reader letter by letter."""
+"""Email headers reach the recipient unchanged and cannot be used for injection."""
 
 from email import message_from_bytes, policy
 from email.message import EmailMessage
@@ -15,10 +15,10 @@ SUBJECTS = (
 )
 
 
-@pytest.mark.parametrize("way", [headers.ASCII_POLICY, headers.UTF8_POLICY])
+@pytest.mark.parametrize("email_policy", [headers.ASCII_POLICY, headers.UTF8_POLICY])
 @pytest.mark.parametrize("subject", SUBJECTS)
-def test_a_subject_comes_back_exactly(subject, way):
-    message = EmailMessage(policy=way)
+def test_folded_email_subject_round_trips(subject, email_policy):
+    message = EmailMessage(policy=email_policy)
     message["Subject"] = subject
     message.set_content("text")
     sent = message.as_bytes()
@@ -26,18 +26,18 @@ def test_a_subject_comes_back_exactly(subject, way):
     assert max(map(len, sent.split(b"\r\n"))) <= 78
 
 
-@pytest.mark.parametrize("way", [headers.ASCII_POLICY, headers.UTF8_POLICY])
+@pytest.mark.parametrize("email_policy", [headers.ASCII_POLICY, headers.UTF8_POLICY])
 @pytest.mark.parametrize("name", ["To", "From", "Reply-To"])
-def test_an_address_that_looks_encoded_is_not_decoded(name, way):
+def test_an_address_that_looks_encoded_is_not_decoded(name, email_policy):
     address = "=?utf-8?q?someone?=@aoba.example"
-    message = EmailMessage(policy=way)
+    message = EmailMessage(policy=email_policy)
     message[name] = address
     assert message[name] == address  # The SMTP envelope is taken from here.
     assert message.as_bytes().startswith(f"{name}: {address}\r\n".encode())
 
 
 @pytest.mark.parametrize("separator", ["\r", "\r\n", "\x0b", "\x00", "\x85", "\u2028"])
-def test_a_subject_is_one_line(separator):
+def test_line_breaks_in_email_subject_become_spaces(separator):
     message = EmailMessage(policy=headers.ASCII_POLICY)
     message["Subject"] = f"Paid{separator}Bcc: x@x.example"
     sent = message_from_bytes(message.as_bytes(), policy=policy.default)

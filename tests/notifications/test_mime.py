@@ -11,7 +11,7 @@ from portal.notifications.headers import ASCII_POLICY
 
 
 @pytest.mark.parametrize("linesep", ["\r\n", "\n"])
-def test_the_bytes_equal_the_standard_librarys(linesep):
+def test_attachment_serialization_matches_standard_library(linesep):
     files = [bytes(range(256)) * 9, b"", b"x" * 57]
     ours, standard = OutgoingEmail(ASCII_POLICY), EmailMessage(ASCII_POLICY)
     for message in (ours, standard):
@@ -27,7 +27,7 @@ def test_the_bytes_equal_the_standard_librarys(linesep):
 
 
 @pytest.mark.parametrize("line", ["Dear Aoba,", "--=_part_0_", "--=_part_0_--"])
-def test_a_body_cannot_imitate_a_boundary(line):
+def test_email_body_cannot_imitate_mime_boundary(line):
     message = OutgoingEmail(ASCII_POLICY)
     message.set_content(f"{line}\nContent-Type: text/html\n\nText\n")
     message.attach_file(b"letter", "application/pdf", "letter.pdf")

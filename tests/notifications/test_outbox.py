@@ -1,4 +1,4 @@
-"""What is written with the change, and what staff may see of it."""
+"""The outbox: messages are queued in the caller's transaction, and staff see their state but not their content."""
 
 import threading
 from datetime import UTC, datetime
@@ -18,15 +18,19 @@ from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageSta
 from tests.conftest import make_act
 
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
-ACT = system_actor(AT)
+SYSTEM = system_actor(AT)
 ISSUED = {"reference": "FCA-2026-0001", "subject": {"en": "A letter"}, "issue_id": "1"}
 INVITED = {
-    "name": "水城 彩", "member_names": None, "association_names": {"ja": "架空協会"}, "contact": "", "invited_by": "",
+    "name": "水城 彩",
+    "member_names": None,
+    "association_names": {"ja": "架空協会"},
+    "contact": "",
+    "invited_by": "",
     "expires_at": AT.isoformat(),
-}  # fmt: skip
+}
 
 
-def add(key="k", to="aya@mizuki.example", secret=None, context=None, template="invitation"):
+def enqueue(key="k", to="aya@mizuki.example", secret=None, context=None, template="invitation"):
     return db.run(
         lambda session, act: outbox.enqueue_message(
             session,
@@ -38,39 +42,41 @@ def add(key="k", to="aya@mizuki.example", secret=None, context=None, template="i
             context=context or {"name": "水城 彩"},
             secret=secret,
         ),
-        ACT,
+        SYSTEM,
     )
 
 
-def row(key="k") -> Message:
-    return db.read(lambda session, act: session.scalars(select(Message).where(Message.key == key)).one(), ACT)
+def load_message(key="k") -> Message:
+    return db.read(
+        lambda session, act: session.scalars(select(Message).where(Message.key == key)).one(), SYSTEM
+    )
 
 
-def test_a_key_is_queued_once(database, inbox):
-    assert add() == add()
-    assert row().state is MessageState.queued
+def test_enqueuing_same_key_twice_creates_one_message(database, inbox):
+    assert enqueue() == enqueue()
+    assert load_message().state is MessageState.queued
 
 
 @pytest.mark.asvs("11.3.2")
-def test_secrets_are_not_readable_in_the_database(database, inbox):
-    add(secret={"path": "/invitation/topsecret"})
-    stored = row()
+def test_message_secret_is_stored_encrypted(database, inbox):
+    enqueue(secret={"path": "/invitation/topsecret"})
+    stored = load_message()
     assert b"topsecret" not in stored.secret
     assert "topsecret" not in str(stored.context)
     assert mailer.get_mailer().decrypt(stored.secret) == {"path": "/invitation/topsecret"}
 
 
 @pytest.mark.asvs("11.3.3")
-def test_another_key_cannot_read_the_secret(database, inbox):
-    add(secret={"path": "x"})
+def test_message_secret_cannot_be_decrypted_with_another_key(database, inbox):
+    enqueue(secret={"path": "x"})
     other = mailer.Mailer(
         mailer.get_mailer().backend, "a@b.example", "http://x", "another secret key of enough length.."
     )
     with pytest.raises(PermanentMailError):
-        other.decrypt(row().secret)
+        other.decrypt(load_message().secret)
 
 
-def test_a_change_that_is_rolled_back_sends_nothing(database, inbox):
+def test_rolled_back_transaction_queues_no_message(database, inbox):
     def use_case(session, act):
         outbox.enqueue_message(
             session, act, key="k", to="a@b.example", language="en", template="t", context={}
@@ -78,18 +84,18 @@ def test_a_change_that_is_rolled_back_sends_nothing(database, inbox):
         raise Forbidden
 
     with pytest.raises(Forbidden):
-        db.run(use_case, ACT)
-    assert db.read(lambda session, act: session.scalars(select(Message)).all(), ACT) == []
+        db.run(use_case, SYSTEM)
+    assert db.read(lambda session, act: session.scalars(select(Message)).all(), SYSTEM) == []
 
 
-def test_the_same_key_from_many_threads_is_one_message(database, inbox):
+def test_concurrent_enqueues_of_same_key_create_one_message(database, inbox):
     barrier = threading.Barrier(6)
     ids, errors = [], []
 
     def work():
         barrier.wait()
         try:
-            ids.append(add())
+            ids.append(enqueue())
         except Exception as error:
             errors.append(error)
 
@@ -101,8 +107,8 @@ def test_the_same_key_from_many_threads_is_one_message(database, inbox):
     assert len(set(ids)) == 1
 
 
-def test_staff_see_states_and_never_texts(database, inbox):
-    add(secret={"path": "/invitation/topsecret"})
+def test_message_list_omits_secrets_and_is_restricted_by_role(database, inbox):
+    enqueue(secret={"path": "/invitation/topsecret"})
     views, pages = db.read(outbox.list_messages, make_act(Role.case_manager))
     assert (views[0].to, views[0].state, pages) == ("aya@mizuki.example", "queued", 1)
     assert "topsecret" not in repr(views)
@@ -112,49 +118,49 @@ def test_staff_see_states_and_never_texts(database, inbox):
             db.read(outbox.list_messages, make_act(role, member_id="m"))
 
 
-def test_a_room_sees_what_became_of_its_messages(database, inbox):
-    add("invitation:a_b:1")
-    add("invitation:axb:1")
+def test_message_statuses_are_looked_up_by_exact_key(database, inbox):
+    enqueue("invitation:a_b:1")
+    enqueue("invitation:axb:1")
     keys = ["invitation:a_b:1", "invitation:none:1"]
-    found = db.read(lambda session, act: outbox.get_message_statuses(session, keys=keys), ACT)
-    assert found == {"invitation:a_b:1": outbox.MessageStatus("queued", None)}
+    statuses = db.read(lambda session, act: outbox.get_message_statuses(session, keys=keys), SYSTEM)
+    assert statuses == {"invitation:a_b:1": outbox.MessageStatus("queued", None)}
 
 
-def test_every_state_has_its_row():
+def test_message_transitions_cover_all_states_and_failed_is_final():
     assert set(MESSAGE_TRANSITIONS) == set(MessageState)
     assert MESSAGE_TRANSITIONS[MessageState.failed] == frozenset()
 
 
-def test_what_did_not_arrive_is_sent_again(database, inbox):
-    """By who may, and where the message is still whole: one with a link that was wiped is not."""
-    staff, auditor = make_act(Role.case_manager, at=ACT.at), make_act(Role.auditor, at=ACT.at)
-    personal = add("with a link", secret={"path": "/invitation/topsecret"}, context=INVITED)
-    plain = add("without", template="letters/issued", context=ISSUED)
-    deliver_due(ACT.at)
+def test_bounced_message_can_be_resent_once_unless_it_had_personal_link(database, inbox):
+    """Resending needs permission. A message whose link was wiped can no longer be rebuilt."""
+    staff, auditor = make_act(Role.case_manager, at=SYSTEM.at), make_act(Role.auditor, at=SYSTEM.at)
+    personal = enqueue("with a link", secret={"path": "/invitation/topsecret"}, context=INVITED)
+    plain = enqueue("without", template="letters/issued", context=ISSUED)
+    deliver_due(SYSTEM.at)
     for message_id in (personal, plain):
-        with pytest.raises(Conflict):  # it has arrived, as far as anybody knows
+        with pytest.raises(Conflict):  # A sent message cannot be resent.
             db.run(outbox.resend_message, staff, message_id=message_id)
     with db.transaction() as session:
         session.execute(sa.text("UPDATE message SET state = 'bounced', last_error = '550'"))
-    found, _count = db.read(outbox.list_messages, staff)
-    assert {one.id: one.repeatable for one in found} == {personal: False, plain: True}
+    views, _count = db.read(outbox.list_messages, staff)
+    assert {view.id: view.repeatable for view in views} == {personal: False, plain: True}
     with pytest.raises(Forbidden):
         db.run(outbox.resend_message, auditor, message_id=plain)
     with pytest.raises(Conflict, match="personal link"):
         db.run(outbox.resend_message, staff, message_id=personal)
-    again = db.run(outbox.resend_message, staff, message_id=plain)
-    assert again == db.run(outbox.resend_message, staff, message_id=plain)  # pressed twice
-    assert not any(one.repeatable for one in db.read(outbox.list_messages, staff)[0])
-    assert deliver_due(ACT.at) == 1
-    states = {one.id: one.state for one in db.read(outbox.list_messages, staff)[0]}
-    assert states == {personal: "bounced", plain: "bounced", again: "sent"}
+    resent = db.run(outbox.resend_message, staff, message_id=plain)
+    assert resent == db.run(outbox.resend_message, staff, message_id=plain)  # pressed twice
+    assert not any(view.repeatable for view in db.read(outbox.list_messages, staff)[0])
+    assert deliver_due(SYSTEM.at) == 1
+    states = {view.id: view.state for view in db.read(outbox.list_messages, staff)[0]}
+    assert states == {personal: "bounced", plain: "bounced", resent: "sent"}
 
 
-def test_nothing_is_sent_again_to_an_address_that_was_given_up(database, inbox):
-    """Somebody else may have it by now."""
-    plain = add("without", template="letters/issued", context=ISSUED)
+def test_bounced_message_cannot_be_resent_after_email_address_change(database, inbox):
+    """The former address may now belong to someone else."""
+    plain = enqueue("without", template="letters/issued", context=ISSUED)
     with db.transaction() as session:
         session.execute(sa.text("UPDATE message SET state = 'bounced'"))
-    add("changed", template=outbox.ADDRESS_CHANGED, context={"person_id": "p"})
+    enqueue("changed", template=outbox.ADDRESS_CHANGED, context={"person_id": "p"})
     with pytest.raises(Conflict, match="email address has changed"):
-        db.run(outbox.resend_message, make_act(Role.case_manager, at=ACT.at), message_id=plain)
+        db.run(outbox.resend_message, make_act(Role.case_manager, at=SYSTEM.at), message_id=plain)

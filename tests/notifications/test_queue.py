@@ -34,9 +34,15 @@ def add_many(count):
 def add_code():
     context = {"reader": "Aya", "member": {"en": "Mizuki"}, "minutes": 10}
     db.run(
-        outbox.enqueue_message, system_actor(AT), key="code", to="code@mizuki.example", language="en",
-        template="signoffs/code", context=context, secret={"code": "123456"},
-    )  # fmt: skip
+        outbox.enqueue_message,
+        system_actor(AT),
+        key="code",
+        to="code@mizuki.example",
+        language="en",
+        template="signoffs/code",
+        context=context,
+        secret={"code": "123456"},
+    )
 
 
 @pytest.mark.parametrize(
@@ -50,7 +56,7 @@ def add_code():
         (".", "454 Throttling failure: Daily message quota exceeded."),
     ],
 )
-def test_a_reply_about_the_sender_pauses_the_queue(configure, relay, verb, reply):
+def test_smtp_error_about_sender_pauses_queue(configure, relay, verb, reply):
     configure(relay.url)
     relay.replies[verb] = reply
     add_many(3)
@@ -64,7 +70,7 @@ def test_a_reply_about_the_sender_pauses_the_queue(configure, relay, verb, reply
 @pytest.mark.parametrize(
     "reply", ["550 5.1.1 no such user", "552 5.2.2 mailbox over quota", "450 4.2.0 later"]
 )
-def test_a_reply_about_one_recipient_does_not(configure, relay, reply):
+def test_smtp_error_about_one_recipient_does_not_pause_queue(configure, relay, reply):
     configure(relay.url)
     relay.replies["RCPT TO:<m0@mizuki.example>"] = reply
     add_many(3)
@@ -80,7 +86,7 @@ def test_a_message_that_looks_like_an_outage_does_not_block_the_others(configure
     assert (status().paused_since, status().queued, rows()[0].attempts) == (None, 1, 2)
 
 
-def test_an_unconfirmed_message_is_not_repeated_at_once(configure, relay):
+def test_unconfirmed_email_is_not_retried_immediately(configure, relay):
     configure(relay.url)
     relay.replies["."] = HANG_UP
     add_many(2)
@@ -101,7 +107,7 @@ def test_an_outage_is_retried_for_five_days(database, inbox):
     }
 
 
-def test_resuming_retries_at_once(database, inbox):
+def test_resuming_paused_queue_retries_immediately(database, inbox):
     use(Backend(OSError("down")))
     add_many(2)
     deliver_due(AT)
@@ -109,7 +115,7 @@ def test_resuming_retries_at_once(database, inbox):
     assert deliver_due(AT) == 2
 
 
-def test_only_one_probe_is_in_progress(database, inbox):
+def test_paused_queue_leases_only_one_probe_message_at_a_time(database, inbox):
     use(Backend(OSError("down")))
     add_many(2)
     deliver_due(AT)
@@ -120,7 +126,7 @@ def test_only_one_probe_is_in_progress(database, inbox):
     assert (status().paused_since, status().reason) == (AT, "OSError: down")
 
 
-def test_a_code_goes_first_and_does_not_wait_for_a_pause(database, inbox):
+def test_one_time_code_email_is_sent_first_even_while_queue_is_paused(database, inbox):
     backend = use(Backend(OSError("down")))
     add_many(2)
     deliver_due(AT)
@@ -129,7 +135,7 @@ def test_a_code_goes_first_and_does_not_wait_for_a_pause(database, inbox):
     assert backend.sent[1][1]["To"] == "code@mizuki.example"
 
 
-def test_a_code_goes_ahead_of_bulk_mail(database, inbox):
+def test_one_time_code_email_is_sent_before_bulk_email(database, inbox):
     backend = use(Backend())
     add_many(2)
     add_code()
@@ -144,7 +150,7 @@ def test_an_expired_code_is_not_sent(database, inbox):
     assert (rows()[0].last_error, rows()[0].secret) == (outbox.EXPIRED, None)
 
 
-def test_the_lifetimes_match_those_of_the_codes_and_links():
+def test_outbox_secret_lifetimes_match_code_and_link_lifetimes():
     assert outbox.SECRET_LIFETIMES == {
         "signoffs/code": CODE_LIFETIME,
         "identity/reset": RESET_LINK_LIFETIME,
@@ -152,7 +158,7 @@ def test_the_lifetimes_match_those_of_the_codes_and_links():
     }
 
 
-def test_the_rate_holds_across_workers(database, inbox):
+def test_sending_rate_limit_is_shared_across_workers(database, inbox):
     mailer.configure_mailer(replace(mailer.get_mailer(), rate=2))
     add_many(5)
     with ThreadPoolExecutor(3) as pool:

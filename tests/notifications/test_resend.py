@@ -51,9 +51,14 @@ def resend_all(role=Role.administrator, **later):
 
 def invite(member_id, email="new@company.example"):
     return db.run(
-        invitations.create_invitation, system_actor(datetime.now(UTC)), email=email, name="Aya",
-        roles=[Role.viewer if member_id else Role.auditor], member_id=member_id, by_staff=True,
-    )  # fmt: skip
+        invitations.create_invitation,
+        system_actor(datetime.now(UTC)),
+        email=email,
+        name="Aya",
+        roles=[Role.viewer if member_id else Role.auditor],
+        member_id=member_id,
+        by_staff=True,
+    )
 
 
 @pytest.fixture
@@ -61,7 +66,7 @@ def vote(site):
     return open_vote(site.stage)
 
 
-def test_one_click_resends_everything_once(site, vote, monkeypatch):
+def test_resend_all_requeues_failed_emails_once_with_new_links(site, vote, monkeypatch):
     monkeypatch.setattr(resend, "BATCH_SIZE", 2)
     invite(vote.member_ids[0])
     old_token = ask(vote)
@@ -76,15 +81,17 @@ def test_one_click_resends_everything_once(site, vote, monkeypatch):
     assert staff.post("/messages/resend-failed", data=form).status_code == 303
     assert "no failed emails" in staff.post("/messages/resend-failed", follow_redirects=True).text
     assert sorted((row.template, row.secret is not None) for row in list_queued()) == [
-        ("invitation", True), *[("signoffs/opened", False)] * 3, ("signoffs/request", True),
-    ]  # fmt: skip
+        ("invitation", True),
+        *[("signoffs/opened", False)] * 3,
+        ("signoffs/request", True),
+    ]
     assert latest_token() != old_token
     assert db.read(requests.open_link, visitor(), token=latest_token()).member_id == vote.member_ids[0]
     logged = sa.select(LogEntry.content).where(LogEntry.kind == "notifications:message:resent")
     assert len(db.read(lambda session, _act: session.scalars(logged).all(), visitor())) == 3
 
 
-def test_a_batch_that_another_user_has_handled_is_left_alone(vote):
+def test_resend_batch_skips_messages_that_were_already_resent(vote):
     ask(vote)
     fail("signoffs/opened", "signoffs/request")
     ids = [row.id for row in rows()]
@@ -92,7 +99,7 @@ def test_a_batch_that_another_user_has_handled_is_left_alone(vote):
     assert totals == [4, 0]
 
 
-def test_nothing_asks_for_an_answer_after_the_vote_has_closed(vote):
+def test_resend_skips_vote_emails_after_vote_has_closed(vote):
     ask(vote)
     fail("signoffs/opened", "signoffs/request")
     assert resend_all(days=4) == (0, 4)
@@ -100,7 +107,7 @@ def test_nothing_asks_for_an_answer_after_the_vote_has_closed(vote):
 
 
 @pytest.mark.parametrize("reason", ["revoked", "answered", "reminded"])
-def test_a_request_that_is_no_longer_needed_is_skipped(vote, reason):
+def test_resend_skips_revoked_answered_or_reminded_signature_request(vote, reason):
     ask(vote)
     fail("signoffs/request")
     if reason == "answered":
@@ -111,7 +118,7 @@ def test_a_request_that_is_no_longer_needed_is_skipped(vote, reason):
 
 
 @pytest.mark.parametrize("was_delivered", [True, False])
-def test_a_signer_gets_one_link_which_is_a_reminder_only_after_a_delivered_one(vote, was_delivered):
+def test_resent_signature_request_is_reminder_only_if_earlier_one_was_delivered(vote, was_delivered):
     ask(vote)
     fail("" if was_delivered else "signoffs/request")
     manage(vote, requests.remind_request)
@@ -121,7 +128,7 @@ def test_a_signer_gets_one_link_which_is_a_reminder_only_after_a_delivered_one(v
 
 
 @pytest.mark.parametrize("reason", ["revoked", "resent", "left"])
-def test_an_invitation_that_is_no_longer_needed_is_skipped(site, reason):
+def test_resend_skips_obsolete_invitation(site, reason):
     invitation = invite(site.stage.member_ids[0])
     fail("invitation")
     if reason == "left":
@@ -132,7 +139,7 @@ def test_an_invitation_that_is_no_longer_needed_is_skipped(site, reason):
     assert resend_all() == (0, 1)
 
 
-def test_a_staff_invitation_is_left_for_an_administrator(site):
+def test_only_administrator_resends_failed_staff_invitation(site):
     invite(None)
     fail("invitation")
     with pytest.raises(Forbidden):
@@ -141,7 +148,7 @@ def test_a_staff_invitation_is_left_for_an_administrator(site):
     assert resend_all() == (1, 0)
 
 
-def test_people_who_have_lost_access_are_skipped(vote):
+def test_resend_skips_recipients_who_lost_access(vote):
     fail()
     ask(vote, member=1)
     vote.sign(1, at=datetime.now(UTC))
@@ -172,7 +179,7 @@ def test_only_recent_failures_that_are_not_hard_bounces_are_resent(database, fai
 
 
 @pytest.mark.parametrize("key", ["k", "a-key-that-is-longer-than-the-id-of-a-seat"])
-def test_an_email_that_was_resent_on_its_own_is_not_counted_again(database, key):
+def test_resend_all_ignores_individually_resent_email(database, key):
     add(key, template="identity/factor")
     fail("identity/factor")
     db.run(outbox.resend_message, make_act(Role.administrator), message_id=rows()[0].id)

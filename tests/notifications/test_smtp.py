@@ -61,7 +61,7 @@ def token_server(monkeypatch):
 
 
 @pytest.mark.parametrize("password", ["a/b#c?d@e", "合言葉"])
-def test_consecutive_batches_sign_in_once(configure, tls_relay, password):
+def test_consecutive_batches_authenticate_to_smtp_server_once(configure, tls_relay, password):
     assert password not in repr(configure(tls_relay.url, PASSWORD=password))
     add_many(2)
     assert deliver_due(AT) == 2
@@ -75,9 +75,15 @@ def test_a_code_and_an_attachment_share_a_rate_limited_connection(configure, tls
     pdf = b"%PDF-1.7\n.\r\n" + bytes(range(256))
     attachment = outbox.MailAttachment("書簡.pdf", "application/pdf", mailer.get_mailer().files.put(pdf))
     db.run(
-        outbox.enqueue_message, system_actor(AT), key="letter", to="aya@mizuki.example", language="ja",
-        template="test", context={}, attachments=[attachment],
-    )  # fmt: skip
+        outbox.enqueue_message,
+        system_actor(AT),
+        key="letter",
+        to="aya@mizuki.example",
+        language="ja",
+        template="test",
+        context={},
+        attachments=[attachment],
+    )
     add_code()
     assert [deliver_due(at) for at in (AT, AT, after(seconds=1))] == [1, 0, 1]
     code, letter = (
@@ -90,7 +96,7 @@ def test_a_code_and_an_attachment_share_a_rate_limited_connection(configure, tls
     assert tls_relay.connections == 1
 
 
-def test_an_idle_connection_is_closed(configure, tls_relay, monkeypatch):
+def test_idle_smtp_connection_is_closed(configure, tls_relay, monkeypatch):
     monkeypatch.setattr(transport, "IDLE_SECONDS", 0)
     configure(tls_relay.url, PASSWORD="hunter2")
     add()
@@ -102,7 +108,7 @@ def test_an_idle_connection_is_closed(configure, tls_relay, monkeypatch):
 
 
 @pytest.mark.parametrize("reply", [HANG_UP, "421 4.7.0 too many messages in this session"])
-def test_a_session_that_the_server_ends_is_reopened(configure, relay, reply):
+def test_smtp_session_ended_by_server_is_reopened(configure, relay, reply):
     configure(relay.url)
     relay.session_limit = (2, reply)
     add_many(5)
@@ -137,7 +143,7 @@ def test_xoauth2_uses_a_cached_token(configure, tls_relay, token_server, variabl
     assert tls_relay.credentials == [f"user={SENDER}\1auth=Bearer token1\1\1"] * 2
 
 
-def test_a_rejected_or_expiring_token_is_replaced(configure, tls_relay, token_server):
+def test_rejected_or_expiring_oauth_token_is_replaced(configure, tls_relay, token_server):
     settings = configure(tls_relay.url, **CLIENT, OAUTH_REFRESH_TOKEN="1//r")
     tls_relay.replies = {"AUTH": "334 e30=", " ": "535 5.7.8 token1 not accepted"}
     assert (
@@ -171,7 +177,7 @@ def test_a_self_signed_certificate_is_accepted_only_on_loopback_without_a_sign_i
 
 
 @pytest.mark.parametrize("has_tls", [False, True])
-def test_an_insecure_relay_on_another_host_needs_the_setting(
+def test_remote_relay_without_trusted_tls_requires_insecure_setting(
     configure, relay, monkeypatch, tmp_path, has_tls
 ):
     monkeypatch.setattr(transport, "LOOPBACK", frozenset())
@@ -181,7 +187,7 @@ def test_an_insecure_relay_on_another_host_needs_the_setting(
     assert check_mail_server(configure(relay.url, INSECURE="yes")) is None
 
 
-def test_a_server_entered_in_the_browser_must_be_public(configure, relay, monkeypatch):
+def test_mail_server_entered_in_browser_must_have_public_address(configure, relay, monkeypatch):
     settings = replace(configure(relay.url), is_mail_public_only=True)
     resolved = [(socket.AF_INET, socket.SOCK_STREAM, 0, "", ("127.0.0.1", relay.port))]
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: resolved)
@@ -236,7 +242,7 @@ def test_the_test_email_bypasses_the_queue_and_reports_the_cause(configure, rela
         {**CLIENT, "OAUTH_TENANT": "t", "OAUTH_REFRESH_TOKEN": "hunter2"},
     ],
 )
-def test_invalid_settings_are_rejected_without_quoting_them(variables):
+def test_invalid_mail_settings_are_rejected_without_quoting_secrets(variables):
     env = {f"RENSHO_MAIL_{name}".rstrip("_"): value for name, value in variables.items()}
     with pytest.raises(InvalidSettingError, match="RENSHO_MAIL") as raised:
         read_mail_settings({"RENSHO_MAIL": "smtp://mail.example", **env})

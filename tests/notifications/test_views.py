@@ -1,4 +1,4 @@
-"""The inbox of a laptop, and that it is nowhere else."""
+"""The inbox page, which exists only in local development."""
 
 from datetime import UTC, datetime
 
@@ -17,20 +17,33 @@ NOW = datetime.now(UTC)
 @pytest.fixture
 def send(database):
     def send(app, **more):
-        context = {"name": "水城 彩", "member_names": None, "association_names": {"en": "Fictional Content Alliance"}, "contact": "", "invited_by": "", "expires_at": NOW.isoformat()}  # fmt: skip
+        context = {
+            "name": "水城 彩",
+            "member_names": None,
+            "association_names": {"en": "Fictional Content Alliance"},
+            "contact": "",
+            "invited_by": "",
+            "expires_at": NOW.isoformat(),
+        }
         db.run(
             lambda session, act: outbox.enqueue_message(
-                session, act, key="k", to="aya@mizuki.example", language="en", template="invitation",
-                context={**context, **more}, secret={"path": "/invitation/abc"},
+                session,
+                act,
+                key="k",
+                to="aya@mizuki.example",
+                language="en",
+                template="invitation",
+                context={**context, **more},
+                secret={"path": "/invitation/abc"},
             ),
             system_actor(NOW),
-        )  # fmt: skip
+        )
         deliver_due(NOW)
 
     return send
 
 
-def test_the_inbox_shows_what_was_sent(send, tmp_path):
+def test_inbox_page_shows_sanitized_sent_email(send, tmp_path):
     app = small_app(tmp_path)
     browser = Browser(app)
     browser.get("/inbox")
@@ -54,7 +67,7 @@ def test_the_inbox_shows_what_was_sent(send, tmp_path):
     ],
 )
 @pytest.mark.asvs("13.4.5")
-def test_there_is_no_inbox_anywhere_else(database, tmp_path, changes):
+def test_inbox_page_is_absent_outside_local_development(database, tmp_path, changes):
     app = small_app(tmp_path, **changes)
     client, address = app.test_client(), app.extensions["rensho-settings"].base_url
     assert client.get("/sign-in", base_url=address).status_code == 200
@@ -64,10 +77,19 @@ def test_there_is_no_inbox_anywhere_else(database, tmp_path, changes):
 
 @pytest.mark.parametrize(
     ("caller", "status"),
-    [("127.0.0.1", 200), ("127.9.9.9", 200), ("::1", 200), ("::ffff:127.0.0.1", 200), ("192.0.2.7", 404),
-     ("2001:db8::7", 404), ("::ffff:192.0.2.7", 404), ("", 404), ("unix:", 404)],
-)  # fmt: skip
-def test_the_inbox_answers_its_own_machine_only(database, tmp_path, caller, status):
+    [
+        ("127.0.0.1", 200),
+        ("127.9.9.9", 200),
+        ("::1", 200),
+        ("::ffff:127.0.0.1", 200),
+        ("192.0.2.7", 404),
+        ("2001:db8::7", 404),
+        ("::ffff:192.0.2.7", 404),
+        ("", 404),
+        ("unix:", 404),
+    ],
+)
+def test_inbox_page_is_served_only_to_loopback_clients(database, tmp_path, caller, status):
     client = small_app(tmp_path).test_client()
     assert client.get("/inbox", environ_base={"REMOTE_ADDR": caller}).status_code == status
 
@@ -83,5 +105,5 @@ def test_the_inbox_answers_its_own_machine_only(database, tmp_path, caller, stat
     ],
 )
 @pytest.mark.asvs("1.2.1")
-def test_texts_are_harmless(text, html):
+def test_linkify_escapes_html_and_links_only_http_urls(text, html):
     assert html in linkify_text(text)

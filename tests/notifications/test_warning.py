@@ -33,7 +33,7 @@ def read_staff_pages(site):
     return [staff.get(path, follow_redirects=True).text for path in paths]
 
 
-def test_staff_see_a_pause_and_can_retry_and_members_see_nothing(site, vote):
+def test_paused_queue_warning_and_retry_are_shown_only_to_staff(site, vote):
     assert not any("Retry now" in page or "could not be sent" in page for page in read_staff_pages(site))
     use(Backend(OSError("the relay is <down>")))
     delivery.deliver_due(datetime.now(UTC))
@@ -59,7 +59,7 @@ def test_staff_see_a_pause_and_can_retry_and_members_see_nothing(site, vote):
     assert not any("paused" in page for page in read_staff_pages(site))
 
 
-def test_staff_see_failures_and_only_those_who_may_act_get_buttons(site, vote):
+def test_failed_email_warning_shows_resend_button_only_to_permitted_staff(site, vote):
     fail("signoffs/opened")
     for page in read_staff_pages(site):
         assert "3 emails could not be sent." in page
