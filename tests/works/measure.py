@@ -57,40 +57,40 @@ PAGE_QUERIES: tuple[dict[str, Any], ...] = (
 
 
 READ, COMPARE, STAGING = (
-    "guard, read, map, check every cell", "compare with the list and each other", "put aside",
+    "guard, read, map, check every cell", "compare with the list and each other", "stage rows",
 )  # fmt: skip
-LIST, SUBMIT = "into the list", "submit: fix, digest, match with others"
-INDEXING = "have it found (nobody waits for it)"
+LIST, SUBMIT = "confirm upload", "submit: freeze, digest, match with others"
+INDEXING = "index for search (in the background)"
 
 
-def random_isbn(chance: random.Random) -> str:
+def random_isbn(rng: random.Random) -> str:
     """Return a random valid ISBN of one of four publishers."""
-    digits = "9784" + chance.choice(("088", "063", "09", "04"))
-    digits += "".join(chance.choice("0123456789") for _ in range(12 - len(digits)))
+    digits = "9784" + rng.choice(("088", "063", "09", "04"))
+    digits += "".join(rng.choice("0123456789") for _ in range(12 - len(digits)))
     return digits + str(-sum(int(d) * (3 if n % 2 else 1) for n, d in enumerate(digits)) % 10)
 
 
 def generate_workbook(rows: int = ROWS) -> bytes:
     """Generate a reproducible workbook that resembles a publisher's list."""
-    chance, out = random.Random(7), io.BytesIO()
+    rng, out = random.Random(7), io.BytesIO()
 
-    def text(signs: str, least: int, most: int) -> str:
-        return "".join(chance.choice(signs) for _ in range(chance.randint(least, most)))
+    def text(alphabet: str, least: int, most: int) -> str:
+        return "".join(rng.choice(alphabet) for _ in range(rng.randint(least, most)))
 
     with xlsxwriter.Workbook(out, {"constant_memory": True}) as book:
         sheet = book.add_worksheet()
         sheet.write_row(0, 0, HEADINGS)
         for number in range(1, rows + 1):
-            day = f"{chance.randint(1980, 2025)}-{chance.randint(1, 12):02}-{chance.randint(1, 28):02}"
+            day = f"{rng.randint(1980, 2025)}-{rng.randint(1, 12):02}-{rng.randint(1, 28):02}"
             cells = (
-                f"W-{number:06}", text(KANJI, 3, 9), text(KANA, 6, 16), " ".join(chance.choices(ENGLISH, k=3)),
-                chance.choice(("漫画", "小説", "書籍", "テレビ")), day, random_isbn(chance),
-                chance.choice(("全世界", "日本", "日本 | 米国")), chance.choice(("", "", "霧島映像株式会社")),
+                f"W-{number:06}", text(KANJI, 3, 9), text(KANA, 6, 16), " ".join(rng.choices(ENGLISH, k=3)),
+                rng.choice(("漫画", "小説", "書籍", "テレビ")), day, random_isbn(rng),
+                rng.choice(("全世界", "日本", "日本 | 米国")), rng.choice(("", "", "霧島映像株式会社")),
                 f"https://catalogue.example/works/{number}",
             )  # fmt: skip
-            for place, cell in enumerate(cells):
+            for column, cell in enumerate(cells):
                 if cell:
-                    sheet.write_string(number, place, cell)
+                    sheet.write_string(number, column, cell)
     return out.getvalue()
 
 
@@ -136,9 +136,9 @@ def measure_calamine_read(data: bytes) -> list[float]:
     return times
 
 
-def measure_import(stage: WorksScenario, data: bytes, measured: StepTimings) -> None:
+def measure_import(scenario: WorksScenario, data: bytes, measured: StepTimings) -> None:
     """Time reading, comparing, confirming and submitting, each as the worker does it."""
-    act, scope = stage.one, stage.here(stage.one)
+    act, scope = scenario.one, scenario.here(scenario.one)
     with measured(READ):
         result = spreadsheet.read_works_file(data)
     with measured(COMPARE):
@@ -162,11 +162,11 @@ def measure_import(stage: WorksScenario, data: bytes, measured: StepTimings) -> 
         db.run(search.index_submission, act, submission_id=submission.id)
 
 
-def measure_pages(stage: WorksScenario, measured: StepTimings) -> None:
+def measure_pages(scenario: WorksScenario, measured: StepTimings) -> None:
     """Time the member's page queries on the list."""
     for query in PAGE_QUERIES:
         with measured(f"page {query or ''}"):
-            db.read(works.get_draft_page, stage.one, **stage.here(stage.one), **query)
+            db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), **query)
 
 
 def run_round(data: bytes, measured: StepTimings) -> None:
@@ -177,9 +177,9 @@ def run_round(data: bytes, measured: StepTimings) -> None:
         db.set_database(database)
         with database.write.begin() as connection:
             db.Base.metadata.create_all(connection)
-        stage = make_works_scenario()
-        measure_import(stage, data, measured)
-        measure_pages(stage, measured)
+        scenario = make_works_scenario()
+        measure_import(scenario, data, measured)
+        measure_pages(scenario, measured)
         database.dispose()
     measured.close(statistics.median(before + measure_calamine_read(data)))
 
@@ -193,10 +193,10 @@ def main(prepare: Callable[[], bytes] = generate_workbook, rounds: int = 3) -> i
     unit = statistics.median(unit for unit, _ in measured.rounds)
     print(f"{ROWS} rows, {len(data) / 1e6:.1f} MB; python-calamine alone: {unit:.2f} s of processor time")
     print(f"Medians of {rounds} rounds, as multiples of that (least to most)")
-    for whole, steps in (("Preview", (READ, COMPARE, STAGING)), ("Confirm and submit", (LIST, SUBMIT))):
+    for phase, steps in (("Preview", (READ, COMPARE, STAGING)), ("Confirm and submit", (LIST, SUBMIT))):
         for step in steps:
             print(measured.line(f"  {step}", step))
-        print(measured.line(whole, *steps))
+        print(measured.line(phase, *steps))
     for other in list(measured.rounds[0][1])[5:]:
         print(measured.line(f"  {other}", other))
     peak_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / (

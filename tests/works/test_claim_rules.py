@@ -1,4 +1,4 @@
-"""Whose a work is that several list: by a table, and against a slow count of every right on every day everywhere."""
+"""Resolving ownership of a shared work, checked by examples and against a brute-force sum of shares."""
 
 from fractions import Fraction
 
@@ -24,11 +24,11 @@ ALL = tuple(WorkRight)
 OURS = ClaimAnswer(ours=True)
 
 
-def part(share, rights=(), territories=(), since="", until=""):
+def share_answer(share, rights=(), territories=(), since="", until=""):
     return ClaimAnswer(True, Fraction(share), tuple(rights), tuple(territories), since, until)
 
 
-HALF = part("1/2")
+HALF = share_answer("1/2")
 
 
 @pytest.mark.parametrize(
@@ -38,69 +38,93 @@ HALF = part("1/2")
         ({"a": OURS, "b": None}, ClaimState.waits, ""),
         ({"a": OURS, "b": OURS}, ClaimState.joint, "ab"),
         ({"a": HALF, "b": HALF}, ClaimState.joint, "ab"),
-        ({"a": HALF, "b": part("51/100")}, ClaimState.excess, ""),
-        ({"a": part(1), "b": OURS}, ClaimState.joint, "ab"),  # what is not said is no conflict
-        ({"a": part("1/3"), "b": part("1/3"), "c": part("1/3")}, ClaimState.joint, "abc"),
-        ({"a": part(1), "b": part(1), "c": None}, ClaimState.waits, ""),
-        ({"a": part(1), "b": NOT_OURS}, ClaimState.single, "a"),
+        ({"a": HALF, "b": share_answer("51/100")}, ClaimState.excess, ""),
+        ({"a": share_answer(1), "b": OURS}, ClaimState.joint, "ab"),  # an unspecified share never conflicts
+        (
+            {"a": share_answer("1/3"), "b": share_answer("1/3"), "c": share_answer("1/3")},
+            ClaimState.joint,
+            "abc",
+        ),
+        ({"a": share_answer(1), "b": share_answer(1), "c": None}, ClaimState.waits, ""),
+        ({"a": share_answer(1), "b": NOT_OURS}, ClaimState.single, "a"),
         ({"a": None, "b": NOT_OURS}, ClaimState.single, "a"),
         ({"a": NOT_OURS, "b": NOT_OURS}, ClaimState.nobodys, ""),
         ({"a": OURS, "b": NOT_OURS, "c": None}, ClaimState.waits, ""),
-        ({"a": part(1), "b": NOT_OURS, "c": part("1/100")}, ClaimState.excess, ""),
+        ({"a": share_answer(1), "b": NOT_OURS, "c": share_answer("1/100")}, ClaimState.excess, ""),
         (
-            {"a": part(1, [WorkRight.adaptation]), "b": part(1, [WorkRight.reproduction])},
+            {"a": share_answer(1, [WorkRight.adaptation]), "b": share_answer(1, [WorkRight.reproduction])},
             ClaimState.joint,
             "ab",
         ),
-        ({"a": part(1, territories=["JP"]), "b": part(1, territories=["FR"])}, ClaimState.joint, "ab"),
-        ({"a": part(1, territories=["JP"]), "b": part(1, territories=[WORLD])}, ClaimState.excess, ""),
-        ({"a": part(1, until="2015"), "b": part(1, since="2016")}, ClaimState.joint, "ab"),
-        ({"a": part(1, until="2016-03"), "b": part(1, since="2016-03-31")}, ClaimState.excess, ""),
-        ({"a": part(1, until="2016-03"), "b": part(1, since="2016-04-01")}, ClaimState.joint, "ab"),
+        (
+            {"a": share_answer(1, territories=["JP"]), "b": share_answer(1, territories=["FR"])},
+            ClaimState.joint,
+            "ab",
+        ),
+        (
+            {"a": share_answer(1, territories=["JP"]), "b": share_answer(1, territories=[WORLD])},
+            ClaimState.excess,
+            "",
+        ),
+        ({"a": share_answer(1, until="2015"), "b": share_answer(1, since="2016")}, ClaimState.joint, "ab"),
+        (
+            {"a": share_answer(1, until="2016-03"), "b": share_answer(1, since="2016-03-31")},
+            ClaimState.excess,
+            "",
+        ),
+        (
+            {"a": share_answer(1, until="2016-03"), "b": share_answer(1, since="2016-04-01")},
+            ClaimState.joint,
+            "ab",
+        ),
     ],
 )
-def test_what_comes_of_what_is_said(answers, state, owners):
-    found = resolve_claim(answers)
-    assert (found.state, "".join(sorted(found.owners))) == (state, owners)
-    assert found.settled is (state not in {ClaimState.waits, ClaimState.excess})
+def test_claim_state_and_owners_follow_from_members_answers(answers, state, owners):
+    finding = resolve_claim(answers)
+    assert (finding.state, "".join(sorted(finding.owners))) == (state, owners)
+    assert finding.settled is (state not in {ClaimState.waits, ClaimState.excess})
 
 
 @pytest.mark.parametrize(
     ("answers", "owners", "among", "expected"),
     [
         ({"a": None, "b": None}, "ab", "ab", "ab"),
-        ({"a": part(1), "b": part(1)}, "a", "ab", "a"),
-        ({"a": None, "b": None, "c": None}, "ab", "ab", ""),  # who came later was not heard
+        ({"a": share_answer(1), "b": share_answer(1)}, "a", "ab", "a"),
+        ({"a": None, "b": None, "c": None}, "ab", "ab", ""),  # c claimed it after the ruling
         ({"a": None, "b": None, "c": NOT_OURS}, "ab", "ab", "ab"),
         ({"a": None, "b": None}, "abc", "abc", "ab"),  # c does not list it any more
-        ({"a": NOT_OURS, "b": None}, "ab", "ab", "b"),  # nobody owns what he says is not his
+        ({"a": NOT_OURS, "b": None}, "ab", "ab", "b"),  # a disclaimer overrides the ruling
         ({"a": NOT_OURS, "b": None}, "a", "ab", "b"),
         ({"a": NOT_OURS, "b": None, "c": None}, "a", "abc", ""),
     ],
 )
-def test_what_staff_decided_holds_for_those_who_claimed_it_then(answers, owners, among, expected):
-    found = resolve_claim(answers, ClaimRuling(frozenset(owners), frozenset(among)))
-    assert "".join(sorted(found.owners)) == expected
+def test_staff_ruling_applies_only_to_claimants_at_the_time(answers, owners, among, expected):
+    finding = resolve_claim(answers, ClaimRuling(frozenset(owners), frozenset(among)))
+    assert "".join(sorted(finding.owners)) == expected
 
 
-def test_where_it_is_too_much_is_said_shortly():
-    assert find_share_excess([HALF, part("2/3")]) == (ShareExcess(ALL, (WORLD,)),)
-    some = [part("2/3", [WorkRight.adaptation], ["JP", "FR"]), part("1/2"), part("1/3", (), ["FR"])]
-    assert find_share_excess(some) == (ShareExcess((WorkRight.adaptation,), ("FR", "JP")),)
+def test_share_excess_is_grouped_by_rights_and_territories():
+    assert find_share_excess([HALF, share_answer("2/3")]) == (ShareExcess(ALL, (WORLD,)),)
+    claims = [
+        share_answer("2/3", [WorkRight.adaptation], ["JP", "FR"]),
+        share_answer("1/2"),
+        share_answer("1/3", (), ["FR"]),
+    ]
+    assert find_share_excess(claims) == (ShareExcess((WorkRight.adaptation,), ("FR", "JP")),)
 
 
-def test_a_member_is_told_of_its_own_part_only_and_not_where():
+def test_excess_status_is_shown_only_to_members_involved():
     answers = {
-        "a": part("2/3", territories=["JP", "FR"]),
-        "b": part("2/3", territories=["FR", "KR"]),
-        "c": part("2/3", territories=["KR"]),
-        "d": part("1/3", territories=["US"]),
+        "a": share_answer("2/3", territories=["JP", "FR"]),
+        "b": share_answer("2/3", territories=["FR", "KR"]),
+        "c": share_answer("2/3", territories=["KR"]),
+        "d": share_answer("1/3", territories=["US"]),
         "e": OURS,
         "f": NOT_OURS,
     }
-    found = resolve_claim(answers)
-    seen = {one: claim_status_for_member(one, answers, found) for one in answers}
-    assert seen == {
+    finding = resolve_claim(answers)
+    statuses = {member: claim_status_for_member(member, answers, finding) for member in answers}
+    assert statuses == {
         "a": MemberClaimStatus.excess,
         "b": MemberClaimStatus.excess,
         "c": MemberClaimStatus.excess,
@@ -110,15 +134,15 @@ def test_a_member_is_told_of_its_own_part_only_and_not_where():
     }
 
 
-def test_how_a_title_stands_for_each():
-    def seen(answers, ruling=None):
-        found = resolve_claim(answers, ruling)
-        return [claim_status_for_member(one, answers, found) for one in answers]
+def test_member_claim_status_reflects_answers_and_ruling():
+    def statuses(answers, ruling=None):
+        finding = resolve_claim(answers, ruling)
+        return [claim_status_for_member(member, answers, finding) for member in answers]
 
-    assert seen({"a": None, "b": OURS}) == [MemberClaimStatus.asked, MemberClaimStatus.waits]
-    assert seen({"a": OURS, "b": OURS}) == [MemberClaimStatus.joint, MemberClaimStatus.joint]
-    assert seen({"a": None, "b": NOT_OURS}) == [MemberClaimStatus.single, MemberClaimStatus.given_up]
-    assert seen({"a": None, "b": None}, ClaimRuling(frozenset("a"), frozenset("ab"))) == [
+    assert statuses({"a": None, "b": OURS}) == [MemberClaimStatus.asked, MemberClaimStatus.waits]
+    assert statuses({"a": OURS, "b": OURS}) == [MemberClaimStatus.joint, MemberClaimStatus.joint]
+    assert statuses({"a": None, "b": NOT_OURS}) == [MemberClaimStatus.single, MemberClaimStatus.given_up]
+    assert statuses({"a": None, "b": None}, ClaimRuling(frozenset("a"), frozenset("ab"))) == [
         MemberClaimStatus.single,
         MemberClaimStatus.others,
     ]
@@ -137,37 +161,40 @@ answers = st.builds(
 
 
 @given(st.lists(answers, max_size=4))
-def test_it_agrees_with_adding_up_everything(some):
-    def total(right, place, day):
+def test_share_excess_agrees_with_brute_force_sum(claims):
+    def total(right, territory, day):
         return sum(
-            one.share or 0
-            for one in some
-            if one.ours
-            and (not one.rights or right in one.rights)
-            and (not one.territories or WORLD in one.territories or place in one.territories)
-            and one.since <= day
-            and (not one.until or day <= one.until)
+            item.share or 0
+            for item in claims
+            if item.ours
+            and (not item.rights or right in item.rights)
+            and (not item.territories or WORLD in item.territories or territory in item.territories)
+            and item.since <= day
+            and (not item.until or day <= item.until)
         )
 
     slow = {
-        (right, place)
+        (right, territory)
         for right in WorkRight
-        for place in ("FR", "JP", "KR")
-        if any(total(right, place, day) > 1 for day in DAYS)
+        for territory in ("FR", "JP", "KR")
+        if any(total(right, territory, day) > 1 for day in DAYS)
     }
-    found = {
-        (right, place) for one in find_share_excess(some) for right in one.rights for place in one.territories
+    excess = {
+        (right, territory)
+        for item in find_share_excess(claims)
+        for right in item.rights
+        for territory in item.territories
     }
-    quick = {(r, p) for r, p in found if p != WORLD}
-    assert quick | {(r, p) for r, w in found if w == WORLD for p in ("FR", "JP", "KR")} == slow
+    quick = {(r, p) for r, p in excess if p != WORLD}
+    assert quick | {(r, p) for r, w in excess if w == WORLD for p in ("FR", "JP", "KR")} == slow
 
 
 @given(answers)
-def test_an_answer_is_kept_whole(one):
-    assert ClaimAnswer.from_json(one.as_json()) == one
+def test_claim_answer_round_trips_through_json(answer):
+    assert ClaimAnswer.from_json(answer.as_json()) == answer
 
 
-def test_the_list_gives_the_first_answer():
+def test_default_claim_answer_is_derived_from_listed_row():
     row = WorkRow(
         "A",
         share=Fraction(1, 3),
@@ -176,4 +203,4 @@ def test_the_list_gives_the_first_answer():
         since="2012",
         until="2030",
     )
-    assert ClaimAnswer.of(row) == part("1/3", [WorkRight.adaptation], ["JP"], "2012", "2030")
+    assert ClaimAnswer.of(row) == share_answer("1/3", [WorkRight.adaptation], ["JP"], "2012", "2030")

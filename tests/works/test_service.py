@@ -1,4 +1,4 @@
-"""Works lists: filled, previewed, submitted, returned; claims between members; nobody sees another's."""
+"""The works list service: drafts, uploads, submission, review and access control."""
 
 from dataclasses import replace
 from fractions import Fraction
@@ -25,42 +25,37 @@ from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works
 
 
 @pytest.fixture
-def stage(database) -> WorksScenario:
-    return make_works_scenario()
-
-
-@pytest.fixture
-def lite(database) -> WorksScenario:
+def scenario(database) -> WorksScenario:
     return make_works_scenario()
 
 
 CSV = b"Title,Kind,Rights from\nMist,tv,2014\nRocket,tv,20x1\nSalt,film,2013\n"
 
 
-def upload(stage, act, data=CSV, name="works.csv"):
+def upload(scenario, act, data=CSV, name="works.csv"):
     return db.run(
-        works.save_upload, act, **stage.here(act), file_name=name, data=data, result=read_works_file(data)
+        works.save_upload, act, **scenario.here(act), file_name=name, data=data, result=read_works_file(data)
     )
 
 
-def rows_of(stage, act, **kw):
+def draft_titles(scenario, act, **kw):
     return [
-        (one.number, one.row.title)
-        for one in db.read(works.get_draft_page, act, **stage.here(act), **kw).rows
+        (item.number, item.row.title)
+        for item in db.read(works.get_draft_page, act, **scenario.here(act), **kw).rows
     ]
 
 
-def kinds(session, _act):
+def log_kinds(session, _act):
     return list(session.scalars(sa.text("SELECT kind FROM log_entry ORDER BY position")))
 
 
 # --- the draft ------------------------------------------------------------------------------------
 
 
-def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(stage):
-    assert stage.list(stage.one) == works.ListView(
-        stage.campaign_id,
-        stage.one.member_id,
+def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario):
+    assert scenario.list(scenario.one) == works.ListView(
+        scenario.campaign_id,
+        scenario.one.member_id,
         ListState.draft,
         0,
         0,
@@ -72,74 +67,86 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(stage):
         undoable=False,
         to_mend=0,
     )
-    kept = upload(stage, stage.one)
-    assert (kept.rows, kept.left_out) == (2, 1)
-    assert stage.list(stage.one).count == 0
-    preview = db.read(works.get_upload_preview, stage.one, **stage.here(stage.one))
+    saved = upload(scenario, scenario.one)
+    assert (saved.rows, saved.left_out) == (2, 1)
+    assert scenario.list(scenario.one).count == 0
+    preview = db.read(works.get_upload_preview, scenario.one, **scenario.here(scenario.one))
     assert [row.title for row in preview.sample] == ["Mist", "Salt"]
     assert [(p.line, p.column) for p in preview.problems] == [(3, "Rights from")]
     assert "20x1" in preview.problems[0].sentence.render("en")
     assert preview.mapping.taken == (("Title", "title"), ("Kind", "kind"), ("Rights from", "since"))
-    assert db.run(works.confirm_upload, stage.one, **stage.here(stage.one), shown=kept.id) == 2
-    view = stage.list(stage.one)
+    assert db.run(works.confirm_upload, scenario.one, **scenario.here(scenario.one), shown=saved.id) == 2
+    view = scenario.list(scenario.one)
     assert (view.count, view.version, view.upload) == (2, 1, None)
-    assert rows_of(stage, stage.one) == [(1, "Mist"), (2, "Salt")]
+    assert draft_titles(scenario, scenario.one) == [(1, "Mist"), (2, "Salt")]
     with pytest.raises(NotFound):
-        db.run(works.confirm_upload, stage.one, **stage.here(stage.one), shown=kept.id)
+        db.run(works.confirm_upload, scenario.one, **scenario.here(scenario.one), shown=saved.id)
 
 
-def test_another_file_uploaded_meanwhile_is_not_confirmed_unseen(lite):
-    kept = upload(lite, lite.one)
-    upload(lite, lite.one, b"Title\nOther\n")
+def test_confirming_upload_replaced_by_newer_file_is_rejected(scenario):
+    saved = upload(scenario, scenario.one)
+    upload(scenario, scenario.one, b"Title\nOther\n")
     with pytest.raises(StaleDataError):
-        db.run(works.confirm_upload, lite.one, **lite.here(lite.one), shown=kept.id)
-    assert lite.list(lite.one).count == 0
-    db.run(works.discard_upload, lite.one, **lite.here(lite.one))
-    assert lite.list(lite.one).upload is None
+        db.run(works.confirm_upload, scenario.one, **scenario.here(scenario.one), shown=saved.id)
+    assert scenario.list(scenario.one).count == 0
+    db.run(works.discard_upload, scenario.one, **scenario.here(scenario.one))
+    assert scenario.list(scenario.one).upload is None
 
 
-def test_a_file_is_added_after_or_instead_of_what_is_there(lite):
-    lite.fill(lite.one, MIST)
-    digest = upload(lite, lite.one).id
-    db.run(works.confirm_upload, lite.one, **lite.here(lite.one), shown=digest, add=True)
-    assert rows_of(lite, lite.one) == [(1, "霧の灯台守"), (2, "Mist"), (3, "Salt")]
-    lite.fill(lite.one, ROCKET)
-    assert rows_of(lite, lite.one) == [(1, "潮騒ロケット")]
+def test_rows_can_be_appended_to_or_replace_the_draft(scenario):
+    scenario.fill(scenario.one, MIST)
+    digest = upload(scenario, scenario.one).id
+    db.run(works.confirm_upload, scenario.one, **scenario.here(scenario.one), shown=digest, add=True)
+    assert draft_titles(scenario, scenario.one) == [(1, "霧の灯台守"), (2, "Mist"), (3, "Salt")]
+    scenario.fill(scenario.one, ROCKET)
+    assert draft_titles(scenario, scenario.one) == [(1, "潮騒ロケット")]
 
 
-def test_what_a_file_repeats_is_said_with_its_lines(lite):
-    upload(lite, lite.one, "題名,年\nあ,2001\nい,\nア,2001\n".encode())
-    assert db.read(works.get_upload_preview, lite.one, **lite.here(lite.one)).repeated == ((2, 4),)
+def test_preview_reports_line_numbers_of_repeated_works(scenario):
+    upload(scenario, scenario.one, "題名,年\nあ,2001\nい,\nア,2001\n".encode())
+    assert db.read(works.get_upload_preview, scenario.one, **scenario.here(scenario.one)).repeated == (
+        (2, 4),
+    )
 
 
-def test_rows_are_stored_whole(stage):
+def test_work_fields_round_trip_through_draft_and_submission(scenario):
     row = WorkRow(
-        "𠮷田の=夜", title_ja="霧", title_en="Mist", romanised="Kiri", reading="キリ", kind=WorkKind.novel, published="2001-02-03", identifiers=(parse_identifier("isbn", "9784088725093"), parse_identifier("doi", "10.1000/x")),
-        co_owners=(CoOwner("A, Inc."), CoOwner("B", Fraction(1, 3), agrees=True)), url="https://c.example/1", code="x-1", consent=WorkListing.withheld,
-    )  # fmt: skip
-    stage.fill(stage.one, row, MIST)
-    assert tuple(db.read(works.get_draft_works, stage.one, **stage.here(stage.one))) == (row, MIST)
-    found = stage.submit(stage.one, "addressee")
-    stored = db.read(lambda s, _a: works.load_submission_rows(s, found.id), stage.one)
+        "𠮷田の=夜",
+        title_ja="霧",
+        title_en="Mist",
+        romanised="Kiri",
+        reading="キリ",
+        kind=WorkKind.novel,
+        published="2001-02-03",
+        identifiers=(parse_identifier("isbn", "9784088725093"), parse_identifier("doi", "10.1000/x")),
+        co_owners=(CoOwner("A, Inc."), CoOwner("B", Fraction(1, 3), agrees=True)),
+        url="https://c.example/1",
+        code="x-1",
+        consent=WorkListing.withheld,
+    )
+    scenario.fill(scenario.one, row, MIST)
+    assert tuple(db.read(works.get_draft_works, scenario.one, **scenario.here(scenario.one))) == (row, MIST)
+    submission = scenario.submit(scenario.one, "addressee")
+    stored = db.read(lambda s, _a: works.load_submission_rows(s, submission.id), scenario.one)
     assert tuple(stored) == (row, replace(MIST, consent=WorkListing.addressee))
-    assert found.digest == rows_digest(stored)
+    assert submission.digest == rows_digest(stored)
 
 
-def test_rows_are_searched_in_any_script_and_paged(stage):
-    stage.fill(
-        stage.one,
+def test_rows_are_searched_in_any_script_and_paged(scenario):
+    scenario.fill(
+        scenario.one,
         *(WorkRow(f"Work {n}", reading="キリ") for n in range(1, 121)),
         WorkRow("ＡＢＣ 100%_", code="Q-7"),
     )
-    page = db.read(works.get_draft_page, stage.one, **stage.here(stage.one), page=3)
+    page = db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), page=3)
     assert (page.page, page.pages, page.found, page.rows[0].number) == (3, 3, 121, 101)
-    assert db.read(works.get_draft_page, stage.one, **stage.here(stage.one), page=99).page == 3
-    for search, found in (
+    assert db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), page=99).page == 3
+    for search, expected in (
         ("abc", 1),
         ("ｷﾘ", 120),
         ("work 12", 3),
         ("%", 0),
-        ("100%", 2),  # what is no letter and no digit is not looked for, and stands for nothing else
+        ("100%", 2),  # punctuation is ignored and is not a wildcard
         ("a%c", 0),
         ("kiri", 120),
         ("きり", 120),
@@ -148,38 +155,39 @@ def test_rows_are_searched_in_any_script_and_paged(stage):
         ("nothing", 0),
     ):
         assert (
-            db.read(works.get_draft_page, stage.one, **stage.here(stage.one), search=search).found == found
+            db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), search=search).found
+            == expected
         ), search
 
 
-def test_single_rows_are_changed_added_and_deleted(stage):
-    stage.fill(stage.one, MIST, ROCKET)
-    here = stage.here(stage.one)
+def test_single_rows_are_changed_added_and_deleted(scenario):
+    scenario.fill(scenario.one, MIST, ROCKET)
+    scope = scenario.here(scenario.one)
     cells = {WorkField.title_main: "霧", WorkField.kind: "映画", WorkField.published: "平成26年"}
-    assert db.run(works.save_row, stage.one, **here, cells=cells, number=1, shown=1) == 1
-    assert db.read(works.get_row, stage.one, **here, number=1).row == WorkRow(
+    assert db.run(works.save_row, scenario.one, **scope, cells=cells, number=1, shown=1) == 1
+    assert db.read(works.get_row, scenario.one, **scope, number=1).row == WorkRow(
         "霧", kind=WorkKind.film, published="2014"
     )
-    assert db.run(works.save_row, stage.one, **here, cells={WorkField.title_main: "New"}, shown=2) == 3
-    db.run(works.delete_row, stage.one, **here, number=2, shown=3)
-    assert rows_of(stage, stage.one) == [(1, "霧"), (3, "New")]
+    assert db.run(works.save_row, scenario.one, **scope, cells={WorkField.title_main: "New"}, shown=2) == 3
+    db.run(works.delete_row, scenario.one, **scope, number=2, shown=3)
+    assert draft_titles(scenario, scenario.one) == [(1, "霧"), (3, "New")]
     with pytest.raises(StaleDataError):
-        db.run(works.save_row, stage.one, **here, cells=cells, number=1, shown=3)
+        db.run(works.save_row, scenario.one, **scope, cells=cells, number=1, shown=3)
     with pytest.raises(NotFound):
-        db.run(works.save_row, stage.one, **here, cells=cells, number=2, shown=4)
-    with pytest.raises(ValidationError) as refused:
+        db.run(works.save_row, scenario.one, **scope, cells=cells, number=2, shown=4)
+    with pytest.raises(ValidationError) as error:
         db.run(
             works.save_row,
-            stage.one,
-            **here,
+            scenario.one,
+            **scope,
             cells={WorkField.title_main: "", WorkField.isbn: "1"},
             number=1,
             shown=4,
         )
-    assert {p.where for p in refused.value.problems} == {"title", "isbn"}
-    found = stage.submit(stage.one)
+    assert {p.where for p in error.value.problems} == {"title", "isbn"}
+    submission = scenario.submit(scenario.one)
     assert [
-        row.title for row in db.read(lambda s, _a: works.load_submission_rows(s, found.id), stage.one)
+        row.title for row in db.read(lambda s, _a: works.load_submission_rows(s, submission.id), scenario.one)
     ] == [
         "霧",
         "New",
@@ -189,111 +197,136 @@ def test_single_rows_are_changed_added_and_deleted(stage):
 # --- submitting -----------------------------------------------------------------------------------
 
 
-def test_the_whole_way_of_a_list(stage):
-    first = stage.give(stage.one, MIST)
-    here = stage.here(stage.one)
+def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
+    first = scenario.give(scenario.one, MIST)
+    scope = scenario.here(scenario.one)
     assert (first.number, first.count, first.state) == (1, 1, ListState.submitted)
     for change in (
-        lambda: stage.fill(stage.one, ROCKET),
-        lambda: upload(stage, stage.one),
-        lambda: stage.submit(stage.one),
+        lambda: scenario.fill(scenario.one, ROCKET),
+        lambda: upload(scenario, scenario.one),
+        lambda: scenario.submit(scenario.one),
     ):
         with pytest.raises(Conflict):
             change()
     with pytest.raises(ValidationError):
-        db.run(works.return_submission, stage.staff, **here, submission_id=first.id, reason=" ")
+        db.run(works.return_submission, scenario.staff, **scope, submission_id=first.id, reason=" ")
     returned = db.run(
-        works.return_submission, stage.staff, **here, submission_id=first.id, reason="The year is missing."
+        works.return_submission,
+        scenario.staff,
+        **scope,
+        submission_id=first.id,
+        reason="The year is missing.",
     )
     assert returned.state is ListState.returned
-    assert (stage.list(stage.one).reason, stage.list(stage.one).open) == ("The year is missing.", True)
-    stage.fill(stage.one, MIST, ROCKET)
-    assert stage.list(stage.one).state is ListState.draft
+    assert (scenario.list(scenario.one).reason, scenario.list(scenario.one).open) == (
+        "The year is missing.",
+        True,
+    )
+    scenario.fill(scenario.one, MIST, ROCKET)
+    assert scenario.list(scenario.one).state is ListState.draft
     latest = db.read(
-        lambda s, _a: works.get_latest_submission(s, stage.campaign_id, stage.one.member_id), stage.staff
+        lambda s, _a: works.get_latest_submission(s, scenario.campaign_id, scenario.one.member_id),
+        scenario.staff,
     )
     assert (latest.id, latest.state) == (first.id, ListState.returned)  # until the next one
-    second = stage.submit(stage.one)
-    assert (second.number, second.count, stage.list(stage.one).reason) == (2, 2, None)
+    second = scenario.submit(scenario.one)
+    assert (second.number, second.count, scenario.list(scenario.one).reason) == (2, 2, None)
     with pytest.raises(StaleDataError):
-        db.run(works.accept_submission, stage.staff, **here, submission_id=first.id)
+        db.run(works.accept_submission, scenario.staff, **scope, submission_id=first.id)
     assert (
-        db.run(works.accept_submission, stage.staff, **here, submission_id=second.id).state
+        db.run(works.accept_submission, scenario.staff, **scope, submission_id=second.id).state
         is ListState.accepted
     )
     with pytest.raises(Conflict):
-        db.run(works.accept_submission, stage.staff, **here, submission_id=second.id)
-    assert [one.number for one in db.read(works.list_submission_history, stage.one, **here)] == [2, 1]
-    assert db.read(lambda s, _a: works.load_submission_rows(s, first.id), stage.staff)[0].title == MIST.title
-    assert db.read(kinds, stage.staff) == [
-        "works:list:filled", "works:list:submitted", "works:list:returned", "works:list:filled", "works:list:submitted", "works:list:accepted",
-    ]  # fmt: skip
+        db.run(works.accept_submission, scenario.staff, **scope, submission_id=second.id)
+    assert [item.number for item in db.read(works.list_submission_history, scenario.one, **scope)] == [2, 1]
+    assert (
+        db.read(lambda s, _a: works.load_submission_rows(s, first.id), scenario.staff)[0].title == MIST.title
+    )
+    assert db.read(log_kinds, scenario.staff) == [
+        "works:list:filled",
+        "works:list:submitted",
+        "works:list:returned",
+        "works:list:filled",
+        "works:list:submitted",
+        "works:list:accepted",
+    ]
 
 
-def test_whoever_can_mend_a_returned_list_is_told(lite, tmp_path):
-    found = lite.give(lite.one, MIST)
+def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
+    submission = scenario.give(scenario.one, MIST)
 
     def seats(session, _act):
         for act, roles in (
-            (lite.one, ["contributor"]),
-            (lite.asked, ["viewer"]),
-            (lite.other, ["contributor"]),
+            (scenario.one, ["contributor"]),
+            (scenario.asked, ["viewer"]),
+            (scenario.other, ["contributor"]),
         ):
-            member = lite.one.member_id if act is not lite.other else act.member_id
+            member = scenario.one.member_id if act is not scenario.other else act.member_id
             insert(session, "seat", person_id=act.person_id, member_id=member, roles=roles, title={})
 
-    db.run(seats, lite.staff)
+    db.run(seats, scenario.staff)
     db.run(
-        works.return_submission, lite.staff, **lite.here(lite.one), submission_id=found.id, reason="The year?"
+        works.return_submission,
+        scenario.staff,
+        **scenario.here(scenario.one),
+        submission_id=submission.id,
+        reason="The year?",
     )
     query = sa.text("SELECT recipient, template FROM message")
-    address = sa.text("SELECT email FROM person WHERE id = :p")
-    expected = db.read(lambda s, _a: s.scalar(address, {"p": lite.one.person_id}), lite.staff)
-    assert db.read(lambda s, _a: s.execute(query).all(), lite.staff) == [(expected, "works/returned")]
+    email_query = sa.text("SELECT email FROM person WHERE id = :p")
+    expected = db.read(lambda s, _a: s.scalar(email_query, {"p": scenario.one.person_id}), scenario.staff)
+    assert db.read(lambda s, _a: s.execute(query).all(), scenario.staff) == [(expected, "works/returned")]
 
 
-def test_a_returned_list_may_be_submitted_unchanged(lite):
-    first = lite.give(lite.one, MIST)
-    db.run(works.return_submission, lite.staff, **lite.here(lite.one), submission_id=first.id, reason="Why?")
-    assert lite.submit(lite.one).digest == first.digest
+def test_a_returned_list_may_be_submitted_unchanged(scenario):
+    first = scenario.give(scenario.one, MIST)
+    db.run(
+        works.return_submission,
+        scenario.staff,
+        **scenario.here(scenario.one),
+        submission_id=first.id,
+        reason="Why?",
+    )
+    assert scenario.submit(scenario.one).digest == first.digest
 
 
-def test_what_is_submitted_is_what_was_shown(lite):
-    lite.fill(lite.one, MIST)
-    digests, count = db.read(works.preview_submission_digests, lite.one, **lite.here(lite.one))
-    version = lite.list(lite.one).version
-    lite.fill(lite.one, ROCKET)
+def test_submission_requires_current_version_and_matches_previewed_digest(scenario):
+    scenario.fill(scenario.one, MIST)
+    digests, count = db.read(works.preview_submission_digests, scenario.one, **scenario.here(scenario.one))
+    version = scenario.list(scenario.one).version
+    scenario.fill(scenario.one, ROCKET)
     with pytest.raises(StaleDataError):
-        lite.submit(lite.one, shown=version)
-    lite.fill(lite.one, MIST)
-    found = lite.submit(lite.one, shown=version + 2)
-    assert (found.digest, found.count) == (digests[WorkListing.public], count)
+        scenario.submit(scenario.one, shown=version)
+    scenario.fill(scenario.one, MIST)
+    submission = scenario.submit(scenario.one, shown=version + 2)
+    assert (submission.digest, submission.count) == (digests[WorkListing.public], count)
 
 
 @pytest.mark.parametrize("consent", ["", "everywhere", None])
-def test_where_the_works_may_be_listed_must_be_said(lite, consent):
-    lite.fill(lite.one, MIST)
+def test_submission_requires_valid_listing_consent(scenario, consent):
+    scenario.fill(scenario.one, MIST)
     with pytest.raises(ValidationError):
-        lite.submit(lite.one, consent)
+        scenario.submit(scenario.one, consent)
 
 
-def test_an_empty_list_is_not_submitted(lite):
+def test_empty_list_cannot_be_submitted(scenario):
     with pytest.raises(NotFound):
-        lite.submit(lite.one)
-    lite.fill(lite.one)
+        scenario.submit(scenario.one)
+    scenario.fill(scenario.one)
     with pytest.raises(ValidationError):
-        lite.submit(lite.one)
+        scenario.submit(scenario.one)
 
 
-def test_submissions_cannot_be_changed(stage):
-    found = stage.give(stage.one, MIST)
+def test_submissions_cannot_be_changed(scenario):
+    submission = scenario.give(scenario.one, MIST)
 
     def tamper(statement):
-        db.run(lambda s, _a: s.execute(sa.text(statement)), stage.staff)
+        db.run(lambda s, _a: s.execute(sa.text(statement)), scenario.staff)
 
     for statement in (
-        f"UPDATE works_submission SET count = 9 WHERE id = '{found.id}'",
-        f"DELETE FROM works_submission WHERE id = '{found.id}'",
+        f"UPDATE works_submission SET count = 9 WHERE id = '{submission.id}'",
+        f"DELETE FROM works_submission WHERE id = '{submission.id}'",
         "UPDATE works_submitted_row SET title = 'x'",
         "DELETE FROM works_submitted_row",
         "DELETE FROM works_submitted_keys",
@@ -317,7 +350,7 @@ texts = st.text(st.characters(blacklist_categories=("Cs",)), max_size=20)
         max_size=4,
     )
 )
-def test_the_digest_is_that_of_rfc_8785(rows):
+def test_rows_digest_matches_rfc_8785_canonical_json(rows):
     assert rows_digest(rows) == digest_of(
         {"format": "rensho/works/1", "rows": [row.as_json() for row in rows]}
     )
@@ -325,7 +358,7 @@ def test_the_digest_is_that_of_rfc_8785(rows):
 
 @pytest.mark.parametrize("old", list(ListState))
 @pytest.mark.parametrize("new", list(ListState))
-def test_the_life_of_a_list(old, new):
+def test_list_state_machine_allows_only_expected_transitions(old, new):
     allowed = {
         ("draft", "submitted"),
         ("submitted", "accepted"),
@@ -336,90 +369,93 @@ def test_the_life_of_a_list(old, new):
     assert (new in LIST_TRANSITIONS[old]) == ((old.value, new.value) in allowed)
 
 
-# --- who may --------------------------------------------------------------------------------------
+# --- access - --------------------------------------------------------------------------------------
 
 
-def uses(stage, whose):
-    here = stage.here(whose)
+def operations(scenario, owner):
+    scope = scenario.here(owner)
     return {
-        "list": lambda act: db.read(works.get_works_list, act, **here),
-        "rows": lambda act: db.read(works.get_draft_page, act, **here),
-        "row": lambda act: db.read(works.get_row, act, **here, number=1),
-        "all": lambda act: db.read(works.get_draft_works, act, **here),
-        "preview": lambda act: db.read(works.get_upload_preview, act, **here),
-        "history": lambda act: db.read(works.list_submission_history, act, **here),
-        "claims": lambda act: db.read(works.list_own_claims, act, **here),
+        "list": lambda act: db.read(works.get_works_list, act, **scope),
+        "rows": lambda act: db.read(works.get_draft_page, act, **scope),
+        "row": lambda act: db.read(works.get_row, act, **scope, number=1),
+        "all": lambda act: db.read(works.get_draft_works, act, **scope),
+        "preview": lambda act: db.read(works.get_upload_preview, act, **scope),
+        "history": lambda act: db.read(works.list_submission_history, act, **scope),
+        "claims": lambda act: db.read(works.list_own_claims, act, **scope),
         "upload": lambda act: db.run(
-            works.save_upload, act, **here, file_name="x", data=CSV, result=read_works_file(CSV)
+            works.save_upload, act, **scope, file_name="x", data=CSV, result=read_works_file(CSV)
         ),
-        "confirm": lambda act: db.run(works.confirm_upload, act, **here, shown="x"),
-        "discard": lambda act: db.run(works.discard_upload, act, **here),
-        "fill": lambda act: db.run(works.replace_rows, act, **here, rows=[MIST]),
-        "save": lambda act: db.run(works.save_row, act, **here, cells={WorkField.title_main: "A"}, shown=1),
-        "delete": lambda act: db.run(works.delete_row, act, **here, number=1, shown=1),
-        "submit": lambda act: db.run(works.submit_list, act, **here, consent="public"),
-        "would": lambda act: db.read(works.preview_submission_digests, act, **here),
-        "mark": lambda act: db.run(works.mark_joint, act, **here, keys=[]),
+        "confirm": lambda act: db.run(works.confirm_upload, act, **scope, shown="x"),
+        "discard": lambda act: db.run(works.discard_upload, act, **scope),
+        "fill": lambda act: db.run(works.replace_rows, act, **scope, rows=[MIST]),
+        "save": lambda act: db.run(works.save_row, act, **scope, cells={WorkField.title_main: "A"}, shown=1),
+        "delete": lambda act: db.run(works.delete_row, act, **scope, number=1, shown=1),
+        "submit": lambda act: db.run(works.submit_list, act, **scope, consent="public"),
+        "would": lambda act: db.read(works.preview_submission_digests, act, **scope),
+        "mark": lambda act: db.run(works.mark_joint, act, **scope, keys=[]),
     }
 
 
-@pytest.mark.parametrize("name", uses(WorksScenario("", *[make_act()] * 5), make_act()))
-def test_another_members_list_does_not_exist(lite, name):
-    lite.fill(lite.one, MIST)
-    upload(lite, lite.one)
-    for act in (lite.other, lite.asked, lite.stranger):
+@pytest.mark.parametrize("name", operations(WorksScenario("", *[make_act()] * 5), make_act()))
+def test_operations_on_another_members_list_raise_not_found(scenario, name):
+    scenario.fill(scenario.one, MIST)
+    upload(scenario, scenario.one)
+    for act in (scenario.other, scenario.asked, scenario.stranger):
         with pytest.raises(NotFound):
-            uses(lite, lite.one)[name](act)
+            operations(scenario, scenario.one)[name](act)
 
 
 @pytest.mark.parametrize("name", ["upload", "confirm", "fill", "save", "submit", "mark"])
-def test_only_who_has_joined_gives_works(lite, name):
+def test_only_campaign_participants_can_change_a_works_list(scenario, name):
     with pytest.raises(Conflict):
-        uses(lite, lite.asked)[name](lite.asked)
+        operations(scenario, scenario.asked)[name](scenario.asked)
     with pytest.raises(NotFound):
-        uses(lite, lite.stranger)[name](lite.stranger)
+        operations(scenario, scenario.stranger)[name](scenario.stranger)
 
 
 @pytest.mark.parametrize("name", ["upload", "fill", "save", "delete", "submit", "mark"])
-def test_a_viewer_only_looks(lite, name):
-    lite.fill(lite.one, MIST)
-    viewer = replace(lite.one, roles=frozenset({Role.viewer}))
+def test_viewer_can_read_but_not_change_works_list(scenario, name):
+    scenario.fill(scenario.one, MIST)
+    viewer = replace(scenario.one, roles=frozenset({Role.viewer}))
     with pytest.raises(Forbidden):
-        uses(lite, lite.one)[name](viewer)
-    assert uses(lite, lite.one)["rows"](viewer).found == 1
+        operations(scenario, scenario.one)[name](viewer)
+    assert operations(scenario, scenario.one)["rows"](viewer).found == 1
 
 
 @pytest.mark.parametrize(
     "name", ["rows", "row", "all", "upload", "fill", "save", "submit", "preview", "mark"]
 )
-def test_a_draft_is_not_the_associations(lite, name):
-    lite.fill(lite.one, MIST)
-    upload(lite, lite.one)
+def test_staff_cannot_read_or_change_a_members_draft(scenario, name):
+    scenario.fill(scenario.one, MIST)
+    upload(scenario, scenario.one)
     with pytest.raises((NotFound, Forbidden)):
-        uses(lite, lite.one)[name](
+        operations(scenario, scenario.one)[name](
             make_act(
                 *Role,
                 at=AT,
                 roles=frozenset(Role) - {Role.system} - {Role.contributor, Role.signatory, Role.manager},
             )
         )
-    view = db.read(works.get_works_list, lite.staff, **lite.here(lite.one))
+    view = db.read(works.get_works_list, scenario.staff, **scenario.here(scenario.one))
     assert (view.count, view.upload) == (0, None)
 
 
-def test_a_submission_is_read_by_its_member_and_by_staff_only(lite):
-    found = lite.give(lite.one, MIST)
-    lite.give(lite.other, ROCKET)
-    here = lite.here(lite.one)
-    for act in (lite.one, lite.staff):
-        page = db.read(works.get_submission_page, act, **here, submission_id=found.id)
-        assert [one.row.title for one in page.rows] == [MIST.title]
-    for act in (lite.other, lite.asked, lite.stranger):
+def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
+    submission = scenario.give(scenario.one, MIST)
+    scenario.give(scenario.other, ROCKET)
+    scope = scenario.here(scenario.one)
+    for act in (scenario.one, scenario.staff):
+        page = db.read(works.get_submission_page, act, **scope, submission_id=submission.id)
+        assert [item.row.title for item in page.rows] == [MIST.title]
+    for act in (scenario.other, scenario.asked, scenario.stranger):
         with pytest.raises(NotFound):
-            db.read(works.get_submission_page, act, **here, submission_id=found.id)
+            db.read(works.get_submission_page, act, **scope, submission_id=submission.id)
         with pytest.raises(NotFound):
             db.read(
-                works.get_submitted_rows, act, **{**here, "member_id": act.member_id}, submission_id=found.id
+                works.get_submitted_rows,
+                act,
+                **{**scope, "member_id": act.member_id},
+                submission_id=submission.id,
             )
 
 
@@ -427,17 +463,21 @@ def test_a_submission_is_read_by_its_member_and_by_staff_only(lite):
     "use_case",
     [works.accept_submission, works.return_submission, works.settle_claims, works.list_work_claims],
 )
-def test_members_do_not_review(lite, use_case):
-    found = lite.give(lite.one, MIST)
+def test_members_cannot_review_submissions_or_settle_claims(scenario, use_case):
+    submission = scenario.give(scenario.one, MIST)
     kw = {
-        works.accept_submission: {**lite.here(lite.one), "submission_id": found.id},
-        works.return_submission: {**lite.here(lite.one), "submission_id": found.id, "reason": "x"},
-        works.settle_claims: {"campaign_id": lite.campaign_id, "reason": "x"},
-        works.list_work_claims: {"campaign_id": lite.campaign_id},
+        works.accept_submission: {**scenario.here(scenario.one), "submission_id": submission.id},
+        works.return_submission: {
+            **scenario.here(scenario.one),
+            "submission_id": submission.id,
+            "reason": "x",
+        },
+        works.settle_claims: {"campaign_id": scenario.campaign_id, "reason": "x"},
+        works.list_work_claims: {"campaign_id": scenario.campaign_id},
     }[use_case]
     with pytest.raises((Forbidden, NotFound)):
-        db.run(use_case, lite.one, **kw)
+        db.run(use_case, scenario.one, **kw)
 
 
-def test_every_permission_has_its_rule():
-    assert all(POLICY[one].roles for one in Permission if one.startswith("works:"))
+def test_every_works_permission_is_granted_to_some_role():
+    assert {bool(POLICY[item].roles) for item in Permission if item.startswith("works:")} == {True}

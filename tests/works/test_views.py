@@ -1,4 +1,4 @@
-"""The pages of works lists, clicked through; a member never meets another's titles."""
+"""The works list pages, including isolation between members."""
 
 import io
 import re
@@ -19,13 +19,13 @@ from tests.works.workbooks import build_xlsx
 
 
 @pytest.fixture
-def stage(app: Flask) -> WorksScenario:
+def scenario(app: Flask) -> WorksScenario:
     return make_works_scenario()
 
 
-def shown(answer) -> str:
-    assert answer.status_code == 200, answer.text
-    return text_of(page(answer.text))
+def page_text(response) -> str:
+    assert response.status_code == 200, response.text
+    return text_of(page(response.text))
 
 
 def upload(client, home, data: bytes, name="works.csv"):
@@ -37,14 +37,14 @@ CSV = "題名,種別,始期,備考\n霧の灯台守,テレビ,平成26年,x\n潮
 )
 
 
-def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    assert "No works yet." in shown(one.get(home))
-    answer = upload(one, home, CSV)
-    assert answer.status_code == 303
-    assert answer.headers["Location"].endswith("/works/preview")
-    preview = shown(one.get(f"{home}/preview"))
-    for words in (
+def test_member_can_upload_preview_fix_and_submit_works_list(app, scenario):
+    member, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    assert "No works yet." in page_text(member.get(home))
+    response = upload(member, home, CSV)
+    assert response.status_code == 303
+    assert response.headers["Location"].endswith("/works/preview")
+    preview = page_text(member.get(f"{home}/preview"))
+    for expected in (
         "1 row has errors",
         "20x1",
         "Shift_JIS",
@@ -52,22 +52,24 @@ def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
         "霧の灯台守",
         "塩の道",
     ):
-        assert words in preview
-    assert "is awaiting your confirmation" in shown(one.get(home))
-    assert "0 works" in shown(one.get(home))
-    assert submit(one, f"{home}/confirm", on=f"{home}/preview", do="").status_code == 303
-    assert one.get(f"{home}/preview").status_code == 200
-    digest = re.search(r'name="shown"[^>]*value="([^"]+)"', one.get(f"{home}/preview").text).group(1)
-    assert submit(one, f"{home}/confirm", on=f"{home}/preview", do="replace", shown=digest).status_code == 303
-    text = shown(one.get(home))
+        assert expected in preview
+    assert "is awaiting your confirmation" in page_text(member.get(home))
+    assert "0 works" in page_text(member.get(home))
+    assert submit(member, f"{home}/confirm", on=f"{home}/preview", do="").status_code == 303
+    assert member.get(f"{home}/preview").status_code == 200
+    digest = re.search(r'name="shown"[^>]*value="([^"]+)"', member.get(f"{home}/preview").text).group(1)
+    assert (
+        submit(member, f"{home}/confirm", on=f"{home}/preview", do="replace", shown=digest).status_code == 303
+    )
+    text = page_text(member.get(home))
     assert "Your list now has 2 works." in text
     assert "塩の道" in text
-    assert one.get(f"{home}/preview").status_code == 404
+    assert member.get(f"{home}/preview").status_code == 404
 
     assert "1 uploaded row has errors." in text
     row = f"{home}/mend/1"
-    assert "“20x1” is not a valid date." in shown(one.get(row))
-    version = re.search(r'name="version"[^>]*value="(\d+)"', one.get(row).text).group(1)
+    assert "“20x1” is not a valid date." in page_text(member.get(row))
+    version = re.search(r'name="version"[^>]*value="(\d+)"', member.get(row).text).group(1)
     fields = {
         "title": "潮騒ロケット",
         "kind": "tv",
@@ -76,45 +78,47 @@ def test_a_member_uploads_looks_confirms_mends_and_submits(app, stage):
         "consent": "",
         "identifiers": "ISBN 978-4-08-872509-4",
     }
-    bad = submit(one, row, version=version, **fields)
+    bad = submit(member, row, version=version, **fields)
     assert bad.status_code == 422
     assert "incorrect check digit" in bad.text
     assert "潮騒ロケット" in bad.text  # nothing typed is lost
     fields["identifiers"] = "ISBN 978-4-08-872509-3\nDOI 10.1000/x"
-    assert submit(one, row, version=version, **fields).status_code == 303
-    assert one.get(row).status_code == 404
-    assert "978-4-08-872509-3" in shown(one.get(f"{home}?q=潮騒"))
-    edit = one.get(f"{home}/rows/3")
+    assert submit(member, row, version=version, **fields).status_code == 303
+    assert member.get(row).status_code == 404
+    assert "978-4-08-872509-3" in page_text(member.get(f"{home}?q=潮騒"))
+    edit = member.get(f"{home}/rows/3")
     assert "DOI 10.1000/x" in edit.text
     assert (
-        submit(one, f"{home}/rows/1/delete", on=f"{home}/rows/1", version=str(int(version) + 1)).status_code
+        submit(
+            member, f"{home}/rows/1/delete", on=f"{home}/rows/1", version=str(int(version) + 1)
+        ).status_code
         == 303
     )
-    assert one.get(f"{home}/rows/1").status_code == 404
+    assert member.get(f"{home}/rows/1").status_code == 404
 
-    assert submit(one, f"{home}/submit", version="3").status_code == 422
-    form = one.get(f"{home}/submit").text
+    assert submit(member, f"{home}/submit", version="3").status_code == 422
+    form = member.get(f"{home}/submit").text
     version = re.search(r'name="version"[^>]*value="(\d+)"', form).group(1)
-    assert submit(one, f"{home}/submit", version=version, consent="public").status_code == 303
-    text = shown(one.get(home))
+    assert submit(member, f"{home}/submit", version=version, consent="public").status_code == 303
+    text = page_text(member.get(home))
     assert "2 works submitted (submission 1)." in text
     assert "To edit it, ask the association" in text
-    found = stage.list(stage.one).submission
-    assert found.digest in form  # the page named what would be signed
+    submission = scenario.list(scenario.one).submission
+    assert submission.digest in form  # the page showed the digest to be signed
 
 
-def test_staff_accept_the_chosen_lists_at_once(app, stage):
-    """All that are chosen, or none: one that was replaced meanwhile is looked at first."""
-    staff, home = client_with_new_seat(app, stage.staff), f"/campaigns/{stage.campaign_id}/works"
-    found = []
-    for seat, work in ((stage.one, MIST), (stage.other, ROCKET)):
-        stage.fill(seat, work)
-        found.append(stage.submit(seat).id)
+def test_bulk_accept_applies_to_all_selected_lists_or_none(app, scenario):
+    """It is atomic so that a submission that was replaced in the meantime is reviewed first."""
+    staff, home = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/works"
+    submission_ids = []
+    for seat, work in ((scenario.one, MIST), (scenario.other, ROCKET)):
+        scenario.fill(seat, work)
+        submission_ids.append(scenario.submit(seat).id)
     assert staff.get(f"{home}?select=all").text.count('name="submission"') == 2
     accepted = f"{home}/accept"
-    assert submit(staff, accepted, on=home, submission=[found[0], "0" * 32]).status_code == 404
+    assert submit(staff, accepted, on=home, submission=[submission_ids[0], "0" * 32]).status_code == 404
     assert "Accepted</span>" not in staff.get(home).text
-    assert submit(staff, accepted, on=home, submission=found).status_code == 303
+    assert submit(staff, accepted, on=home, submission=submission_ids).status_code == 303
     after = staff.get(home).text
     assert "2 works lists accepted." in after
     assert after.count("Accepted</span>") == 2
@@ -123,101 +127,118 @@ def test_staff_accept_the_chosen_lists_at_once(app, stage):
     assert "Select at least one list." in staff.get(home).text
 
 
-def test_staff_accept_and_return(app, stage):
-    one, staff = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
-    home = f"/campaigns/{stage.campaign_id}/works"
-    review = f"{home}/members/{stage.one.member_id}"
-    assert "Not submitted" in shown(staff.get(home))
-    stage.fill(stage.one, MIST)
-    assert "No submissions yet." in shown(staff.get(review))
+def test_staff_can_return_and_accept_submission_from_review_page(app, scenario):
+    member, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
+    home = f"/campaigns/{scenario.campaign_id}/works"
+    review = f"{home}/members/{scenario.one.member_id}"
+    assert "Not submitted" in page_text(staff.get(home))
+    scenario.fill(scenario.one, MIST)
+    assert "No submissions yet." in page_text(staff.get(review))
     assert MIST.title not in staff.get(review).text
-    found = stage.submit(stage.one)
-    assert MIST.title in shown(staff.get(review))
-    assert submit(staff, f"{review}/return", on=review, submission=found.id, reason="").status_code == 422
+    submission = scenario.submit(scenario.one)
+    assert MIST.title in page_text(staff.get(review))
     assert (
-        submit(staff, f"{review}/return", on=review, submission=found.id, reason="The year?").status_code
+        submit(staff, f"{review}/return", on=review, submission=submission.id, reason="").status_code == 422
+    )
+    assert (
+        submit(staff, f"{review}/return", on=review, submission=submission.id, reason="The year?").status_code
         == 303
     )
-    assert "The year?" in shown(one.get(home))
-    stage.fill(stage.one, MIST, ROCKET)
-    latest = stage.submit(stage.one)
-    assert submit(staff, f"{review}/accept", on=review, submission=found.id).status_code == 409
+    assert "The year?" in page_text(member.get(home))
+    scenario.fill(scenario.one, MIST, ROCKET)
+    latest = scenario.submit(scenario.one)
+    assert submit(staff, f"{review}/accept", on=review, submission=submission.id).status_code == 409
     assert submit(staff, f"{review}/accept", on=review, submission=latest.id).status_code == 303
-    text = shown(staff.get(review))
+    text = page_text(staff.get(review))
     assert "Accepted" in text
     assert "Submission 1, 1 work" in text
-    assert ROCKET.title not in shown(staff.get(f"{review}?submission={found.id}"))
-    assert submit(one, f"{review}/accept", on=home, submission=latest.id).status_code == 403
+    assert ROCKET.title not in page_text(staff.get(f"{review}?submission={submission.id}"))
+    assert submit(member, f"{review}/accept", on=home, submission=latest.id).status_code == 403
 
 
-def test_lists_are_taken_along_and_come_back(app, stage):
-    one, staff = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
-    home = f"/campaigns/{stage.campaign_id}/works"
+def test_downloaded_lists_can_be_reimported_and_are_private(app, scenario):
+    member, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
+    home = f"/campaigns/{scenario.campaign_id}/works"
     rows = (WorkRow("=1+1", kind=WorkKind.tv), MIST)
-    stage.fill(stage.one, *rows)
+    scenario.fill(scenario.one, *rows)
     for kind in ("csv", "xlsx"):
-        answer = one.get(f"{home}/works.{kind}")
-        assert answer.headers["Content-Disposition"] == f'attachment; filename="works.{kind}"'
-        assert [row.title for row in read_works_file(answer.data).rows] == ["=1+1", MIST.title]
-    assert one.get(f"{home}/works.exe").status_code == 404
-    assert read_works_file(one.get("/works/template.csv").data + b"x,A\r\n").rows[0].title == "A"
-    found = stage.submit(stage.one)
-    file = f"{home}/members/{stage.one.member_id}/submissions/{found.id}.csv"
+        response = member.get(f"{home}/works.{kind}")
+        assert response.headers["Content-Disposition"] == f'attachment; filename="works.{kind}"'
+        assert [row.title for row in read_works_file(response.data).rows] == ["=1+1", MIST.title]
+    assert member.get(f"{home}/works.exe").status_code == 404
+    assert read_works_file(member.get("/works/template.csv").data + b"x,A\r\n").rows[0].title == "A"
+    submission = scenario.submit(scenario.one)
+    file = f"{home}/members/{scenario.one.member_id}/submissions/{submission.id}.csv"
     assert [row.title for row in read_works_file(staff.get(file).data).rows] == ["=1+1", MIST.title]
-    assert client_with_new_seat(app, stage.other).get(file).status_code == 404
+    assert client_with_new_seat(app, scenario.other).get(file).status_code == 404
 
 
 @pytest.mark.parametrize(
-    ("data", "name", "words"),
+    ("data", "name", "expected"),
     [
         (b"%PDF-1.7", "works.csv", "PDF files are not supported"),
         (b'Title\n"A\n', "works.csv", "(line 2, column 1)"),
         (b"PK\x03\x04", "works.xlsx", "damaged"),
     ],
 )
-def test_a_file_that_cannot_be_read_changes_nothing(app, stage, data, name, words):
-    stage.fill(stage.one, MIST)
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    answer = upload(one, home, data, name)
-    assert answer.status_code == 422
-    assert words in text_of(page(answer.text))
-    assert MIST.title in answer.text
-    assert stage.list(stage.one).upload is None
+def test_unreadable_upload_shows_error_and_leaves_list_unchanged(app, scenario, data, name, expected):
+    scenario.fill(scenario.one, MIST)
+    member, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    response = upload(member, home, data, name)
+    assert response.status_code == 422
+    assert expected in text_of(page(response.text))
+    assert MIST.title in response.text
+    assert scenario.list(scenario.one).upload is None
 
 
-def test_a_workbook_goes_in(app, stage):
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    assert upload(one, home, build_xlsx([["題名", "年"], ["霧", 2014.0]]), "作品.xlsx").status_code == 303
-    text = shown(one.get(f"{home}/preview"))
+def test_xlsx_upload_can_be_previewed_and_discarded(app, scenario):
+    member, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    assert upload(member, home, build_xlsx([["題名", "年"], ["霧", 2014.0]]), "作品.xlsx").status_code == 303
+    text = page_text(member.get(f"{home}/preview"))
     assert "2014" in text
     assert "作品.xlsx" in text
-    assert submit(one, f"{home}/confirm", on=f"{home}/preview", do="discard").status_code == 303
-    assert stage.list(stage.one).upload is None
+    assert submit(member, f"{home}/confirm", on=f"{home}/preview", do="discard").status_code == 303
+    assert scenario.list(scenario.one).upload is None
 
 
 CANARY = WorkRow("カナリア Canary", title_en="Canary song", code="canary-7")
 
 
-def test_no_page_shows_another_members_works(app, stage):
-    stage.fill(stage.one, CANARY)
+def test_no_page_shows_another_members_works(app, scenario):
+    scenario.fill(scenario.one, CANARY)
     data = "題名\nカナリア Canary 2\n".encode()
     db.run(
         works.save_upload,
-        stage.one,
-        **stage.here(stage.one),
+        scenario.one,
+        **scenario.here(scenario.one),
         file_name="canary.csv",
         data=data,
         result=read_works_file(data),
     )
-    db.run(works.discard_upload, stage.one, **stage.here(stage.one))
-    found = stage.submit(stage.one)
-    stage.fill(stage.other, ROCKET)
-    home, mine = f"/campaigns/{stage.campaign_id}/works", f"members/{stage.one.member_id}"
-    paths = ["", "?q=canary", "/preview", "/rows/1", "/rows/2", "/submit", "/works.csv", "/claims", f"/{mine}", f"/{mine}?submission={found.id}", f"/{mine}/submissions/{found.id}.csv", f"/members/{stage.other.member_id}?submission={found.id}", f"/members/{stage.other.member_id}/submissions/{found.id}.csv"]  # fmt: skip
+    db.run(works.discard_upload, scenario.one, **scenario.here(scenario.one))
+    submission = scenario.submit(scenario.one)
+    scenario.fill(scenario.other, ROCKET)
+    home, mine = f"/campaigns/{scenario.campaign_id}/works", f"members/{scenario.one.member_id}"
+    paths = [
+        "",
+        "?q=canary",
+        "/preview",
+        "/rows/1",
+        "/rows/2",
+        "/submit",
+        "/works.csv",
+        "/claims",
+        f"/{mine}",
+        f"/{mine}?submission={submission.id}",
+        f"/{mine}/submissions/{submission.id}.csv",
+        f"/members/{scenario.other.member_id}?submission={submission.id}",
+        f"/members/{scenario.other.member_id}/submissions/{submission.id}.csv",
+    ]
     clients = {
-        act.member_id: client_with_new_seat(app, act) for act in (stage.other, stage.asked, stage.stranger)
+        act.member_id: client_with_new_seat(app, act)
+        for act in (scenario.other, scenario.asked, scenario.stranger)
     }
-    for act in (stage.other, stage.asked, stage.stranger):
+    for act in (scenario.other, scenario.asked, scenario.stranger):
         client = clients[act.member_id]
         for path in paths:
             text = client.get(home + path).text.casefold()
@@ -228,24 +249,24 @@ def test_no_page_shows_another_members_works(app, stage):
         assert sheet.status_code == 404 or b"anar" not in zipfile.ZipFile(io.BytesIO(sheet.data)).read(
             "xl/worksheets/sheet1.xml"
         )
-    stranger = clients[stage.stranger.member_id]
-    assert {stranger.get(home + path).status_code for path in paths} == {404}
+    uninvited = clients[scenario.stranger.member_id]
+    assert {uninvited.get(home + path).status_code for path in paths} == {404}
 
 
-def test_statements_do_not_grow_with_the_list(app, stage):
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+def test_works_page_query_count_is_independent_of_list_size(app, scenario):
+    member, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
 
     def statements(query: str) -> int:
         count: list[int] = []
         listener = lambda *_: count.append(1)  # noqa: E731
         sa.event.listen(db.get_database().read, "before_cursor_execute", listener)
-        assert one.get(home + query).status_code == 200
+        assert member.get(home + query).status_code == 200
         sa.event.remove(db.get_database().read, "before_cursor_execute", listener)
         return len(count)
 
-    looks = ("", "?q=Work", "?sort=title&page=2", "?kind=tv")
-    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(60)))
-    statements("")  # the first of a process asks for what is kept then
-    few = [statements(query) for query in looks]
-    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(2_000)))
-    assert [statements(query) for query in looks] == few
+    queries = ("", "?q=Work", "?sort=title&page=2", "?kind=tv")
+    scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(60)))
+    statements("")  # warm the per-process caches
+    few = [statements(query) for query in queries]
+    scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(2_000)))
+    assert [statements(query) for query in queries] == few

@@ -79,13 +79,13 @@ def build_xlsx(*sheets: list[list[object]], hidden: tuple[int, ...] = ()) -> byt
     return out.getvalue()
 
 
-def xlsx_rows(*some: list[str]) -> str:
+def xlsx_rows(*rows: list[str]) -> str:
     """Return the XML of XLSX rows that contain only text cells."""
     return "".join(
         f'<row r="{r}">'
         + "".join(xlsx_cell(f"{chr(65 + c)}{r}", text) for c, text in enumerate(texts))
         + "</row>"
-        for r, texts in enumerate(some, start=1)
+        for r, texts in enumerate(rows, start=1)
     )
 
 
@@ -119,11 +119,11 @@ def build_ods(
     return build_raw_zip({"mimetype": kind, "content.xml": content, **(extra or {})})
 
 
-def ods_sheet(*some: list[str], name: str = "Works", about: str = "") -> str:
+def ods_sheet(*rows: list[str], name: str = "Works", about: str = "") -> str:
     """Return an OpenDocument sheet's XML. Text that starts with ``<table:`` is used as raw cell XML."""
     return (
         f'<table:table table:name="{name}" {about}>'
-        + "".join(f"<table:table-row>{''.join(map(ods_cell, texts))}</table:table-row>" for texts in some)
+        + "".join(f"<table:table-row>{''.join(map(ods_cell, texts))}</table:table-row>" for texts in rows)
         + "</table:table>"
     )
 

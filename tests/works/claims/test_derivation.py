@@ -25,41 +25,41 @@ from tests.works.sample_lists import AT, MEMBER_ROLES, WorksScenario, make_works
 
 
 @pytest.fixture
-def stage(database) -> WorksScenario:
+def scenario(database) -> WorksScenario:
     return make_works_scenario()
 
 
-def add_member(stage):
+def add_member(scenario):
     act = make_act(*MEMBER_ROLES, member_id=new_id(), at=AT)
     with db.transaction() as session:
         insert(session, "person", id=act.person_id)
         insert(session, "member", id=act.member_id, names={"en": act.member_id})
-        insert(session, "participation", **stage.here(act), state="joined")
+        insert(session, "participation", **scenario.here(act), state="joined")
     return act
 
 
-def read(stage, function, *args):
-    return db.read(lambda session, _act: function(session, stage.campaign_id, *args), stage.staff)
+def read(scenario, function, *args):
+    return db.read(lambda session, _act: function(session, scenario.campaign_id, *args), scenario.staff)
 
 
-def own_claims(stage, act):
-    return db.read(works.list_own_claims, act, **stage.here(act))
+def own_claims(scenario, act):
+    return db.read(works.list_own_claims, act, **scenario.here(act))
 
 
 def doi(number):
     return (parse_identifier("doi", f"10.1000/{number}"),)
 
 
-def random_work(chance):
+def random_work(rng):
     """Draw from so few titles, identifiers and URLs that works form chains and contradict each other."""
     return WorkRow(
-        f"Title {chance.randrange(14)}",
-        identifiers=doi(chance.randrange(8)) if chance.random() < 0.4 else (),
-        url=f"https://c.example/{chance.randrange(8)}" if chance.random() < 0.3 else "",
+        f"Title {rng.randrange(14)}",
+        identifiers=doi(rng.randrange(8)) if rng.random() < 0.4 else (),
+        url=f"https://c.example/{rng.randrange(8)}" if rng.random() < 0.3 else "",
     )
 
 
-def derive_whole(session, campaign_id, member_id, submission_id=None):
+def derive_from_whole_campaign(session, campaign_id, member_id, submission_id=None):
     """Stand in for `derive_member_claims`, with the whole campaign and the other definition of "current"."""
     joined = {
         p.member_id for p in service.campaigns.list_participants(session, campaign_id) if p.state == "joined"
@@ -76,26 +76,32 @@ def derive_whole(session, campaign_id, member_id, submission_id=None):
 
 
 @pytest.mark.parametrize("seed", range(2))
-def test_member_claims_equal_those_of_the_whole_campaign(stage, seed, monkeypatch):
-    chance = random.Random(seed)
-    acts = [add_member(stage) for _ in range(6)]
+def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeypatch):
+    rng = random.Random(seed)
+    acts = [add_member(scenario) for _ in range(6)]
     submissions = []
 
     def submit(act):
-        db.run(reopen_list, act, **stage.here(act))
-        submissions.append(stage.give(act, *(random_work(chance) for _ in range(4))))
+        db.run(reopen_list, act, **scenario.here(act))
+        submissions.append(scenario.give(act, *(random_work(rng) for _ in range(4))))
 
     def answer(act):
-        for claim in own_claims(stage, act):
-            given = chance.choice([None, NOT_OURS, ClaimAnswer(True), ClaimAnswer(True, Fraction(2, 3))])
-            if given:
-                db.run(works.answer_claims, act, **stage.here(act), keys=[claim.key], answer=given)
+        for claim in own_claims(scenario, act):
+            choice = rng.choice([None, NOT_OURS, ClaimAnswer(True), ClaimAnswer(True, Fraction(2, 3))])
+            if choice:
+                db.run(works.answer_claims, act, **scenario.here(act), keys=[claim.key], answer=choice)
 
     def rule(_act):
         keys = [
-            c.key for c in read(stage, service.list_shared_claims) if c.claiming and chance.random() < 0.4
+            c.key for c in read(scenario, service.list_shared_claims) if c.claiming and rng.random() < 0.4
         ]
-        db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="Credits.", keys=keys)
+        db.run(
+            works.settle_claims,
+            scenario.staff,
+            campaign_id=scenario.campaign_id,
+            reason="Credits.",
+            keys=keys,
+        )
 
     def as_released(step):
         def run(act):
@@ -113,13 +119,13 @@ def test_member_claims_equal_those_of_the_whole_campaign(stage, seed, monkeypatc
         decision.is_indexed = None
 
     def reopen(act):
-        db.run(reopen_list, act, **stage.here(act))
+        db.run(reopen_list, act, **scenario.here(act))
 
     def merge(act):
         acts.remove(act)
-        db.run(move_member, stage.staff, twin_id=act.member_id, kept_id=acts[0].member_id)
-        if stage.list(acts[0]).open:
-            stage.submit(acts[0])
+        db.run(move_member, scenario.staff, twin_id=act.member_id, kept_id=acts[0].member_id)
+        if scenario.list(acts[0]).open:
+            scenario.submit(acts[0])
 
     def leave(act):
         acts.remove(act)
@@ -131,9 +137,9 @@ def test_member_claims_equal_those_of_the_whole_campaign(stage, seed, monkeypatc
 
     def observe():
         return (
-            [own_claims(stage, act) for act in everyone],
-            [read(stage, works.count_open_claims, act.member_id) for act in everyone],
-            [read(stage, works.find_unowned_works, s.member_id, s.id) for s in submissions],
+            [own_claims(scenario, act) for act in everyone],
+            [read(scenario, works.count_open_claims, act.member_id) for act in everyone],
+            [read(scenario, works.find_unowned_works, s.member_id, s.id) for s in submissions],
         )
 
     everyone = list(acts)
@@ -141,8 +147,8 @@ def test_member_claims_equal_those_of_the_whole_campaign(stage, seed, monkeypatc
         submit(act)
     signed = {submission.member_id: submission.id for submission in submissions}
     answer(acts[0])
-    basis = read(stage, works.capture_schedule_basis, signed)
-    frozen = read(stage, works.build_works_schedule, signed, basis)
+    basis = read(scenario, works.capture_schedule_basis, signed)
+    frozen = read(scenario, works.build_works_schedule, signed, basis)
     steps = [
         *[answer] * 4,
         as_released(answer),
@@ -154,51 +160,51 @@ def test_member_claims_equal_those_of_the_whole_campaign(stage, seed, monkeypatc
         merge,
         leave,
     ]
-    for step in chance.sample(steps, len(steps)):
-        step(chance.choice(acts))
+    for step in rng.sample(steps, len(steps)):
+        step(rng.choice(acts))
         observed = observe()
         with monkeypatch.context() as patch:
-            patch.setattr(service, "derive_member_claims", derive_whole)
+            patch.setattr(service, "derive_member_claims", derive_from_whole_campaign)
             assert observed == observe()
-        unsettled = sum(not c.settled for c in read(stage, service.list_shared_claims))
-        assert read(stage, works.count_open_claims) == unsettled  # The stored count predates this step.
-        open_count.refresh_claim_counts(stage.staff)
+        unsettled = sum(not c.settled for c in read(scenario, service.list_shared_claims))
+        assert read(scenario, works.count_open_claims) == unsettled  # The stored count predates this step.
+        open_count.refresh_claim_counts(scenario.staff)
         with count_queries() as counted:
-            assert read(stage, works.count_open_claims) == unsettled
+            assert read(scenario, works.count_open_claims) == unsettled
         assert counted.statements == 1
     assert any(observed[0])
-    assert read(stage, works.build_works_schedule, signed, basis) == frozen
+    assert read(scenario, works.build_works_schedule, signed, basis) == frozen
 
 
-def test_a_stored_count_is_outdated_by_a_list_a_decision_or_another_release(stage, monkeypatch):
+def test_cached_claim_count_is_invalidated_by_list_decision_or_release(scenario, monkeypatch):
     def check(expected):
-        assert db.read(open_count.list_outdated_campaigns, stage.staff) == [stage.campaign_id]
-        assert read(stage, works.count_open_claims) == expected
-        open_count.refresh_claim_counts(stage.staff)
-        assert db.read(open_count.list_outdated_campaigns, stage.staff) == []
-        assert read(stage, works.count_open_claims) == expected
+        assert db.read(open_count.list_outdated_campaigns, scenario.staff) == [scenario.campaign_id]
+        assert read(scenario, works.count_open_claims) == expected
+        open_count.refresh_claim_counts(scenario.staff)
+        assert db.read(open_count.list_outdated_campaigns, scenario.staff) == []
+        assert read(scenario, works.count_open_claims) == expected
 
-    stage.give(stage.one, WorkRow("Mist"), WorkRow("Fog"))
-    assert db.read(open_count.list_outdated_campaigns, stage.staff) == []
-    stage.give(stage.other, WorkRow("Mist"))
+    scenario.give(scenario.one, WorkRow("Mist"), WorkRow("Fog"))
+    assert db.read(open_count.list_outdated_campaigns, scenario.staff) == []
+    scenario.give(scenario.other, WorkRow("Mist"))
     check(1)
-    stage.give(add_member(stage), WorkRow("Fog"))
+    scenario.give(add_member(scenario), WorkRow("Fog"))
     check(2)
-    db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="Credits.")
+    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
     check(0)
     monkeypatch.setattr(open_count, "__version__", "next")
     check(0)
 
 
-def test_a_chain_of_different_keys_is_followed_to_its_end(stage):
-    third, fourth = add_member(stage), add_member(stage)
-    stage.give(stage.one, WorkRow("Mist"))
-    stage.give(stage.other, WorkRow("Mist", url="https://c.example/1"))
-    stage.give(third, WorkRow("Fog", url="https://c.example/1", identifiers=doi(1)))
-    stage.give(fourth, WorkRow("Haze", identifiers=doi(1)))
-    (claim,) = read(stage, derivation.derive_member_claims, stage.one.member_id).claims
+def test_works_linked_by_a_chain_of_keys_form_one_claim(scenario):
+    third, fourth = add_member(scenario), add_member(scenario)
+    scenario.give(scenario.one, WorkRow("Mist"))
+    scenario.give(scenario.other, WorkRow("Mist", url="https://c.example/1"))
+    scenario.give(third, WorkRow("Fog", url="https://c.example/1", identifiers=doi(1)))
+    scenario.give(fourth, WorkRow("Haze", identifiers=doi(1)))
+    (claim,) = read(scenario, derivation.derive_member_claims, scenario.one.member_id).claims
     assert len(claim.rows) == 4
-    assert (claim,) == read(stage, service.list_shared_claims)
+    assert (claim,) == read(scenario, service.list_shared_claims)
 
 
 @contextmanager
@@ -226,25 +232,25 @@ def test_the_cost_of_a_members_claims_does_not_grow_with_other_works(database, m
     )  # Its cost depends on the log's size.
 
     def measure(size):
-        stage = make_works_scenario()
+        scenario = make_works_scenario()
         ours = [WorkRow(f"Ours {size} {n}") for n in range(3)]
         theirs = [WorkRow(f"Theirs {size} {n}") for n in range(size * 10)]
-        stage.give(stage.other, *ours, *theirs)
-        for act in [add_member(stage) for _ in range(size)]:
-            stage.give(act, *theirs)
-        db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="Credits.")
-        submission = stage.give(
-            stage.one, *ours, *(WorkRow(f"Unshared {size} {n}") for n in range(size * 50))
+        scenario.give(scenario.other, *ours, *theirs)
+        for act in [add_member(scenario) for _ in range(size)]:
+            scenario.give(act, *theirs)
+        db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
+        submission = scenario.give(
+            scenario.one, *ours, *(WorkRow(f"Unshared {size} {n}") for n in range(size * 50))
         )
-        keys = [claim.key for claim in own_claims(stage, stage.other)]
-        db.run(works.mark_joint, stage.other, **stage.here(stage.other), keys=keys)
+        keys = [claim.key for claim in own_claims(scenario, scenario.other)]
+        db.run(works.mark_joint, scenario.other, **scenario.here(scenario.other), keys=keys)
         with count_sqlite_steps() as steps, count_queries() as counted:
-            assert read(stage, works.count_open_claims, stage.one.member_id) == 3
-            assert db.read(_find_new_claims, stage.staff, submission_id=submission.id)[1] == {
-                stage.one.member_id: 3
+            assert read(scenario, works.count_open_claims, scenario.one.member_id) == 3
+            assert db.read(_find_new_claims, scenario.staff, submission_id=submission.id)[1] == {
+                scenario.one.member_id: 3
             }
-            keys = [claim.key for claim in own_claims(stage, stage.one)]
-            assert db.run(works.mark_joint, stage.one, **stage.here(stage.one), keys=keys) == 3
+            keys = [claim.key for claim in own_claims(scenario, scenario.one)]
+            assert db.run(works.mark_joint, scenario.one, **scenario.here(scenario.one), keys=keys) == 3
         return counted, len(steps)
 
     (few, few_steps), (many, many_steps) = measure(1), measure(8)

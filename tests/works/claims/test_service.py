@@ -1,4 +1,4 @@
-"""Titles that two members list: what each says, what staff decide, what stands in the letter; nobody learns whose."""
+"""Claims on works that several members list: answers, staff rulings, the letter's schedule and privacy."""
 
 import json
 import re
@@ -25,28 +25,27 @@ from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works
 
 
 @pytest.fixture
-def stage(database) -> WorksScenario:
+def scenario(database) -> WorksScenario:
     return make_works_scenario()
 
 
-@pytest.fixture
-def lite(database) -> WorksScenario:
-    return make_works_scenario()
+# --- shared works ------- --------------------------------------------------------------------------
 
 
-# --- works that two list --------------------------------------------------------------------------
-
-
-def schedule(stage, *acts):
+def schedule(scenario, *acts):
     return db.read(
-        lambda s, _a: works.build_works_schedule(s, stage.campaign_id, {a.member_id: works.get_latest_submission(s, stage.campaign_id, a.member_id).id for a in acts}),
-        stage.staff,
-    )  # fmt: skip
+        lambda s, _a: works.build_works_schedule(
+            s,
+            scenario.campaign_id,
+            {a.member_id: works.get_latest_submission(s, scenario.campaign_id, a.member_id).id for a in acts},
+        ),
+        scenario.staff,
+    )
 
 
-def open_claims(stage, act=None):
+def open_claims(scenario, act=None):
     return db.read(
-        lambda s, _a: works.count_open_claims(s, stage.campaign_id, act and act.member_id), stage.staff
+        lambda s, _a: works.count_open_claims(s, scenario.campaign_id, act and act.member_id), scenario.staff
     )
 
 
@@ -59,233 +58,267 @@ ALSO_MIST = WorkRow(
 )
 
 
-def test_a_work_in_two_lists_waits_for_both(stage):
-    stage.give(stage.one, MIST, ROCKET)
-    stage.give(stage.other, WorkRow("Salt"), ALSO_MIST, consent="addressee")
-    assert (open_claims(stage), open_claims(stage, stage.one), open_claims(stage, stage.asked)) == (1, 1, 0)
-    assert [row.title for row in schedule(stage, stage.one, stage.other)] == [ROCKET.title, "Salt"]
-    (own,) = db.read(works.list_own_claims, stage.one, **stage.here(stage.one))
-    assert own.row == replace(MIST, consent=WorkListing.public)
-    assert "secret" not in repr(own)
-    assert stage.other.member_id not in repr(own)
-    db.run(works.mark_joint, stage.one, **stage.here(stage.one), keys=[own.key])
-    assert (open_claims(stage), open_claims(stage, stage.one), open_claims(stage, stage.other)) == (1, 0, 1)
-    assert len(schedule(stage, stage.one, stage.other)) == 2
-    db.run(works.mark_joint, stage.other, **stage.here(stage.other), keys=[own.key, own.key])
-    assert (open_claims(stage), open_claims(stage, stage.other)) == (0, 0)
-    rows = schedule(stage, stage.one, stage.other)
+def test_shared_work_is_scheduled_only_after_both_members_confirm(scenario):
+    scenario.give(scenario.one, MIST, ROCKET)
+    scenario.give(scenario.other, WorkRow("Salt"), ALSO_MIST, consent="addressee")
+    assert (
+        open_claims(scenario),
+        open_claims(scenario, scenario.one),
+        open_claims(scenario, scenario.asked),
+    ) == (1, 1, 0)
+    assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [ROCKET.title, "Salt"]
+    (own_claim,) = db.read(works.list_own_claims, scenario.one, **scenario.here(scenario.one))
+    assert own_claim.row == replace(MIST, consent=WorkListing.public)
+    assert "secret" not in repr(own_claim)
+    assert scenario.other.member_id not in repr(own_claim)
+    db.run(works.mark_joint, scenario.one, **scenario.here(scenario.one), keys=[own_claim.key])
+    assert (
+        open_claims(scenario),
+        open_claims(scenario, scenario.one),
+        open_claims(scenario, scenario.other),
+    ) == (1, 0, 1)
+    assert len(schedule(scenario, scenario.one, scenario.other)) == 2
+    db.run(
+        works.mark_joint, scenario.other, **scenario.here(scenario.other), keys=[own_claim.key, own_claim.key]
+    )
+    assert (open_claims(scenario), open_claims(scenario, scenario.other)) == (0, 0)
+    rows = schedule(scenario, scenario.one, scenario.other)
     assert [row.title for row in rows] == [MIST.title, ROCKET.title, "Salt"]
-    assert rows[0].owners == (stage.one.member_id, stage.other.member_id)
+    assert rows[0].owners == (scenario.one.member_id, scenario.other.member_id)
     assert rows[0].titles == {"ja": "霧の灯台守", "en": "Keeper of the Misty Light"}
     assert [row.consent for row in rows] == [WorkListing.addressee, WorkListing.public, WorkListing.addressee]
-    assert schedule(stage, stage.other, stage.one)[1].owners == (stage.other.member_id, stage.one.member_id)
-    (claim,) = db.read(works.list_work_claims, stage.staff, campaign_id=stage.campaign_id)
+    assert schedule(scenario, scenario.other, scenario.one)[1].owners == (
+        scenario.other.member_id,
+        scenario.one.member_id,
+    )
+    (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     assert claim.settled
-    assert all(one.ours for one in claim.answers.values())
+    assert all(item.ours for item in claim.answers.values())
 
 
-def test_a_letter_names_only_its_signatories_as_owners(lite):
-    lite.give(lite.one, MIST)
-    lite.give(lite.other, ALSO_MIST)
-    assert schedule(lite, lite.one) == ()  # the other claims it too, though it does not sign
+def test_schedule_names_only_signatories_as_owners(scenario):
+    scenario.give(scenario.one, MIST)
+    scenario.give(scenario.other, ALSO_MIST)
+    assert schedule(scenario, scenario.one) == ()  # the other claims it too, though it does not sign
     assert (
         len(
             db.read(
                 lambda s, _a: works.list_unsettled_claims(
                     s,
-                    lite.campaign_id,
+                    scenario.campaign_id,
                     {
-                        lite.one.member_id: works.get_latest_submission(
-                            s, lite.campaign_id, lite.one.member_id
+                        scenario.one.member_id: works.get_latest_submission(
+                            s, scenario.campaign_id, scenario.one.member_id
                         ).id
                     },
                 ),
-                lite.staff,
+                scenario.staff,
             )
         )
         == 1
     )
-    db.run(works.settle_claims, lite.staff, campaign_id=lite.campaign_id, reason="Both produced it.")
-    assert [row.owners for row in schedule(lite, lite.one)] == [(lite.one.member_id,)]
+    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
+    assert [row.owners for row in schedule(scenario, scenario.one)] == [(scenario.one.member_id,)]
 
 
-def test_staff_settle_with_a_reason_and_a_third_owner_is_asked_again(stage):
-    stage.give(stage.one, MIST)
-    stage.give(stage.other, ALSO_MIST)
+def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
+    scenario.give(scenario.one, MIST)
+    scenario.give(scenario.other, ALSO_MIST)
     with pytest.raises(ValidationError):
-        db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="")
+        db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="")
     assert (
-        db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="Credits say so.") == 1
+        db.run(
+            works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits say so."
+        )
+        == 1
     )
     assert (
-        db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="Credits say so.") == 0
+        db.run(
+            works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits say so."
+        )
+        == 0
     )
-    assert open_claims(stage) == 0
-    third = stage.asked
-    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), stage.staff)
-    stage.give(third, MIST)
-    assert open_claims(stage) == 1
-    assert schedule(stage, stage.one, stage.other, third) == ()
-    db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="All three.")
-    assert schedule(stage, stage.one, stage.other, third)[0].owners == (
-        stage.one.member_id,
-        stage.other.member_id,
+    assert open_claims(scenario) == 0
+    third = scenario.asked
+    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
+    scenario.give(third, MIST)
+    assert open_claims(scenario) == 1
+    assert schedule(scenario, scenario.one, scenario.other, third) == ()
+    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="All three.")
+    assert schedule(scenario, scenario.one, scenario.other, third)[0].owners == (
+        scenario.one.member_id,
+        scenario.other.member_id,
         third.member_id,
     )
 
 
-def test_a_claim_ends_where_a_list_no_longer_has_the_work(stage):
-    stage.give(stage.one, MIST)
-    second = stage.give(stage.other, ALSO_MIST, WorkRow("Salt"))
-    (own,) = db.read(works.list_own_claims, stage.one, **stage.here(stage.one))
+def test_claim_disappears_when_work_is_removed_from_one_list(scenario):
+    scenario.give(scenario.one, MIST)
+    second = scenario.give(scenario.other, ALSO_MIST, WorkRow("Salt"))
+    (own_claim,) = db.read(works.list_own_claims, scenario.one, **scenario.here(scenario.one))
     db.run(
         works.return_submission,
-        stage.staff,
-        **stage.here(stage.other),
+        scenario.staff,
+        **scenario.here(scenario.other),
         submission_id=second.id,
         reason="Look again.",
     )
-    assert open_claims(stage) == 0
-    stage.give(stage.other, WorkRow("Salt"))
-    assert open_claims(stage) == 0
+    assert open_claims(scenario) == 0
+    scenario.give(scenario.other, WorkRow("Salt"))
+    assert open_claims(scenario) == 0
     with pytest.raises(NotFound):
-        db.run(works.mark_joint, stage.one, **stage.here(stage.one), keys=[own.key])
-    assert [row.title for row in schedule(stage, stage.one, stage.other)] == [MIST.title, "Salt"]
+        db.run(works.mark_joint, scenario.one, **scenario.here(scenario.one), keys=[own_claim.key])
+    assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [MIST.title, "Salt"]
 
 
-def test_who_left_claims_nothing(lite):
-    lite.give(lite.one, MIST)
-    lite.give(lite.other, ALSO_MIST)
+def test_member_that_left_campaign_has_no_claims(scenario):
+    scenario.give(scenario.one, MIST)
+    scenario.give(scenario.other, ALSO_MIST)
     statement = sa.text("UPDATE participation SET state = 'left' WHERE member_id = :m")
-    db.run(lambda s, _a: s.execute(statement, {"m": lite.other.member_id}), lite.staff)
-    assert open_claims(lite) == 0
-    assert len(schedule(lite, lite.one)) == 1
+    db.run(lambda s, _a: s.execute(statement, {"m": scenario.other.member_id}), scenario.staff)
+    assert open_claims(scenario) == 0
+    assert len(schedule(scenario, scenario.one)) == 1
 
 
-def test_the_log_tells_no_titles(lite):
-    lite.give(lite.one, MIST)
-    lite.give(lite.other, ALSO_MIST)
-    db.run(works.settle_claims, lite.staff, campaign_id=lite.campaign_id, reason="A private reason")
-    entries = db.read(lambda s, _a: list(s.scalars(sa.text("SELECT content FROM log_entry"))), lite.staff)
+def test_claim_log_entries_contain_no_titles_or_reasons(scenario):
+    scenario.give(scenario.one, MIST)
+    scenario.give(scenario.other, ALSO_MIST)
+    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="A private reason")
+    entries = db.read(lambda s, _a: list(s.scalars(sa.text("SELECT content FROM log_entry"))), scenario.staff)
     text = " ".join(entries)
     assert len(entries) == 5
     for word in (MIST.title, "Keeper", "misty", "private reason", "secret", json.dumps(MIST.title)):
         assert word not in text
 
 
-# --- what a member says ---------------------------------------------------------------------------
+# --- members' answers -- ---------------------------------------------------------------------------
 
 
-def own(stage, act):
-    return {one.row.title: one for one in db.read(works.list_own_claims, act, **stage.here(act))}
+def claims_by_title(scenario, act):
+    return {item.row.title: item for item in db.read(works.list_own_claims, act, **scenario.here(act))}
 
 
-def say(stage, act, answer, *titles, days=0):
-    """The member answers for some of its titles (all of them where none is named)."""
-    act, found = replace(act, at=AT + timedelta(days=days)), own(stage, act)
-    keys = [found[title].key for title in titles or found]
-    return db.run(works.answer_claims, act, **stage.here(act), keys=keys, answer=answer)
+def answer_claims(scenario, act, answer, *titles, days=0):
+    """Answer the member's claims on *titles*, or on all of them if none is given."""
+    act, claims = replace(act, at=AT + timedelta(days=days)), claims_by_title(scenario, act)
+    keys = [claims[title].key for title in titles or claims]
+    return db.run(works.answer_claims, act, **scenario.here(act), keys=keys, answer=answer)
 
 
-def said(share, *rights):
+def share_answer(share, *rights):
     return ClaimAnswer(True, Fraction(share), rights)
 
 
-def test_shares_add_up_to_a_hundred_at_most(stage):
-    stage.give(stage.one, MIST)
-    stage.give(stage.other, ALSO_MIST)
-    say(stage, stage.one, said("2/3"))
-    assert own(stage, stage.one)[MIST.title].stands is MemberClaimStatus.waits
-    say(stage, stage.other, said("1/2"))
-    for act in (stage.one, stage.other):
-        (claim,) = own(stage, act).values()
-        assert (claim.stands, open_claims(stage, act)) == (MemberClaimStatus.excess, 1)
-    assert schedule(stage, stage.one, stage.other) == ()
-    assert say(stage, stage.other, said("1/3"), days=1) == 1
-    assert say(stage, stage.other, said("1/3"), days=2) == 0
-    assert own(stage, stage.one)[MIST.title].stands is MemberClaimStatus.joint
-    assert len(schedule(stage, stage.one, stage.other)) == 1
+def test_claim_stays_open_while_shares_exceed_100_percent(scenario):
+    scenario.give(scenario.one, MIST)
+    scenario.give(scenario.other, ALSO_MIST)
+    answer_claims(scenario, scenario.one, share_answer("2/3"))
+    assert claims_by_title(scenario, scenario.one)[MIST.title].stands is MemberClaimStatus.waits
+    answer_claims(scenario, scenario.other, share_answer("1/2"))
+    for act in (scenario.one, scenario.other):
+        (claim,) = claims_by_title(scenario, act).values()
+        assert (claim.stands, open_claims(scenario, act)) == (MemberClaimStatus.excess, 1)
+    assert schedule(scenario, scenario.one, scenario.other) == ()
+    assert answer_claims(scenario, scenario.other, share_answer("1/3"), days=1) == 1
+    assert answer_claims(scenario, scenario.other, share_answer("1/3"), days=2) == 0
+    assert claims_by_title(scenario, scenario.one)[MIST.title].stands is MemberClaimStatus.joint
+    assert len(schedule(scenario, scenario.one, scenario.other)) == 1
 
 
-def test_what_the_list_says_is_the_answer_for_many(lite):
-    lite.give(lite.one, replace(MIST, share=Fraction(2, 3), rights=(WorkRight.adaptation,)))
-    lite.give(lite.other, replace(ALSO_MIST, share=Fraction(1, 2), since="2012"))
-    for act in (lite.one, lite.other):
-        db.run(works.mark_joint, act, **lite.here(act), keys=[one.key for one in own(lite, act).values()])
-    (claim,) = db.read(works.list_work_claims, lite.staff, campaign_id=lite.campaign_id)
+def test_mark_joint_uses_listed_shares_and_preserves_explicit_answers(scenario):
+    scenario.give(scenario.one, replace(MIST, share=Fraction(2, 3), rights=(WorkRight.adaptation,)))
+    scenario.give(scenario.other, replace(ALSO_MIST, share=Fraction(1, 2), since="2012"))
+    for act in (scenario.one, scenario.other):
+        db.run(
+            works.mark_joint,
+            act,
+            **scenario.here(act),
+            keys=[item.key for item in claims_by_title(scenario, act).values()],
+        )
+    (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     assert claim.finding.state is ClaimState.excess
-    assert claim.answers[lite.one.member_id] == said("2/3", WorkRight.adaptation)
-    assert claim.answers[lite.other.member_id] == ClaimAnswer(True, Fraction(1, 2), since="2012")
-    say(lite, lite.one, said("1/2"), days=1)
-    keys = [one.key for one in own(lite, lite.one).values()]
+    assert claim.answers[scenario.one.member_id] == share_answer("2/3", WorkRight.adaptation)
+    assert claim.answers[scenario.other.member_id] == ClaimAnswer(True, Fraction(1, 2), since="2012")
+    answer_claims(scenario, scenario.one, share_answer("1/2"), days=1)
+    keys = [item.key for item in claims_by_title(scenario, scenario.one).values()]
     assert (
-        db.run(works.mark_joint, lite.one, **lite.here(lite.one), keys=keys) == 0
-    )  # it has said more already
+        db.run(works.mark_joint, scenario.one, **scenario.here(scenario.one), keys=keys) == 0
+    )  # the member's explicit answer is not overwritten
 
 
-def test_what_is_not_ones_own_counts_nowhere(stage):
-    mine = stage.give(stage.one, MIST, ROCKET)
-    others = stage.give(stage.other, ALSO_MIST)
-    say(stage, stage.one, NOT_OURS)
-    assert (open_claims(stage), open_claims(stage, stage.one), open_claims(stage, stage.other)) == (0, 0, 0)
-    rows = schedule(stage, stage.one, stage.other)
+def test_disclaimed_work_is_excluded_from_schedule_until_reclaimed(scenario):
+    mine = scenario.give(scenario.one, MIST, ROCKET)
+    others = scenario.give(scenario.other, ALSO_MIST)
+    answer_claims(scenario, scenario.one, NOT_OURS)
+    assert (
+        open_claims(scenario),
+        open_claims(scenario, scenario.one),
+        open_claims(scenario, scenario.other),
+    ) == (0, 0, 0)
+    rows = schedule(scenario, scenario.one, scenario.other)
     assert [(row.title, row.owners) for row in rows] == [
-        (ROCKET.title, (stage.one.member_id,)),
-        (ALSO_MIST.title, (stage.other.member_id,)),
+        (ROCKET.title, (scenario.one.member_id,)),
+        (ALSO_MIST.title, (scenario.other.member_id,)),
     ]
-    assert [row.title for row in schedule(stage, stage.one)] == [ROCKET.title]
+    assert [row.title for row in schedule(scenario, scenario.one)] == [ROCKET.title]
     assert (
-        db.read(lambda s, _a: len(works.load_submission_rows(s, mine.id)), stage.staff) == 2
+        db.read(lambda s, _a: len(works.load_submission_rows(s, mine.id)), scenario.staff) == 2
     )  # as submitted
 
-    # The other's list is returned: the title is still not one's own, and one can still say otherwise.
-    here = stage.here(stage.other)
-    db.run(works.return_submission, stage.staff, **here, submission_id=others.id, reason="Look again.")
-    assert [row.title for row in schedule(stage, stage.one)] == [ROCKET.title]
-    (claim,) = own(stage, stage.one).values()
+    # After the other list is returned, the work stays disclaimed and the member can still reclaim it.
+    scope = scenario.here(scenario.other)
+    db.run(works.return_submission, scenario.staff, **scope, submission_id=others.id, reason="Look again.")
+    assert [row.title for row in schedule(scenario, scenario.one)] == [ROCKET.title]
+    (claim,) = claims_by_title(scenario, scenario.one).values()
     assert (claim.row.title, claim.stands) == (MIST.title, MemberClaimStatus.given_up)
-    (claim,) = db.read(works.list_work_claims, stage.staff, campaign_id=stage.campaign_id)
-    assert (list(claim.rows), claim.finding.state) == ([stage.one.member_id], ClaimState.nobodys)
-    assert say(stage, stage.one, ClaimAnswer(ours=True), days=1) == 1
-    assert [row.title for row in schedule(stage, stage.one)] == [MIST.title, ROCKET.title]
-    assert own(stage, stage.one) == {}
+    (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    assert (list(claim.rows), claim.finding.state) == ([scenario.one.member_id], ClaimState.nobodys)
+    assert answer_claims(scenario, scenario.one, ClaimAnswer(ours=True), days=1) == 1
+    assert [row.title for row in schedule(scenario, scenario.one)] == [MIST.title, ROCKET.title]
+    assert claims_by_title(scenario, scenario.one) == {}
 
 
-def test_who_has_given_a_title_up_is_not_waited_for(lite):
-    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), lite.staff)
-    acts = (lite.one, lite.other, lite.asked)
-    given = {act.member_id: lite.give(act, MIST).id for act in acts}
+def test_member_that_disclaimed_a_work_does_not_hold_up_the_claim(scenario):
+    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
+    acts = (scenario.one, scenario.other, scenario.asked)
+    submission_ids = {act.member_id: scenario.give(act, MIST).id for act in acts}
 
-    def left_out(*some):
-        ids = {act.member_id: given[act.member_id] for act in some}
-        return db.read(lambda s, _a: len(works.list_unsettled_claims(s, lite.campaign_id, ids)), lite.staff)
+    def count_unsettled(*signers):
+        ids = {act.member_id: submission_ids[act.member_id] for act in signers}
+        return db.read(
+            lambda s, _a: len(works.list_unsettled_claims(s, scenario.campaign_id, ids)), scenario.staff
+        )
 
-    say(lite, lite.one, NOT_OURS)
-    assert (left_out(lite.one), left_out(lite.other), left_out(*acts)) == (0, 1, 1)
-    say(lite, lite.other, NOT_OURS)
-    assert left_out(*acts) == 0
-    assert [row.owners for row in schedule(lite, *acts)] == [(lite.asked.member_id,)]
-    say(lite, lite.asked, NOT_OURS)
-    assert schedule(lite, *acts) == ()
-    assert open_claims(lite) == 0
+    answer_claims(scenario, scenario.one, NOT_OURS)
+    assert (count_unsettled(scenario.one), count_unsettled(scenario.other), count_unsettled(*acts)) == (
+        0,
+        1,
+        1,
+    )
+    answer_claims(scenario, scenario.other, NOT_OURS)
+    assert count_unsettled(*acts) == 0
+    assert [row.owners for row in schedule(scenario, *acts)] == [(scenario.asked.member_id,)]
+    answer_claims(scenario, scenario.asked, NOT_OURS)
+    assert schedule(scenario, *acts) == ()
+    assert open_claims(scenario) == 0
 
 
-def test_an_answer_outlives_another_way_of_matching(lite):
-    """What names a claim depends on what others list; what a member said is about its own row."""
+def test_claim_answer_survives_change_of_match_key(scenario):
+    """A claim's key depends on the other lists, but an answer belongs to the member's own row."""
     isbn = parse_identifier("isbn", "9784088725093")
-    lite.give(lite.one, replace(MIST, identifiers=(isbn,)))
-    first = lite.give(lite.other, ALSO_MIST)
-    before = own(lite, lite.one)[MIST.title].key
-    say(lite, lite.one, NOT_OURS)
+    scenario.give(scenario.one, replace(MIST, identifiers=(isbn,)))
+    first = scenario.give(scenario.other, ALSO_MIST)
+    before = claims_by_title(scenario, scenario.one)[MIST.title].key
+    answer_claims(scenario, scenario.one, NOT_OURS)
     db.run(
         works.return_submission,
-        lite.staff,
-        **lite.here(lite.other),
+        scenario.staff,
+        **scenario.here(scenario.other),
         submission_id=first.id,
         reason="The number?",
     )
-    lite.give(lite.other, replace(ALSO_MIST, identifiers=(isbn,)))
-    (claim,) = own(lite, lite.one).values()
+    scenario.give(scenario.other, replace(ALSO_MIST, identifiers=(isbn,)))
+    (claim,) = claims_by_title(scenario, scenario.one).values()
     assert claim.key != before
     assert claim.stands is MemberClaimStatus.given_up
 
@@ -293,272 +326,308 @@ def test_an_answer_outlives_another_way_of_matching(lite):
 SEASONS = [WorkRow("霧", title_en=f"Mist Season {n}", kind=WorkKind.tv, published="2019") for n in (1, 2)]
 
 
-def test_two_seasons_are_two_claims(stage):
-    for act in (stage.one, stage.other):
-        stage.give(act, *SEASONS)
-    (first, second) = db.read(works.list_own_claims, stage.one, **stage.here(stage.one))
+def test_seasons_of_one_title_are_separate_claims(scenario):
+    for act in (scenario.one, scenario.other):
+        scenario.give(act, *SEASONS)
+    (first, second) = db.read(works.list_own_claims, scenario.one, **scenario.here(scenario.one))
     assert [first.row.title_en, second.row.title_en] == ["Mist Season 1", "Mist Season 2"]
-    for act in (stage.one, stage.other):
-        assert db.run(works.mark_joint, act, **stage.here(act), keys=[first.key]) == 1
-    assert [row.titles["en"] for row in schedule(stage, stage.one, stage.other)] == ["Mist Season 1"]
-    db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="Both produced it.")
-    assert len(schedule(stage, stage.one, stage.other)) == 2
+    for act in (scenario.one, scenario.other):
+        assert db.run(works.mark_joint, act, **scenario.here(act), keys=[first.key]) == 1
+    assert [row.titles["en"] for row in schedule(scenario, scenario.one, scenario.other)] == ["Mist Season 1"]
+    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
+    assert len(schedule(scenario, scenario.one, scenario.other)) == 2
 
 
-def test_what_is_not_ones_own_says_nothing_of_others_with_its_title(stage):
-    """Photographs are all called 無題; one of them is given up."""
+def test_disclaiming_a_work_does_not_affect_others_with_same_title(scenario):
+    """All the photographs are called 無題 (untitled), and one of them is disclaimed."""
     untitled = [WorkRow("無題", code=str(n), kind=WorkKind.photograph) for n in (1, 2, 3)]
     named = replace(untitled[0], title_en="Salt road")
-    stage.give(stage.one, named, *untitled[1:])
-    others = stage.give(stage.other, WorkRow("Salt road", kind=WorkKind.photograph))
-    assert say(stage, stage.one, NOT_OURS) == 1
-    rows = schedule(stage, stage.one, stage.other)
+    scenario.give(scenario.one, named, *untitled[1:])
+    others = scenario.give(scenario.other, WorkRow("Salt road", kind=WorkKind.photograph))
+    assert answer_claims(scenario, scenario.one, NOT_OURS) == 1
+    rows = schedule(scenario, scenario.one, scenario.other)
     assert [row.title for row in rows] == ["無題", "無題", "Salt road"]
     db.run(
         works.return_submission,
-        stage.staff,
-        **stage.here(stage.other),
+        scenario.staff,
+        **scenario.here(scenario.other),
         submission_id=others.id,
         reason="Again.",
     )
-    assert len(schedule(stage, stage.one)) == 2
-    (claim,) = db.read(works.list_own_claims, stage.one, **stage.here(stage.one))
+    assert len(schedule(scenario, scenario.one)) == 2
+    (claim,) = db.read(works.list_own_claims, scenario.one, **scenario.here(scenario.one))
     assert (claim.row.title_en, claim.stands) == ("Salt road", MemberClaimStatus.given_up)
 
 
-def test_an_address_of_many_works_joins_none_of_them(stage):
-    """Though the database gives only those rows to compare that meet another's in some way."""
+def test_url_shared_by_many_works_creates_no_claim(scenario):
+    """This holds although the query returns only the rows that share a key with another list."""
     site = "https://a.example/anime"
-    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), stage.staff)
-    stage.give(stage.one, *(WorkRow(f"Work {n}", url=site) for n in range(49)))
-    stage.give(stage.other, WorkRow("Salt", url=site))
-    assert open_claims(stage) == 0
-    assert len(schedule(stage, stage.one, stage.other)) == 50
-    stage.give(stage.asked, WorkRow("Work 7"), WorkRow("Salt"))
-    assert open_claims(stage) == 2
+    db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
+    scenario.give(scenario.one, *(WorkRow(f"Work {n}", url=site) for n in range(49)))
+    scenario.give(scenario.other, WorkRow("Salt", url=site))
+    assert open_claims(scenario) == 0
+    assert len(schedule(scenario, scenario.one, scenario.other)) == 50
+    scenario.give(scenario.asked, WorkRow("Work 7"), WorkRow("Salt"))
+    assert open_claims(scenario) == 2
 
 
-def test_shares_are_not_found_out_by_trying(lite):
-    lite.give(lite.one, MIST)
-    lite.give(lite.other, ALSO_MIST)
-    say(lite, lite.other, said("37/100"))
+def test_share_changes_are_limited_to_prevent_probing_other_shares(scenario):
+    scenario.give(scenario.one, MIST)
+    scenario.give(scenario.other, ALSO_MIST)
+    answer_claims(scenario, scenario.other, share_answer("37/100"))
     for number in range(1, 6):
-        assert say(lite, lite.one, said(Fraction(1, number)), days=number) == 1
+        assert answer_claims(scenario, scenario.one, share_answer(Fraction(1, number)), days=number) == 1
     with pytest.raises(Conflict):
-        say(lite, lite.one, said("5/8"), days=7)
-    latest = lite.list(lite.one).submission
+        answer_claims(scenario, scenario.one, share_answer("5/8"), days=7)
+    latest = scenario.list(scenario.one).submission
     db.run(
         works.return_submission,
-        lite.staff,
-        **lite.here(lite.one),
+        scenario.staff,
+        **scenario.here(scenario.one),
         submission_id=latest.id,
         reason="The code?",
     )
-    lite.give(lite.one, replace(MIST, code="another"))
+    scenario.give(scenario.one, replace(MIST, code="another"))
     with pytest.raises(Conflict):
-        say(lite, lite.one, said("5/8"), days=7)
-    assert say(lite, lite.one, NOT_OURS, days=8) == 1
+        answer_claims(scenario, scenario.one, share_answer("5/8"), days=7)
+    assert answer_claims(scenario, scenario.one, NOT_OURS, days=8) == 1
 
 
-def test_nor_by_trying_many_at_once(stage):
-    stage.give(stage.one, MIST)
-    stage.give(stage.other, ALSO_MIST)
-    tries = at_once(*(lambda n=n: say(stage, stage.one, said(Fraction(1, n))) for n in range(1, 13)))
-    assert Counter(map(type, tries)) == {int: 5, Conflict: 7}
+def test_share_change_limit_holds_under_concurrent_requests(scenario):
+    scenario.give(scenario.one, MIST)
+    scenario.give(scenario.other, ALSO_MIST)
+    results = at_once(
+        *(
+            lambda n=n: answer_claims(scenario, scenario.one, share_answer(Fraction(1, n)))
+            for n in range(1, 13)
+        )
+    )
+    assert Counter(map(type, results)) == {int: 5, Conflict: 7}
 
 
-# --- what staff decide ----------------------------------------------------------------------------
+# --- staff rulings ---- ----------------------------------------------------------------------------
 
 
-def test_staff_say_whose_it_is(stage):
-    stage.give(stage.one, MIST)
-    stage.give(stage.other, ALSO_MIST)
-    (claim,) = db.read(works.list_work_claims, stage.staff, campaign_id=stage.campaign_id)
-    one, other = stage.one.member_id, stage.other.member_id
+def test_staff_can_assign_and_revise_owners_of_a_claim(scenario):
+    scenario.give(scenario.one, MIST)
+    scenario.give(scenario.other, ALSO_MIST)
+    (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    first_id, second_id = scenario.one.member_id, scenario.other.member_id
 
-    def settle(owners, days=0, **more):
-        act = replace(stage.staff, at=AT + timedelta(days=days))
-        here = {"campaign_id": stage.campaign_id, "reason": "The credits.", "keys": [claim.key]}
-        return db.run(works.settle_claims, act, **here, owners={claim.key: owners}, **more)
+    def settle(owners, days=0, **kwargs):
+        act = replace(scenario.staff, at=AT + timedelta(days=days))
+        scope = {"campaign_id": scenario.campaign_id, "reason": "The credits.", "keys": [claim.key]}
+        return db.run(works.settle_claims, act, **scope, owners={claim.key: owners}, **kwargs)
 
-    for nobody in ([], [stage.stranger.member_id], [one, stage.stranger.member_id]):
+    for invalid_owners in ([], [scenario.stranger.member_id], [first_id, scenario.stranger.member_id]):
         with pytest.raises(ValidationError):
-            settle(nobody)
-    say(stage, stage.one, said("1/2"))
+            settle(invalid_owners)
+    answer_claims(scenario, scenario.one, share_answer("1/2"))
     with pytest.raises(StaleDataError):
-        settle([one], shown={claim.key: claim.digest})
-    assert (settle([one]), settle([one])) == (1, 0)
-    assert own(stage, stage.one)[MIST.title].stands is MemberClaimStatus.single
-    assert own(stage, stage.other)[ALSO_MIST.title].stands is MemberClaimStatus.others
-    assert [row.owners for row in schedule(stage, stage.other, stage.one)] == [(one,)]
-    assert settle([one, other], days=1) == 1  # they were wrong
-    assert [row.owners for row in schedule(stage, stage.other, stage.one)] == [(other, one)]
-    say(stage, stage.one, NOT_OURS, days=2)
-    assert [row.owners for row in schedule(stage, stage.other, stage.one)] == [(other,)]
+        settle([first_id], shown={claim.key: claim.digest})
+    assert (settle([first_id]), settle([first_id])) == (1, 0)
+    assert claims_by_title(scenario, scenario.one)[MIST.title].stands is MemberClaimStatus.single
+    assert claims_by_title(scenario, scenario.other)[ALSO_MIST.title].stands is MemberClaimStatus.others
+    assert [row.owners for row in schedule(scenario, scenario.other, scenario.one)] == [(first_id,)]
+    assert settle([first_id, second_id], days=1) == 1  # staff revise the ruling
+    assert [row.owners for row in schedule(scenario, scenario.other, scenario.one)] == [(second_id, first_id)]
+    answer_claims(scenario, scenario.one, NOT_OURS, days=2)
+    assert [row.owners for row in schedule(scenario, scenario.other, scenario.one)] == [(second_id,)]
 
 
-def test_what_was_settled_before_shares_could_be_said_stays_so(lite):
-    lite.give(lite.one, MIST, ROCKET)
-    lite.give(lite.other, ALSO_MIST, ROCKET)
-    mist, rocket = db.read(works.list_work_claims, lite.staff, campaign_id=lite.campaign_id)
-    ids = sorted([lite.one.member_id, lite.other.member_id])
+def test_legacy_decisions_without_shares_remain_settled(scenario):
+    scenario.give(scenario.one, MIST, ROCKET)
+    scenario.give(scenario.other, ALSO_MIST, ROCKET)
+    mist, rocket = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    ids = sorted([scenario.one.member_id, scenario.other.member_id])
 
-    def as_before(session, _act):
+    def insert_legacy_rows(session, _act):
         for key, member_id in ((mist.key, ids[0]), (mist.key, ids[1]), (rocket.key, None)):
             insert(
-                session, "works_claim", campaign_id=lite.campaign_id, key=key, member_id=member_id, member_ids=ids,
-                row_keys=None, answer=None, owner_ids=None, reason=None,
-            )  # fmt: skip
+                session,
+                "works_claim",
+                campaign_id=scenario.campaign_id,
+                key=key,
+                member_id=member_id,
+                member_ids=ids,
+                row_keys=None,
+                answer=None,
+                owner_ids=None,
+                reason=None,
+            )
 
-    db.run(as_before, lite.staff)
-    assert open_claims(lite) == 0
-    assert [len(row.owners) for row in schedule(lite, lite.one, lite.other)] == [2, 2]
+    db.run(insert_legacy_rows, scenario.staff)
+    assert open_claims(scenario) == 0
+    assert [len(row.owners) for row in schedule(scenario, scenario.one, scenario.other)] == [2, 2]
 
 
-def test_so_does_what_was_settled_before_seasons_had_one_spelling(lite):
-    """The key of then is written out: SHA-256 of ``title:tv:2019:霧ノ国ⅱ`` and so on, in its normal form."""
+def test_legacy_decisions_with_unnormalized_season_keys_remain_settled(scenario):
+    """The legacy keys are hard-coded: SHA-256 of ``title:tv:2019:霧ノ国ⅱ`` and so on, normalized."""
     titles = {"霧の国 Ⅱ": "霧ノ国ii", "霧の国 第三期": "霧ノ国第三期", "Mist, Part 4": "mistpart4"}
     rows = [WorkRow(title, kind=WorkKind.tv, published="2019") for title in titles]
-    lite.give(lite.one, *rows)
-    lite.give(lite.other, *rows)
-    ids = sorted([lite.one.member_id, lite.other.member_id])
-    assert open_claims(lite) == 3
+    scenario.give(scenario.one, *rows)
+    scenario.give(scenario.other, *rows)
+    ids = sorted([scenario.one.member_id, scenario.other.member_id])
+    assert open_claims(scenario) == 3
 
-    def as_before(session, _act):
+    def insert_legacy_rows(session, _act):
         for title in titles.values():
             insert(
-                session, "works_claim", campaign_id=lite.campaign_id, key=key_hash(f"title:tv:2019:{title}"),
-                member_id=None, member_ids=ids, row_keys=None, answer=None, owner_ids=None, reason=None,
-            )  # fmt: skip
+                session,
+                "works_claim",
+                campaign_id=scenario.campaign_id,
+                key=key_hash(f"title:tv:2019:{title}"),
+                member_id=None,
+                member_ids=ids,
+                row_keys=None,
+                answer=None,
+                owner_ids=None,
+                reason=None,
+            )
 
-    db.run(as_before, lite.staff)
-    assert open_claims(lite) == 0
-    assert [len(row.owners) for row in schedule(lite, lite.one, lite.other)] == [2, 2, 2]
+    db.run(insert_legacy_rows, scenario.staff)
+    assert open_claims(scenario) == 0
+    assert [len(row.owners) for row in schedule(scenario, scenario.one, scenario.other)] == [2, 2, 2]
 
 
 # --- mail -----------------------------------------------------------------------------------------
 
 
-def messages(session, _act):
+def list_messages(session, _act):
     rows = session.execute(sa.text("SELECT recipient, context FROM message ORDER BY id")).all()
     return [(to, json.loads(context)["count"], context) for to, context in rows]
 
 
-def test_whoever_can_answer_is_told_once_and_not_of_whom(stage):
-    def sit(session, _act):
-        for act, role in ((stage.one, "manager"), (stage.other, "manager"), (stage.asked, "viewer")):
-            member_id = stage.other.member_id if act is stage.asked else act.member_id
+def test_new_claims_are_emailed_once_without_naming_other_member(scenario):
+    def add_seats(session, _act):
+        for act, role in ((scenario.one, "manager"), (scenario.other, "manager"), (scenario.asked, "viewer")):
+            member_id = scenario.other.member_id if act is scenario.asked else act.member_id
             insert(session, "person", id=act.person_id)
             insert(session, "seat", person_id=act.person_id, member_id=member_id, roles=[role], title={})
         people = sa.text("SELECT id, email FROM person")
         return {row.id: row.email for row in session.execute(people)}
 
-    emails = db.run(sit, stage.staff)
-    one, other = emails[stage.one.person_id], emails[stage.other.person_id]
+    emails = db.run(add_seats, scenario.staff)
+    first_email, second_email = emails[scenario.one.person_id], emails[scenario.other.person_id]
 
-    def work():
-        """What the worker would do: every job that waits, and then once more, as a worker that was killed."""
+    def run_jobs():
+        """Run every queued job twice, as happens when a worker is killed and the job is retried."""
         jobs = sa.text("SELECT payload FROM job WHERE kind = :kind ORDER BY id")
-        found = db.read(lambda s, _a: list(s.scalars(jobs, {"kind": works.NOTIFY_CLAIMS_JOB})), stage.staff)
-        for payload in [*found, *found]:
-            works.notify_new_claims(stage.staff, json.loads(payload))
-        return [(to, count) for to, count, _ in db.read(messages, stage.staff)]
+        payloads = db.read(
+            lambda s, _a: list(s.scalars(jobs, {"kind": works.NOTIFY_CLAIMS_JOB})), scenario.staff
+        )
+        for payload in [*payloads, *payloads]:
+            works.notify_new_claims(scenario.staff, json.loads(payload))
+        return [(to, count) for to, count, _ in db.read(list_messages, scenario.staff)]
 
-    stage.give(stage.one, MIST, ROCKET, *SEASONS)
-    assert work() == []
-    second = stage.give(stage.other, ALSO_MIST, ROCKET, WorkRow("Salt"))
-    assert sorted(work()) == sorted([(one, 2), (other, 2)])
-    for _to, _count, context in db.read(messages, stage.staff):
-        for hidden in ("Salt", MIST.title, stage.one.member_id, stage.other.member_id):
+    scenario.give(scenario.one, MIST, ROCKET, *SEASONS)
+    assert run_jobs() == []
+    second = scenario.give(scenario.other, ALSO_MIST, ROCKET, WorkRow("Salt"))
+    assert sorted(run_jobs()) == sorted([(first_email, 2), (second_email, 2)])
+    for _to, _count, context in db.read(list_messages, scenario.staff):
+        for hidden in ("Salt", MIST.title, scenario.one.member_id, scenario.other.member_id):
             assert hidden not in context
-    here = stage.here(stage.other)
-    db.run(works.return_submission, stage.staff, **here, submission_id=second.id, reason="Look again.")
-    db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), stage.staff)
-    stage.give(stage.other, ALSO_MIST, ROCKET)
-    assert work() == []  # no news
-    for seasons in (SEASONS[:1], SEASONS):  # each of them is, though they share a title
-        latest = stage.list(stage.other).submission
-        db.run(works.return_submission, stage.staff, **here, submission_id=latest.id, reason="Look again.")
-        db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), stage.staff)
-        stage.give(stage.other, ALSO_MIST, ROCKET, *seasons)
-        assert sorted(work()) == sorted([(one, 1), (other, 1)])
+    scope = scenario.here(scenario.other)
+    db.run(works.return_submission, scenario.staff, **scope, submission_id=second.id, reason="Look again.")
+    db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), scenario.staff)
+    scenario.give(scenario.other, ALSO_MIST, ROCKET)
+    assert run_jobs() == []  # no new claims
+    for seasons in (SEASONS[:1], SEASONS):  # each season is new, although they share a title
+        latest = scenario.list(scenario.other).submission
+        db.run(
+            works.return_submission, scenario.staff, **scope, submission_id=latest.id, reason="Look again."
+        )
+        db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), scenario.staff)
+        scenario.give(scenario.other, ALSO_MIST, ROCKET, *seasons)
+        assert sorted(run_jobs()) == sorted([(first_email, 1), (second_email, 1)])
 
 
 # --- the pages ------------------------------------------------------------------------------------
 
 
 CANARY = replace(
-    ALSO_MIST, co_owners=(CoOwner("canary"),), code="canary", share=Fraction(37, 100), territories=("JP", "KR"),
+    ALSO_MIST,
+    co_owners=(CoOwner("canary"),),
+    code="canary",
+    share=Fraction(37, 100),
+    territories=("JP", "KR"),
     notice="© canary",
-)  # fmt: skip
+)
 
 
-def test_nothing_tells_who_lists_it_too(app):
-    stage = make_works_scenario()
-    stage.give(stage.one, replace(MIST, title_en=""), ROCKET)
-    stage.give(stage.other, CANARY)
-    one, other, staff = (client_with_new_seat(app, act) for act in (stage.one, stage.other, stage.staff))
-    home = f"/campaigns/{stage.campaign_id}/works"
+def test_claim_pages_reveal_nothing_about_the_other_member(app):
+    scenario = make_works_scenario()
+    scenario.give(scenario.one, replace(MIST, title_en=""), ROCKET)
+    scenario.give(scenario.other, CANARY)
+    member_client, other, staff = (
+        client_with_new_seat(app, act) for act in (scenario.one, scenario.other, scenario.staff)
+    )
+    home = f"/campaigns/{scenario.campaign_id}/works"
     claims = f"{home}/claims"
-    key = re.search(r'name="key" value="(\w+)"', one.get(claims).text)[1]
+    key = re.search(r'name="key" value="(\w+)"', member_client.get(claims).text)[1]
     title = f"{claims}/{key}"
-    seen = [one.get(page).text for page in (home, claims, title, f"/campaigns/{stage.campaign_id}/steps")]
-    assert "Another member has also listed this work." in seen[2]
+    pages = [
+        member_client.get(page).text
+        for page in (home, claims, title, f"/campaigns/{scenario.campaign_id}/steps")
+    ]
+    assert "Another member has also listed this work." in pages[2]
 
     def answer(client, **fields):
         return submit(client, f"{title}/answer", on=title, **fields)
 
     assert answer(other, whose="joint", share="37 %", territories="JP, KR").status_code == 303
-    seen += [one.get(claims).text, one.get(title).text]
-    wrong = answer(one, whose="joint", share="lots", territories="Atlantis")
-    assert wrong.status_code == 422
-    assert "recognise the country “Atlantis”" in wrong.text
-    assert "is not a valid share" in wrong.text
-    assert answer(one, whose="joint", share="2/3", rights="adaptation").status_code == 303
-    seen += [wrong.text, one.get(claims).text, one.get(title).text]
-    assert "The declared shares add up to more than 100%." in seen[-1]
-    assert "South Korea" not in seen[-1]  # where is what the other claims
-    everything = staff.get(claims).text
-    assert "Adaptation: Japan · South Korea" in " ".join(everything.split())
-    assert "37%" in everything
+    pages += [member_client.get(claims).text, member_client.get(title).text]
+    invalid = answer(member_client, whose="joint", share="lots", territories="Atlantis")
+    assert invalid.status_code == 422
+    assert "recognise the country “Atlantis”" in invalid.text
+    assert "is not a valid share" in invalid.text
+    assert answer(member_client, whose="joint", share="2/3", rights="adaptation").status_code == 303
+    pages += [invalid.text, member_client.get(claims).text, member_client.get(title).text]
+    assert "The declared shares add up to more than 100%." in pages[-1]
+    assert "South Korea" not in pages[-1]  # the other member's territories stay hidden
+    staff_page = staff.get(claims).text
+    assert "Adaptation: Japan · South Korea" in " ".join(staff_page.split())
+    assert "37%" in staff_page
     form = {
-        name: re.findall(rf'name="{name}" value="([^"]+)"', everything) for name in ("key", "owner", "shown")
+        name: re.findall(rf'name="{name}" value="([^"]+)"', staff_page) for name in ("key", "owner", "shown")
     }
     assert submit(staff, f"{claims}/settle", on=claims, **form, reason="").status_code == 422
-    refused = submit(staff, f"{claims}/settle", on=claims, **form | {"owner": []}, reason="x")
-    assert refused.status_code == 422
-    boxes = re.findall(r'type="checkbox" name="(?:key|owner)"[^>]*?( checked)?>', refused.text)
-    assert [bool(one) for one in boxes] == [True, False, False]  # as they were sent
-    assert answer(one, whose="joint", share="1/2").status_code == 303
+    rejected = submit(staff, f"{claims}/settle", on=claims, **form | {"owner": []}, reason="x")
+    assert rejected.status_code == 422
+    boxes = re.findall(r'type="checkbox" name="(?:key|owner)"[^>]*?( checked)?>', rejected.text)
+    assert [bool(box) for box in boxes] == [True, False, False]  # as they were sent
+    assert answer(member_client, whose="joint", share="1/2").status_code == 303
     assert submit(staff, f"{claims}/settle", on=claims, **form, reason="Canary reason").status_code == 409
     form["shown"] = re.findall(r'name="shown" value="([^"]+)"', staff.get(claims).text)
     assert submit(staff, f"{claims}/settle", on=claims, **form, reason="Canary reason").status_code == 303
-    seen += [one.get(page).text for page in (home, claims, title, f"{home}/works.csv")]
-    assert "Jointly owned" in seen[-3]
-    member = stage.other.member_id
-    for text in seen:
+    pages += [member_client.get(page).text for page in (home, claims, title, f"{home}/works.csv")]
+    assert "Jointly owned" in pages[-3]
+    member = scenario.other.member_id
+    for text in pages:
         for hidden in ("canary", "misty", member, f"member {member[-4:]}", "37%", "37/100", "37 %"):
             assert hidden not in text.casefold(), hidden
     assert other.get(f"{claims}/{'0' * 64}").status_code == 404
-    assert client_with_new_seat(app, stage.asked).get(title).status_code == 404
+    assert client_with_new_seat(app, scenario.asked).get(title).status_code == 404
 
 
-def test_many_are_answered_at_once(app):
-    stage = make_works_scenario()
-    stage.give(stage.one, MIST, ROCKET)
-    stage.give(stage.other, ALSO_MIST, ROCKET)
-    claims = f"/campaigns/{stage.campaign_id}/works/claims"
-    for act, do, left in ((stage.one, "joint", 1), (stage.other, "none", 0)):
+def test_claims_can_be_answered_in_bulk(app):
+    scenario = make_works_scenario()
+    scenario.give(scenario.one, MIST, ROCKET)
+    scenario.give(scenario.other, ALSO_MIST, ROCKET)
+    claims = f"/campaigns/{scenario.campaign_id}/works/claims"
+    for act, do, left in ((scenario.one, "joint", 1), (scenario.other, "none", 0)):
         client = client_with_new_seat(app, act)
         text = client.get(f"{claims}?all=1&page=7").text
         keys = re.findall(r'name="key" value="(\w+)"[^>]* checked', text)
         assert submit(client, f"{claims}/mark", on=claims, key=keys, do=do).status_code == 303
-        assert (len(keys), bool(open_claims(stage))) == (2, bool(left))
-    assert [row.owners for row in schedule(stage, stage.one, stage.other)] == [(stage.one.member_id,)] * 2
+        assert (len(keys), bool(open_claims(scenario))) == (2, bool(left))
+    assert [row.owners for row in schedule(scenario, scenario.one, scenario.other)] == [
+        (scenario.one.member_id,)
+    ] * 2
 
 
 @pytest.mark.shared
-def test_the_real_lists_give_forty_claims_and_a_schedule_of_2030_works(lite, shared_data):
+def test_real_lists_yield_40_claims_and_2030_scheduled_works(scenario, shared_data):
     from portal.core.actor import system_actor
     from portal.core.ids import new_id
 
@@ -570,22 +639,26 @@ def test_the_real_lists_give_forty_claims_and_a_schedule_of_2030_works(lite, sha
         for member_id in members.values():
             insert(session, "member", id=member_id)
             insert(
-                session, "participation", campaign_id=lite.campaign_id, member_id=member_id, state="joined"
+                session,
+                "participation",
+                campaign_id=scenario.campaign_id,
+                member_id=member_id,
+                state="joined",
             )
 
     db.run(join, system)
     submitted = {}
     for file in files:
-        here = {"campaign_id": lite.campaign_id, "member_id": members[file.stem]}
-        db.run(works.replace_rows, system, **here, rows=read_works_file(file.read_bytes()).rows)
-        submitted[here["member_id"]] = db.run(works.submit_list, system, **here, consent="public").id
-    assert open_claims(lite) == 40
+        scope = {"campaign_id": scenario.campaign_id, "member_id": members[file.stem]}
+        db.run(works.replace_rows, system, **scope, rows=read_works_file(file.read_bytes()).rows)
+        submitted[scope["member_id"]] = db.run(works.submit_list, system, **scope, consent="public").id
+    assert open_claims(scenario) == 40
 
     def listed(session, _act):
-        return works.build_works_schedule(session, lite.campaign_id, submitted)
+        return works.build_works_schedule(session, scenario.campaign_id, submitted)
 
     assert len(db.read(listed, system)) == 1990
-    assert db.run(works.settle_claims, system, campaign_id=lite.campaign_id, reason="Rehearsal") == 40
+    assert db.run(works.settle_claims, system, campaign_id=scenario.campaign_id, reason="Rehearsal") == 40
     rows = db.read(listed, system)
     assert len(rows) == 2030
     assert sum(len(row.owners) == 2 for row in rows) == 40

@@ -1,4 +1,4 @@
-"""Everyday ways to write a cell of a works list."""
+"""Parsing the common ways to write each cell of a works list."""
 
 from fractions import Fraction
 
@@ -16,26 +16,26 @@ from portal.works.formats.spreadsheet import read_works_file
     ("cell", "text"),
     [("Salt\u200b Road\ufeff", "Salt Road"), ('="007"', "007"), ("'=1", "=1"), ('\'="a"', '="a"')],
 )
-def test_cleans_text(cell, text):
+def test_cell_text_is_stripped_of_invisible_characters_and_escapes(cell, text):
     assert parsers.needs_cell_checks(cell, ["a", cell])
     assert parsers.parse_cell_text(WorkField.title_main, cell) == text
 
 
 @pytest.mark.parametrize("cell", ["#DIV/0!", "#NAME?", "########", "Err:502"])
-def test_rejects_error_values(cell):
+def test_spreadsheet_error_values_are_rejected(cell):
     assert parsers.needs_cell_checks(cell, [cell])
     with pytest.raises(CellError, match="contains the error"):
         parsers.parse_cell_text(WorkField.title_main, cell)
 
 
-def test_keeps_titles_that_look_like_something_else():
+def test_titles_that_resemble_placeholders_are_preserved():
     titles = ["-", "N/A", "#1", "#Alive", "'71", "同上", "Unknown"]
     assert [parsers.parse_cell_text(WorkField.title_main, title) for title in titles] == titles
     assert parsers.parse_other_titles("Unknown")[0].text == "Unknown"
 
 
 @pytest.mark.parametrize("text", ["―", "n/a", "（不明）", "未定", "?"])
-def test_placeholders_are_empty(text):
+def test_placeholder_cells_parse_as_empty(text):
     assert parsers.parse_work_kind(text) is WorkKind.other
     assert parsers.parse_identifiers(WorkField.isbn, text) == ()
     for parse in (
@@ -52,12 +52,12 @@ def test_placeholders_are_empty(text):
         assert not parse(text)
 
 
-def test_a_column_of_placeholders_is_not_guessed():
+def test_column_of_placeholders_is_left_unmapped():
     mapping = read_works_file("Title,foo,bar\nSalt,-,なし\nRoad,-,なし\nMist,-,なし\n".encode()).mapping
     assert mapping.left_out == ("foo", "bar")
 
 
-def test_none_keeps_its_meaning():
+def test_none_is_not_a_placeholder_in_opt_out_and_rights_cells():
     assert parsers.parse_reserved("なし") is False
     with pytest.raises(CellError):
         parsers.parse_rights("None")  # An empty value would claim all rights.
@@ -66,12 +66,12 @@ def test_none_keeps_its_meaning():
 @pytest.mark.parametrize(
     "text", ["Perpetual", "期限なし", "12/31/9999", "9999-12-31 00:00:00", "0000-00-00", "2020～"]
 )
-def test_no_end_date(text):
+def test_open_ended_end_dates_parse_as_empty(text):
     assert parsers.parse_partial_date(text, end=True) == ""
 
 
 @pytest.mark.parametrize("text", ["5/6/2007 - present", "2007/13/45～", "（要確認）"])
-def test_an_unclear_date_is_not_dropped_silently(text):
+def test_ambiguous_date_cell_is_rejected(text):
     with pytest.raises(CellError):
         parsers.parse_partial_date(text)
 
@@ -86,11 +86,11 @@ def test_an_unclear_date_is_not_dropped_silently(text):
         ("ＬＰ", "recording"),
     ],
 )
-def test_kinds(text, kind):
+def test_work_kind_synonyms_are_recognized(text, kind):
     assert parsers.parse_work_kind(text) is WorkKind(kind)
 
 
-def test_listing_marks():
+def test_check_and_cross_marks_parse_as_public_and_withheld():
     assert {parsers.parse_listing(text) for text in ("✔\ufe0f", "⭕", "Ｙ", "True")} == {WorkListing.public}
     assert {parsers.parse_listing(text) for text in ("❌", "×", "非掲載", "ＮＧ")} == {WorkListing.withheld}
 
@@ -112,11 +112,11 @@ def test_unclear_consent_is_never_guessed(text):
         ("3割", "3/10"),
     ],
 )
-def test_shares(text, share):
+def test_share_notations_parse_to_exact_fractions(text, share):
     assert parsers.parse_ownership_share(text) == Fraction(share)
 
 
-def test_a_small_number_in_a_percent_column():
+def test_percent_column_scales_decimals_and_ambiguous_comma_is_rejected():
     assert parsers.parse_ownership_share("0.25", percent=True) == Fraction(1, 400)
     with pytest.raises(CellError):
         parsers.parse_ownership_share("1,000")
@@ -135,7 +135,7 @@ def test_a_small_number_in_a_percent_column():
         ("春、北へ | 甲社", ["春、北へ", "甲社"]),
     ],
 )
-def test_splits_co_owners(text, names):
+def test_co_owner_cell_is_split_into_names(text, names):
     assert [owner.name for owner in parsers.parse_co_owners(text)] == names
 
 
@@ -144,7 +144,7 @@ def test_co_owners_survive_an_export():
     assert parsers.parse_co_owners("\n".join(escape_cell_entries(owners))) == owners
 
 
-def test_a_co_owner_with_a_decimal_comma():
+def test_co_owner_share_accepts_decimal_comma():
     assert parsers.parse_co_owners("Alder [12,5%]") == (CoOwner("Alder", Fraction(1, 8)),)
 
 
@@ -153,7 +153,7 @@ def test_a_ditto_mark_is_not_a_co_owner():
         parsers.parse_co_owners("〃")
 
 
-def test_urls():
+def test_work_urls_are_normalized_and_non_urls_rejected():
     for text in ("www.alder.example/a", "HTTPS://www.alder.example/a", "<https://www.alder.example/a>"):
         assert parsers.parse_work_url(text) == "https://www.alder.example/a"
     for text in ("poster.jpg", "javascript:alert(1)", "info@alder.com", "Official site"):
@@ -170,12 +170,12 @@ def test_urls():
         ("issn", "3178471", "issn:03178471"),
     ],
 )
-def test_identifiers(column, text, key):
+def test_identifiers_mangled_by_spreadsheets_are_recovered(column, text, key):
     assert [identifier.key for identifier in parsers.parse_identifiers(WorkField(column), text)] == [key]
 
 
 @pytest.mark.parametrize(("text", "message"), [("12345678906", "wrong length"), ("4,90123E+12", "shortened")])
-def test_invalid_identifiers(text, message):
+def test_invalid_gtin_cell_is_rejected_with_reason(text, message):
     with pytest.raises(CellError, match=message):
         parsers.parse_identifiers(WorkField.gtin, text)
 
@@ -191,7 +191,7 @@ def test_invalid_identifiers(text, message):
         "海外（中国除く）",
     ],
 )
-def test_territories_with_exceptions(text):
+def test_worldwide_with_exceptions_excludes_named_countries(text):
     codes = parsers.parse_territories(text)
     assert set(codes) == get_country_codes() - {"CN", "JP"}
     assert format_territories(codes) == "worldwide except CN | JP"
@@ -207,13 +207,13 @@ def test_territories_with_exceptions(text):
         ("NA", "NA"),
     ],
 )
-def test_territories(text, codes):
+def test_territory_cell_parses_country_and_region_names(text, codes):
     assert parsers.parse_territories(text) == tuple(codes.split())
 
 
 @pytest.mark.parametrize(
     "text", ["No", "Asia except Japan, France", "All Asia", "World except Atlantis", "Japan, N/A"]
 )
-def test_unclear_territories(text):
+def test_ambiguous_territory_cell_is_rejected(text):
     with pytest.raises(CellError):
         parsers.parse_territories(text)

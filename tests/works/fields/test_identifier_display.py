@@ -1,4 +1,4 @@
-"""Identifiers on pages and in cells: what is known of each, and where it leads."""
+"""Identifiers on pages and in cells: validation status, links and column headings."""
 
 from pathlib import Path
 
@@ -17,23 +17,23 @@ ISBN = parse_identifier("isbn", "9784088725093")
 SHORT_ISAN, WIKIDATA = parse_identifier("isan", "0000-0001-8CFA-0000"), parse_identifier("wikidata", "Q42")
 
 
-def test_a_page_says_what_is_known_of_a_number_and_leads_outwards_without_a_trace(tmp_path: Path, database):
+def test_works_page_shows_identifier_validity_and_noreferrer_links(tmp_path: Path, database):
     with small_app(tmp_path, database) as app:
-        stage = make_works_scenario()
-        stage.fill(stage.one, WorkRow("霧の灯台守", identifiers=(ISBN, SHORT_ISAN, WIKIDATA)))
-        answer = client_with_new_seat(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works")
-    text = text_of(page(answer.text))
+        scenario = make_works_scenario()
+        scenario.fill(scenario.one, WorkRow("霧の灯台守", identifiers=(ISBN, SHORT_ISAN, WIKIDATA)))
+        response = client_with_new_seat(app, scenario.one).get(f"/campaigns/{scenario.campaign_id}/works")
+    text = text_of(page(response.text))
     assert "ISBN 978-4-08-872509-3 ✓ check digit valid" in text
     assert "ISAN 0000-0001-8CFA-0000 format checked (check digit omitted)" in text
     assert "Wikidata Q42 format checked (this type has no check digit)" in text
     assert (
         '<a href="https://www.wikidata.org/wiki/Q42" rel="noopener noreferrer nofollow">Wikidata Q42</a>'
-        in answer.text
+        in response.text
     )
 
 
 @pytest.mark.parametrize(
-    ("column", "text", "found"),
+    ("column", "text", "expected"),
     [
         (WorkField.isbn, "9784088725093", (ISBN,)),
         (WorkField.isbn, "4-08-872509-3、978-4-08-872509-3(上)", (ISBN,)),
@@ -49,11 +49,11 @@ def test_a_page_says_what_is_known_of_a_number_and_leads_outwards_without_a_trac
         (WorkField.isrc, "", ()),
     ],
 )
-def test_several_numbers_in_a_cell(column, text, found):
-    assert cell_parsers.parse_identifiers(column, text) == found
+def test_cell_with_several_identifiers_is_split_and_deduplicated(column, text, expected):
+    assert cell_parsers.parse_identifiers(column, text) == expected
 
 
-def test_one_wrong_number_in_a_cell_is_said():
+def test_cell_error_names_the_invalid_identifier():
     with pytest.raises(CellError, match="9784088725094"):
         cell_parsers.parse_identifiers(WorkField.isbn, "9784088725093; 9784088725094")
 
@@ -70,9 +70,9 @@ def test_one_wrong_number_in_a_cell_is_said():
         ("UPC", WorkField.gtin),
     ],
 )
-def test_names_of_their_columns(name, column):
+def test_identifier_column_headings_map_to_fields(name, column):
     assert field_for_header(name) is column
 
 
-def test_every_scheme_has_a_column():
+def test_every_identifier_scheme_has_a_column():
     assert {scheme.value for scheme in IdentifierScheme} <= {column.value for column in WorkField}

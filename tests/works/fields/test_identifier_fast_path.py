@@ -1,4 +1,4 @@
-"""The quick reading of plainly written identifiers says what the thorough one says, python-stdnum's."""
+"""The fast path for plainly written identifiers agrees with the slow path, which uses python-stdnum."""
 
 import pytest
 from hypothesis import example, given
@@ -28,53 +28,53 @@ NUMBERS = [
 ]
 
 
-def check_any(scheme, text):
-    """`parse_identifier` without the quick way."""
+def parse_slow(scheme, text):
+    """Run `parse_identifier` without the fast path."""
     return parse_identifier_slow(scheme, extract_identifier(scheme, text))
 
 
-def said(way, scheme, text):
-    """What is made of the text: the identifier, or the sentence that refuses it."""
+def outcome(parse, scheme, text):
+    """Return the parsed identifier, or the error message."""
     try:
-        return way(scheme, text)
+        return parse(scheme, text)
     except InvalidIdentifierError as error:
         return error.sentence.render("en")
 
 
 @st.composite
-def written(draw):
-    """A valid number, nearly always with something else in it: separators, other characters, a part missing."""
+def mutated_identifiers(draw):
+    """Draw a valid identifier, usually with inserted separators, replaced characters or deletions."""
     scheme, number = draw(st.sampled_from(NUMBERS))
     if draw(st.booleans()):
-        number = check_any(scheme, number).value
+        number = parse_slow(scheme, number).value
     for _ in range(draw(st.integers(0, 3))):
-        place = draw(st.integers(0, len(number)))
-        put = draw(
+        index = draw(st.integers(0, len(number)))
+        inserted = draw(
             st.sampled_from(["", "-", " ", ".", "/", "X", "x", "0", "7", "A", "f", "Z", "\t", "０", "é"])
         )
-        number = number[:place] + put + number[place + draw(st.integers(0, 1)) :]
+        number = number[:index] + inserted + number[index + draw(st.integers(0, 1)) :]
     other = draw(st.sampled_from([scheme, scheme, scheme, *IdentifierScheme]))
     return other, draw(st.sampled_from([number, number, number.lower()]))
 
 
-@given(written())
+@given(mutated_identifiers())
 @example((IdentifierScheme.isrc, "ISRC01234567"))
 @example((IdentifierScheme.eidr, "1052407EC7228A510A053ECBB8J"))
 @example((IdentifierScheme.gtin, "4912345678904.0"))
 @example((IdentifierScheme.isbn, "978 4 08 872509 3 "))
-def test_quick_and_thorough_say_the_same(given):
-    scheme, text = given
-    assert said(parse_identifier, scheme, text) == said(check_any, scheme, text)
+def test_fast_and_slow_parsers_agree_on_mutated_identifiers(case):
+    scheme, text = case
+    assert outcome(parse_identifier, scheme, text) == outcome(parse_slow, scheme, text)
 
 
 @given(st.sampled_from(list(IdentifierScheme)), st.text("0123456789ABCDEFTXxq- .:/()", max_size=30))
-def test_they_say_the_same_of_any_text(scheme, text):
-    assert said(parse_identifier, scheme, text) == said(check_any, scheme, text)
+def test_fast_and_slow_parsers_agree_on_arbitrary_text(scheme, text):
+    assert outcome(parse_identifier, scheme, text) == outcome(parse_slow, scheme, text)
 
 
 @pytest.mark.parametrize(("scheme", "number"), [NUMBERS[place] for place in range(0, len(NUMBERS), 10)])
-def test_usual_forms_are_read_the_quick_way(scheme, number):
-    value = check_any(scheme, number).value
+def test_common_identifier_forms_take_the_fast_path(scheme, number):
+    value = parse_slow(scheme, number).value
     assert (
         identifier_fast_path.parse_identifier_fast(scheme, number)
         == identifier_fast_path.parse_identifier_fast(scheme, value)
@@ -82,29 +82,32 @@ def test_usual_forms_are_read_the_quick_way(scheme, number):
     )
 
 
-def test_every_isbn_is_divided_as_python_stdnum_does():
-    """At both sides of every edge of a range; between them nothing changes."""
+def test_fast_path_hyphenates_isbns_like_python_stdnum():
+    """Check both sides of every range boundary. Hyphenation is constant between boundaries."""
     edges, _ = identifier_fast_path._load_isbn_ranges()
     assert len(edges) > 1_000
     for edge in edges:
         for number in (int(edge), int(edge) - 1):
             if str(number).startswith(("978", "979")):
-                whole = f"{number}{isbn.ean.calc_check_digit(str(number))}"
-                assert identifier_fast_path.parse_identifier_fast("isbn", whole) == (isbn.format(whole), True)
+                full_isbn = f"{number}{isbn.ean.calc_check_digit(str(number))}"
+                assert identifier_fast_path.parse_identifier_fast("isbn", full_isbn) == (
+                    isbn.format(full_isbn),
+                    True,
+                )
 
 
-@given(written())
+@given(mutated_identifiers())
 @example((IdentifierScheme.isrc, "25307142"))
-def test_a_name_in_front_changes_nothing(given):
-    scheme, text = given
+def test_prefixed_identifier_parser_agrees_with_slow_path(case):
+    scheme, text = case
     named = f"{SCHEME_NAMES[scheme]} {text}"
-    assert said(lambda _, text: parse_prefixed_identifier(text), scheme, named) == said(
-        check_any, scheme, named
+    assert outcome(lambda _, text: parse_prefixed_identifier(text), scheme, named) == outcome(
+        parse_slow, scheme, named
     )
 
 
 @pytest.mark.parametrize("name", ["ISAN", "ISAN with version"])
-def test_the_key_of_an_isan_leaves_out_its_check_characters(name):
+def test_isan_key_omits_check_characters(name):
     for number in PLAIN[name]:
         compact = isan.compact(number)
         assert (
@@ -123,5 +126,5 @@ def test_the_key_of_an_isan_leaves_out_its_check_characters(name):
         ("grid", "A1-2425G-ABC1234002-M", "grid:A12425GABC1234002M"),
     ],
 )
-def test_keys_are_what_kept_lists_were_matched_by(scheme, text, key):
+def test_identifier_keys_stay_compatible_with_stored_lists(scheme, text, key):
     assert parse_identifier(scheme, text).key == key

@@ -1,4 +1,4 @@
-"""Identifiers: the vectors of the standards, and what a check character must catch."""
+"""Identifier parsing: test vectors from the standards, and the errors that check characters must detect."""
 
 import pytest
 from hypothesis import given
@@ -14,7 +14,7 @@ from portal.works.fields.identifiers import (
     parse_prefixed_identifier,
 )
 
-GOOD = [
+VALID = [
     ("isan", "0000-0001-8CFA-0000-I-0000-0000-K", "0000-0001-8CFA-0000-I-0000-0000-K", True),
     ("isan", "ISAN 0000-0001-8CFA-0000", "0000-0001-8CFA-0000", False),
     ("eidr", "10.5240/7EC7-228A-510A-053E-CBB8-J", "10.5240/7EC7-228A-510A-053E-CBB8-J", True),
@@ -48,8 +48,8 @@ GOOD = [
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize(("scheme", "text", "value", "checked"), GOOD)
-def test_good_numbers_are_written_in_their_usual_form(scheme, text, value, checked):
+@pytest.mark.parametrize(("scheme", "text", "value", "checked"), VALID)
+def test_valid_identifiers_are_normalized_to_canonical_form(scheme, text, value, checked):
     assert parse_identifier(scheme, text) == Identifier(IdentifierScheme(scheme), value, checked)
 
 
@@ -86,31 +86,31 @@ def test_good_numbers_are_written_in_their_usual_form(scheme, text, value, check
         ("isbn", "9" * 5000),
     ],
 )
-def test_bad_numbers_are_refused_with_a_sentence(scheme, text):
-    with pytest.raises(InvalidIdentifierError) as refused:
+def test_invalid_identifiers_are_rejected_with_a_message(scheme, text):
+    with pytest.raises(InvalidIdentifierError) as error:
         parse_identifier(scheme, text)
-    assert refused.value.sentence.render("en").endswith(".")
+    assert error.value.sentence.render("en").endswith(".")
 
 
-def test_the_sentence_tells_form_from_check_character():
-    for scheme, text, words in (
+def test_identifier_error_distinguishes_format_from_check_digit():
+    for scheme, text, message in (
         ("iswc", "T-034.524.680-2", "incorrect check digit"),
         ("isbn", "9784088725094", "incorrect check digit"),
         ("isbn", "97840887250", "wrong length"),
         ("doi", "hello", "is not a valid"),
     ):
-        with pytest.raises(InvalidIdentifierError, match=words):
+        with pytest.raises(InvalidIdentifierError, match=message):
             parse_identifier(scheme, text)
 
 
-@pytest.mark.parametrize(("scheme", "text", "value", "checked"), GOOD)
-def test_reading_the_written_form_again_changes_nothing(scheme, text, value, checked):
+@pytest.mark.parametrize(("scheme", "text", "value", "checked"), VALID)
+def test_identifier_normalization_is_idempotent(scheme, text, value, checked):
     once = parse_identifier(scheme, text)
     assert parse_identifier(scheme, once.value) == once
     assert parse_prefixed_identifier(str(once)) == once
 
 
-WRITTEN = [
+INFORMAL_SPELLINGS = [
     ("isbn", "ISBN978-4-08-872509-3", "978-4-08-872509-3"),
     ("isbn", "ＩＳＢＮ：９７８－４－０８－８７２５０９－３", "978-4-08-872509-3"),
     ("isbn", "ISBN13 9784088725093", "978-4-08-872509-3"),
@@ -153,31 +153,31 @@ WRITTEN = [
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize(("scheme", "text", "value"), WRITTEN)
-def test_numbers_are_understood_as_people_write_them(scheme, text, value):
+@pytest.mark.parametrize(("scheme", "text", "value"), INFORMAL_SPELLINGS)
+def test_identifiers_with_labels_notes_or_urls_are_parsed(scheme, text, value):
     assert parse_identifier(scheme, text).value == value
     if IdentifierScheme(scheme).value in text.casefold() or "://" in text:
         assert parse_prefixed_identifier(text) == parse_identifier(scheme, text)
 
 
 @pytest.mark.parametrize("text", ["978-4-08-872509-3(978-4-08-872510-9)", "978-4-08-872509-3(上", "(上)"])
-def test_brackets_that_may_hide_another_number_are_no_note(text):
+def test_isbn_with_ambiguous_parentheses_is_rejected(text):
     with pytest.raises(InvalidIdentifierError):
         parse_identifier("isbn", text)
 
 
-def test_a_number_that_a_spreadsheet_has_shortened_is_named_as_such():
+def test_isbn_in_scientific_notation_gets_spreadsheet_error():
     with pytest.raises(InvalidIdentifierError, match="spreadsheet"):
         parse_identifier("isbn", "9.78409E+12")
 
 
-def test_the_two_numbers_of_the_national_library_are_told_by_their_length():
+def test_ndl_and_jpno_numbers_are_distinguished_by_length():
     assert parse_identifier("ndl", "JP22674404") == parse_identifier("jpno", "22674404")
     assert parse_identifier("jpno", "027321240") == parse_identifier("ndl", "027321240")
 
 
 @pytest.mark.parametrize(
-    ("scheme", "text", "truth"),
+    ("scheme", "text", "validity"),
     [
         ("isbn", "9784088725093", IdentifierValidity.fits),
         ("isan", "0000-0001-8CFA-0000-I", IdentifierValidity.fits),
@@ -186,16 +186,16 @@ def test_the_two_numbers_of_the_national_library_are_told_by_their_length():
         ("wikidata", "Q42", IdentifierValidity.no_character),
     ],
 )
-def test_three_truths_are_told_apart(scheme, text, truth):
-    assert parse_identifier(scheme, text).truth is truth
+def test_identifier_validity_reports_valid_omitted_or_no_check_digit(scheme, text, validity):
+    assert parse_identifier(scheme, text).truth is validity
 
 
-def test_every_truth_has_words_of_its_own():
-    assert len({truth.words.render("en") for truth in IdentifierValidity}) == len(IdentifierValidity)
+def test_every_identifier_validity_has_a_distinct_label():
+    assert len({validity.words.render("en") for validity in IdentifierValidity}) == len(IdentifierValidity)
 
 
-def test_a_scheme_without_check_character_never_says_that_one_fits():
-    for scheme, text, _, checked in GOOD:
+def test_scheme_without_checksum_is_never_reported_as_checked():
+    for scheme, text, _, checked in VALID:
         assert not (checked and IdentifierScheme(scheme) in SCHEMES_WITHOUT_CHECKSUM)
         assert parse_identifier(scheme, text).truth is not IdentifierValidity.not_written or scheme == "isan"
 
@@ -215,14 +215,14 @@ def test_a_scheme_without_check_character_never_says_that_one_fits():
         ("isbn", "9784088725093", ""),
     ],
 )
-def test_a_number_leads_to_where_it_may_be_looked_up(scheme, text, link):
-    found = parse_identifier(scheme, text)
-    assert found.link == link
+def test_identifier_links_to_its_registry(scheme, text, link):
+    identifier = parse_identifier(scheme, text)
+    assert identifier.link == link
     if link and scheme != "doi":
-        assert parse_prefixed_identifier(link) == found
+        assert parse_prefixed_identifier(link) == identifier
 
 
-def test_spellings_of_one_number_share_a_key():
+def test_spellings_of_one_identifier_share_a_key():
     assert parse_identifier("isbn", "4088725093").key == parse_identifier("isbn", "978-4-08-872509-3").key
     assert (
         parse_identifier("isan", "0000-0001-8CFA-0000-I-0000-0000-K").key
@@ -232,18 +232,18 @@ def test_spellings_of_one_number_share_a_key():
 
 
 @pytest.mark.parametrize("text", ["9784088725093", "somewhere", "ISBNX 1", "ISBN", ""])
-def test_a_number_must_say_what_it_is(text):
+def test_prefixed_identifier_requires_known_scheme_and_value(text):
     with pytest.raises(InvalidIdentifierError):
         parse_prefixed_identifier(text)
 
 
 @given(st.sampled_from(list(IdentifierScheme)), st.text(max_size=40))
-def test_any_text_is_accepted_or_refused_never_anything_else(scheme, text):
+def test_arbitrary_text_parses_or_raises_invalid_identifier_error(scheme, text):
     try:
-        found = parse_identifier(scheme, text)
+        identifier = parse_identifier(scheme, text)
     except InvalidIdentifierError:
         return
-    assert parse_identifier(scheme, found.value) == found
+    assert parse_identifier(scheme, identifier.value) == identifier
 
 
 @pytest.mark.parametrize(
@@ -255,8 +255,8 @@ def test_any_text_is_accepted_or_refused_never_anything_else(scheme, text):
         ("isni", "000000012281955X", "0123456789"),
     ],
 )
-def test_these_checks_catch_every_single_wrong_digit(scheme, text, alphabet):
-    for place in range(len(text) - 1):
-        for wrong in set(alphabet) - {text[place]}:
+def test_isbn_eidr_issn_and_isni_reject_any_single_wrong_digit(scheme, text, alphabet):
+    for index in range(len(text) - 1):
+        for wrong in set(alphabet) - {text[index]}:
             with pytest.raises(InvalidIdentifierError):
-                parse_identifier(scheme, text[:place] + wrong + text[place + 1 :])
+                parse_identifier(scheme, text[:index] + wrong + text[index + 1 :])

@@ -1,4 +1,4 @@
-"""Territories of rights: told by code and by name in both languages, and in no old digest."""
+"""Territories: parsing codes and names in both languages, and compatibility with earlier digests."""
 
 import pytest
 from hypothesis import given
@@ -22,7 +22,7 @@ from portal.works.submissions.service import rows_digest
 
 
 @pytest.mark.parametrize(
-    ("text", "found"),
+    ("text", "codes"),
     [
         ("", ()),
         ("Japan, France; KR", ("FR", "JP", "KR")),
@@ -40,30 +40,30 @@ from portal.works.submissions.service import rows_digest
         ("jp jp JP", ("JP",)),
     ],
 )
-def test_what_people_write(text, found):
-    assert parse_territory_list(text) == found
+def test_territory_list_accepts_codes_and_names_in_both_languages(text, codes):
+    assert parse_territory_list(text) == codes
 
 
 @pytest.mark.parametrize("text", ["Atlantis", "Japan, Atlantis", "JP-Atlantis", "UN", "ZZ", "日本と雲の国"])
-def test_what_is_no_country_is_refused_by_name(text):
-    with pytest.raises(UnknownTerritoryError) as refused:
+def test_unknown_territory_is_rejected_and_named_in_error(text):
+    with pytest.raises(UnknownTerritoryError) as error:
         parse_territory_list(text)
-    told = []
+    problems = []
     row = parse_work_row(
-        {WorkField.title_main: "Mist", WorkField.territories: text}, lambda *why: told.append(why)
+        {WorkField.title_main: "Mist", WorkField.territories: text}, lambda *problem: problems.append(problem)
     )
     assert row is None
-    assert [column for column, _ in told] == [WorkField.territories]
-    assert refused.value.text in str(told[0][1])
+    assert [column for column, _ in problems] == [WorkField.territories]
+    assert error.value.text in str(problems[0][1])
 
 
 @given(st.sets(st.sampled_from(sorted(get_country_codes()))))
-def test_written_and_read_again(found):
-    assert parse_territory_list(format_territories(normalize_territories(found))) == tuple(sorted(found))
+def test_formatted_territories_round_trip(codes):
+    assert parse_territory_list(format_territories(normalize_territories(codes))) == tuple(sorted(codes))
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_every_name_that_we_print_is_understood(language):
+def test_every_displayed_territory_name_parses_to_its_code(language):
     for code in get_country_codes():
         assert parse_territory_list(get_territory_name(code, language)) == (code,), get_territory_name(
             code, language
@@ -71,25 +71,32 @@ def test_every_name_that_we_print_is_understood(language):
     assert parse_territory_list(get_territory_name(WORLD, language)) == (WORLD,)
 
 
-OLD = WorkRow("霧の灯台守", title_en="Keeper of the Misty Light", kind=WorkKind.tv, published="2014-10",
-              consent=WorkListing.public)  # fmt: skip
+LEGACY_ROW = WorkRow(
+    "霧の灯台守",
+    title_en="Keeper of the Misty Light",
+    kind=WorkKind.tv,
+    published="2014-10",
+    consent=WorkListing.public,
+)
 
 
 def test_a_row_without_territories_keeps_its_digest():
-    """The digest was made before there were territories; receipts and records name it."""
-    assert rows_digest([OLD]) == "sha256:61ffd3e86e5ccad61dd522132c7f0bda50244a002b12d3239d6ad906826c952d"
-    assert "territories" not in OLD.as_json()
+    """The digest predates territories, and receipts and records refer to it."""
+    assert (
+        rows_digest([LEGACY_ROW]) == "sha256:61ffd3e86e5ccad61dd522132c7f0bda50244a002b12d3239d6ad906826c952d"
+    )
+    assert "territories" not in LEGACY_ROW.as_json()
 
 
-def test_a_row_with_territories_has_another_and_comes_back():
+def test_territories_change_row_digest_and_round_trip_through_json():
     row = WorkRow("霧の灯台守", territories=("FR", "JP"))
     assert row.as_json()["territories"] == ["FR", "JP"]
     assert work_from_json(row.as_json()) == row
     assert rows_digest([row]) != rows_digest([WorkRow("霧の灯台守")])
 
 
-def test_stored_and_read_again():
-    rows = (OLD, WorkRow("A", territories=("FR", "JP"), consent=WorkListing.withheld))
+def test_territories_round_trip_through_stored_columns():
+    rows = (LEGACY_ROW, WorkRow("A", territories=("FR", "JP"), consent=WorkListing.withheld))
     assert (
         tuple(
             works_from_raw_rows(
@@ -103,14 +110,14 @@ def test_stored_and_read_again():
 @pytest.mark.parametrize(
     "heading", ["地域", "権利地域", "Territory", "territories", "権利地域 / Territories"]
 )
-def test_the_column_is_found(heading):
+def test_territory_column_headings_are_recognized(heading):
     result = read_works_file(f"題名,{heading}\n霧,日本|FR\n".encode())
     assert result.rows[0].territories == ("FR", "JP")
     assert result.mapping.left_out == ()
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_exports_have_it(language):
+def test_territories_round_trip_through_csv_export(language):
     rows = [WorkRow("A", territories=("FR", "JP")), WorkRow("B", territories=(WORLD,)), WorkRow("C")]
     assert [row.territories for row in read_works_file(write_csv(rows, language)).rows] == [
         ("FR", "JP"),

@@ -1,6 +1,6 @@
-"""Bad and hostile files, each with a trait of its own: refused or reported with the right reason, at little cost.
+"""Invalid and malicious files, one defect each, are rejected or reported with the right reason.
 
-A hostile file may be small; what is bounded is what reading it takes, here and in the other process together.
+A malicious file may be small, so the limits apply to the cost of reading it, including the sandbox process.
 """
 
 import gc
@@ -35,15 +35,15 @@ from tests.works.workbooks import (
     xlsx_sheet,
 )
 
-MOST_MEMORY = 100 << 10
-"""kB, beyond what either process has anyway."""
-MOST_SECONDS = 2.0
-"""Of computing, not of waiting: the machine may be busy."""
+MAX_MEMORY_KB = 100 << 10
+"""In addition to each process's baseline."""
+MAX_SECONDS = 2.0
+"""CPU time rather than wall time, because the machine may be busy."""
 
-GOOD = build_raw_xlsx(xlsx_rows(["Title", "Year"], ["A", "2001"], ["B", "2002"]))
-FAR = build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("A1048576", "x")}</row>')
-TYPE = '<!DOCTYPE x [<!ENTITY a "aaaaaaaaaa"><!ENTITY b "&a;&a;&a;&a;&a;&a;&a;&a;">]>'
-OUTSIDE = '<!DOCTYPE x [<!ENTITY a SYSTEM "file:///etc/hostname">]>'
+VALID_XLSX = build_raw_xlsx(xlsx_rows(["Title", "Year"], ["A", "2001"], ["B", "2002"]))
+FAR_CELL_XLSX = build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("A1048576", "x")}</row>')
+ENTITY_EXPANSION = '<!DOCTYPE x [<!ENTITY a "aaaaaaaaaa"><!ENTITY b "&a;&a;&a;&a;&a;&a;&a;&a;">]>'
+EXTERNAL_ENTITY = '<!DOCTYPE x [<!ENTITY a SYSTEM "file:///etc/hostname">]>'
 
 
 def patched(data, old, new, count=-1):
@@ -52,29 +52,29 @@ def patched(data, old, new, count=-1):
 
 
 def with_sizes(data, size):
-    """The file with parts that are said to unpack to *size* bytes, in both places where a ZIP file says so."""
+    """Set every part's declared uncompressed size, in both the local and the central header."""
     out = bytearray(data)
-    for mark, place in ((b"PK\3\4", 22), (b"PK\1\2", 24)):
-        for found in re.finditer(re.escape(mark), data):
-            struct.pack_into("<L", out, found.start() + place, size)
+    for mark, offset in ((b"PK\3\4", 22), (b"PK\1\2", 24)):
+        for match in re.finditer(re.escape(mark), data):
+            struct.pack_into("<L", out, match.start() + offset, size)
     return bytes(out)
 
 
-def over_one_another(data):
-    """The file with all its parts at the place of the first."""
+def with_overlapping_parts(data):
+    """Point every part of a ZIP file at the offset of the first."""
     out = bytearray(data)
-    for found in re.finditer(b"PK\1\2", data):
-        struct.pack_into("<L", out, found.start() + 42, 0)
+    for match in re.finditer(b"PK\1\2", data):
+        struct.pack_into("<L", out, match.start() + 42, 0)
     return bytes(out)
 
 
-def in_a_program(text):
-    """A ZIP file of another kind, with a part of this name."""
+def zip_with_part(text):
+    """Build a non-workbook ZIP file with a part of this name."""
     return build_raw_zip({text: "<x/>", "[Content_Types].xml": CONTENT_TYPES})
 
 
-def strings(text, cells):
-    """A workbook that keeps a text once and shows it in many cells."""
+def with_shared_string(text, cells):
+    """Build a workbook whose many cells refer to one shared string."""
     body = "".join(f'<row r="{n}"><c r="A{n}" t="s"><v>0</v></c></row>' for n in range(1, cells))
     links = BOOK_RELS.replace(
         "</R",
@@ -91,7 +91,7 @@ def formula(text):
 REPEATED = '<table:table-cell table:number-columns-repeated="{}" office:value-type="string"><text:p>{}</text:p></table:table-cell>'
 
 
-def open_rows(times, text):
+def ods_with_repeated_rows(times, text):
     return build_ods(
         ods_sheet(["Title"], [text]).replace(
             "<table:table-row>", f'<table:table-row table:number-rows-repeated="{times}">'
@@ -99,10 +99,10 @@ def open_rows(times, text):
     )
 
 
-REFUSED = {
+REJECTED_FILES = {
     # other kinds of files
     "nothing": (b"", "empty"),
-    "only a mark": (b"\xef\xbb\xbf\r\n", "empty"),
+    "only a BOM": (b"\xef\xbb\xbf\r\n", "empty"),
     "only spaces": (b"  \t \r\n  ", "empty"),
     "only blank cells": (b",,,\n,,,\n", "empty"),
     "only NULs": (b"\0" * 5_000, "empty"),
@@ -120,21 +120,21 @@ REFUSED = {
     "7-Zip": (b"7z\xbc\xaf\x27\x1c\0\4", "is compressed"),
     "RAR": (b"Rar!\x1a\7\1\0", "is compressed"),
     "binary noise": (bytes((n * n * 31 + n // 7) % 256 for n in range(5_000)), "could not be read"),
-    "Word": (in_a_program("word/document.xml"), "not a workbook"),
-    "PowerPoint": (in_a_program("ppt/presentation.xml"), "not a workbook"),
-    "a program in Java": (build_raw_zip({"META-INF/MANIFEST.MF": "Main-Class: x"}), "not a workbook"),
-    "a book": (build_raw_zip({"mimetype": "application/epub+zip", "content.opf": "<x/>"}), "not a workbook"),
-    "a packed table": (build_raw_zip({"works.csv": "Title\nA\n"}), "not a workbook"),
-    "a packed workbook": (build_raw_zip({"works.xlsx": GOOD}), "not a workbook"),
+    "Word": (zip_with_part("word/document.xml"), "not a workbook"),
+    "PowerPoint": (zip_with_part("ppt/presentation.xml"), "not a workbook"),
+    "JAR": (build_raw_zip({"META-INF/MANIFEST.MF": "Main-Class: x"}), "not a workbook"),
+    "EPUB": (build_raw_zip({"mimetype": "application/epub+zip", "content.opf": "<x/>"}), "not a workbook"),
+    "a zipped table": (build_raw_zip({"works.csv": "Title\nA\n"}), "not a workbook"),
+    "a zipped workbook": (build_raw_zip({"works.xlsx": VALID_XLSX}), "not a workbook"),
     "binary Excel": (build_raw_zip({"[Content_Types].xml": CONTENT_TYPES, "xl/workbook.bin": "x"}), "xlsb"),
     "OpenDocument text": (build_ods(ods_sheet(["Title"], ["A"]), kind="application/vnd.oasis.opendocument.text"), "not a workbook"),
     # text that cannot be read
-    "only names of columns": (b"Title,Year\n", "no data below"),
+    "only a header": (b"Title,Year\n", "no data below"),
     "quotation mark never closed": (b'Title\nA\n"B\nC\n', "line 3 has an unmatched quotation mark"),
     "quotation mark in the middle": (b'Title\nA\n"B" C"D\nD\n', "unmatched quotation mark"),
     "damaged UTF-8": ("題名\nあ".encode() + b"\xff\xfe\xfd\x80", "Line 2 could not be read"),
     "cut in the middle of a character": ("題名\n霧".encode()[:-1], "could not be read"),
-    "half of a pair in UTF-16": (b"\xff\xfeT\0\n\0\0\xd8A\0", "Line 2 could not be read"),
+    "lone surrogate in UTF-16": (b"\xff\xfeT\0\n\0\0\xd8A\0", "Line 2 could not be read"),
     "odd length in UTF-16": (b"\xff\xfeT\0\n\0A", "could not be read"),
     "gigantic cell": (b"Title\n" + b"A" * 200_000, "quotation mark"),
     "gigantic quoted cell": (b'Title\n"' + b"A\n" * 100_000 + b'"', "quotation mark"),
@@ -143,18 +143,18 @@ REFUSED = {
     "too many cells in a line": (b"Title\n" + b"," * 300 + b"A\n", "Line 2 has more than 256 cells"),
     "millions of cells in a line": (b"Title\n" + b"A," * 5_000_000, "Line 2 has more than 256 cells"),
     "one line that is far wider than all others": (b"A," * 250 + b"A\n" + b"A\n" * 50_000, "Line 1 has far more"),
-    # workbooks that are damaged or say what is not so
-    "a beginning and nothing else": (b"PK\x03\x04 and nothing else", "damaged"),
+    # damaged workbooks and false metadata
+    "only a ZIP signature": (b"PK\x03\x04 and nothing else", "damaged"),
     "an empty ZIP file": (build_raw_zip({}), "not a workbook"),
-    **{f"cut off after {part} %": (GOOD[: len(GOOD) * part // 100], "damaged") for part in (5, 25, 50, 75, 95, 99)},
-    "changed bytes": (patched(GOOD, GOOD[-900:-880], b"?" * 20), "damaged"),
-    "wrong check sum": (patched(GOOD, struct.pack("<L", zlib.crc32(BOOK.encode())), b"abcd"), "damaged"),
-    "sizes said too small": (with_sizes(GOOD, 10), "damaged"),
-    "sizes said too large": (with_sizes(GOOD, 100_000), "damaged"),
-    "sizes said gigantic": (with_sizes(GOOD, 0xFFFFFFF0), "uncompressed workbook is larger"),
-    "parts over one another": (over_one_another(GOOD), "damaged"),
-    "an unusual way of packing": (build_raw_zip({"[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS, "xl/workbook.xml": BOOK}, zipfile.ZIP_LZMA), "damaged"),
-    "said to be encrypted": (patched(GOOD, b"PK\1\2\x14\x03\x14\0\0\0", b"PK\1\2\x14\x03\x14\0\1\0"), "password"),
+    **{f"cut off after {part} %": (VALID_XLSX[: len(VALID_XLSX) * part // 100], "damaged") for part in (5, 25, 50, 75, 95, 99)},
+    "changed bytes": (patched(VALID_XLSX, VALID_XLSX[-900:-880], b"?" * 20), "damaged"),
+    "wrong check sum": (patched(VALID_XLSX, struct.pack("<L", zlib.crc32(BOOK.encode())), b"abcd"), "damaged"),
+    "declared sizes too small": (with_sizes(VALID_XLSX, 10), "damaged"),
+    "declared sizes too large": (with_sizes(VALID_XLSX, 100_000), "damaged"),
+    "declared sizes gigantic": (with_sizes(VALID_XLSX, 0xFFFFFFF0), "uncompressed workbook is larger"),
+    "overlapping parts": (with_overlapping_parts(VALID_XLSX), "damaged"),
+    "unsupported compression": (build_raw_zip({"[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS, "xl/workbook.xml": BOOK}, zipfile.ZIP_LZMA), "damaged"),
+    "encryption flag": (patched(VALID_XLSX, b"PK\1\2\x14\x03\x14\0\0\0", b"PK\1\2\x14\x03\x14\0\1\0"), "password"),
     "too many internal files": (build_raw_xlsx(extra={f"xl/p{n}.xml": "" for n in range(1_100)}), "too many internal files"),
     "two parts of one name": (build_raw_xlsx(extra={"XL/worksheets/sheet1.xml": "<x/>"}), "two with the same name"),
     "no list of sheets": (build_raw_xlsx().replace(b"xl/workbook.xml", b"xl/notabook.xml"), "not a workbook"),
@@ -164,39 +164,39 @@ REFUSED = {
     "no content": (build_raw_xlsx(""), "workbook is empty"),
     "blank rows without end": (build_raw_xlsx("<row/>" * 100_200), "workbook is empty"),
     "only a hidden sheet": (build_raw_xlsx(extra={"xl/workbook.xml": BOOK.replace("<sheet ", '<sheet state="hidden" ')}), "workbook is empty"),
-    "only names of columns in a workbook": (build_raw_xlsx(), "no data below"),
-    # workbooks that are made to do harm
+    "only a header in a workbook": (build_raw_xlsx(), "no data below"),
+    # malicious workbooks
     "macros": (build_raw_xlsx(extra={"xl/vbaProject.bin": b"x"}), "macros"),
-    "macros of old": (build_raw_xlsx(extra={"xl/macrosheets/sheet1.xml": b"x"}), "macros"),
+    "XLM macro sheet": (build_raw_xlsx(extra={"xl/macrosheets/sheet1.xml": b"x"}), "macros"),
     "a formula that starts a program": (formula("<f>cmd|'/c calc'!A0</f><v>1</v>"), "links"),
     "a far row": (build_raw_xlsx(HEADER_ROW + f'<row r="1048576">{xlsx_cell("A1048576", "x")}</row>'), "below row 100,000"),
-    "a far cell in a near row": (FAR, "below row 100,000"),
+    "a far cell in a near row": (FAR_CELL_XLSX, "below row 100,000"),
     "a far column": (build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("XFD2", "x")}</row>'), "beyond column 256"),
     "a far cell, other quotation marks": (build_raw_xlsx(HEADER_ROW + "<row><c\n r = 'XFD1048576' t=\"str\"><v>x</v></c></row>"), "below row"),
     "a far cell, small letters": (build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("xfd1048576", "x")}</row>'), "below row"),
-    "a far cell behind a sign that ends no tag": (build_raw_xlsx(HEADER_ROW + "<row><c a='>' r='A1048576'><v>1</v></c></row>"), "below row"),
-    "a far cell behind what looks like its place": (build_raw_xlsx(HEADER_ROW + """<row><c a=' r="A1"' r='A1048576'><v>1</v></c></row>"""), "below row"),
+    "a far cell behind a quoted >": (build_raw_xlsx(HEADER_ROW + "<row><c a='>' r='A1048576'><v>1</v></c></row>"), "below row"),
+    "a far cell behind a decoy reference": (build_raw_xlsx(HEADER_ROW + """<row><c a=' r="A1"' r='A1048576'><v>1</v></c></row>"""), "below row"),
     "a far cell behind half an attribute": (build_raw_xlsx(HEADER_ROW + "<row><c a r='A1048576'><v>1</v></c></row>"), "damaged"),
-    "a far cell whose number runs over": (build_raw_xlsx(HEADER_ROW + "<row><c r='A4294967297'><v>1</v></c></row>"), "damaged"),
+    "a far cell whose row number overflows": (build_raw_xlsx(HEADER_ROW + "<row><c r='A4294967297'><v>1</v></c></row>"), "damaged"),
     "a far cell, with a prefix": (build_raw_xlsx(sheet_xml=xlsx_sheet(HEADER_ROW + '<x:row><x:c r="A1048576"><x:v>1</x:v></x:c></x:row>')), "below row"),
     "a far cell behind a long text": (build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("A2", "x" * 1_048_000)}{xlsx_cell("XFD1048576", "x")}</row>'), "below row"),
     "a far cell in UTF-16": (build_raw_xlsx(sheet_xml=xlsx_sheet(f'<row r="2">{xlsx_cell("XFD1048576", "x")}</row>').replace("UTF-8", "UTF-16")), "damaged"),
-    "a far cell behind a remark": (build_raw_xlsx(HEADER_ROW + "<!-- <c a=' --><row r='2'><c r='A1048576'><v>1</v></c></row><!-- ' > -->"), "damaged"),
-    "a far row of cells that do not say where they are": (build_raw_xlsx(HEADER_ROW + '<row r="1048576"><c><v>1</v></c></row>'), "below row"),
-    "a far row that is said long before its cell": (
+    "a far cell behind a comment": (build_raw_xlsx(HEADER_ROW + "<!-- <c a=' --><row r='2'><c r='A1048576'><v>1</v></c></row><!-- ' > -->"), "damaged"),
+    "a far row of cells without references": (build_raw_xlsx(HEADER_ROW + '<row r="1048576"><c><v>1</v></c></row>'), "below row"),
+    "a far row declared long before its cell": (
         build_raw_zip({
             "[Content_Types].xml": CONTENT_TYPES, "_rels/.rels": RELS, "xl/workbook.xml": BOOK, "xl/_rels/workbook.xml.rels": BOOK_RELS,
             "xl/worksheets/sheet1.xml": xlsx_sheet(HEADER_ROW + f'<row r="1048576">{xlsx_cell("A2", "x") * 500}<c><v>1</v></c></row>'),
         }, zipfile.ZIP_STORED),
         "below row",
     ),
-    "cells that count on and on": (build_raw_xlsx(f"<row>{'<c><v>1</v></c>' * 300}</row>"), "beyond column 256"),
+    "too many cells without references": (build_raw_xlsx(f"<row>{'<c><v>1</v></c>' * 300}</row>"), "beyond column 256"),
     "two cells far from one another": (build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("IV99999", "x")}</row>'), "mostly empty"),
     "a text without end": (build_raw_xlsx(sheet_xml=xlsx_sheet(HEADER_ROW) + " " * 6_000_000), "damaged"),
-    "one long text in many cells": (strings(f"<sst><si><t>{'A' * 30_000}</t></si></sst>", 20_000), "too large to read"),
-    "one long text in many cells, hidden": (strings(f"<s:sst xmlns:s='x'><s:si ><s:t>{'A' * 30_000}</s:t></s:si></s:sst>", 20_000), "too large to read"),
-    "millions of blank texts": (strings(f"<sst>{'<si/>' * 2_100_000}</sst>", 3), "too large to read"),
-    "merged cells over one another": (
+    "one long text in many cells": (with_shared_string(f"<sst><si><t>{'A' * 30_000}</t></si></sst>", 20_000), "too large to read"),
+    "one long text in many cells, hidden": (with_shared_string(f"<s:sst xmlns:s='x'><s:si ><s:t>{'A' * 30_000}</s:t></s:si></s:sst>", 20_000), "too large to read"),
+    "millions of blank texts": (with_shared_string(f"<sst>{'<si/>' * 2_100_000}</sst>", 3), "too large to read"),
+    "overlapping merged cells": (
         build_raw_xlsx(sheet_xml=xlsx_sheet(xlsx_rows(["Title", "Year"], ["A", "1"])).replace("</w", '<mergeCells><mergeCell ref="A1:B2"/><mergeCell ref="A1:B2"/></mergeCells></w')),
         "damaged",
     ),
@@ -207,64 +207,64 @@ REFUSED = {
         ).replace("</w", '<mergeCells><mergeCell ref="A2:A5000"/></mergeCells></w')),
         "too large to read",
     ),
-    "words that stand for words, in the sheet": (build_raw_xlsx(sheet_xml=TYPE + '<worksheet><sheetData><row r="1"><c r="A1" t="str"><v>&b;</v></c></row></sheetData></worksheet>'), "damaged"),
-    "words that stand for words, in the list of sheets": (build_raw_xlsx(extra={"xl/workbook.xml": BOOK.replace("?>", "?>" + TYPE, 1)}), "damaged"),
-    "words that stand for a file": (build_raw_xlsx(extra={"xl/_rels/workbook.xml.rels": BOOK_RELS.replace("?>", "?>" + OUTSIDE, 1)}), "damaged"),
+    "entity expansion, in the sheet": (build_raw_xlsx(sheet_xml=ENTITY_EXPANSION + '<worksheet><sheetData><row r="1"><c r="A1" t="str"><v>&b;</v></c></row></sheetData></worksheet>'), "damaged"),
+    "entity expansion, in the list of sheets": (build_raw_xlsx(extra={"xl/workbook.xml": BOOK.replace("?>", "?>" + ENTITY_EXPANSION, 1)}), "damaged"),
+    "external entity": (build_raw_xlsx(extra={"xl/_rels/workbook.xml.rels": BOOK_RELS.replace("?>", "?>" + EXTERNAL_ENTITY, 1)}), "damaged"),
     # OpenDocument
     "OpenDocument without content": (build_ods(ods_sheet()), "workbook is empty"),
     "OpenDocument with macros": (build_ods(ods_sheet(["Title"]), extra={"Basic/Standard/Module1.xml": "x"}), "macros"),
     "OpenDocument with scripts": (build_ods(ods_sheet(["Title"]), extra={"Scripts/python/x.py": "x"}), "macros"),
     "OpenDocument with a password": (build_ods("", extra={"META-INF/manifest.xml": "<manifest:encryption-data/>"}), "password"),
     "OpenDocument that starts a program": (build_ods(ods_sheet(["Title"]).replace("<table:table-row>", '<office:dde-source office:name="x"/><table:table-row>')), "links"),
-    "OpenDocument with a row a million times": (open_rows(1_048_576, "A"), "below row 100,000"),
-    "OpenDocument with a long row many times": (open_rows(50_000, "A" * 5_000), "too large to read"),
+    "OpenDocument with a row a million times": (ods_with_repeated_rows(1_048_576, "A"), "below row 100,000"),
+    "OpenDocument with a long row many times": (ods_with_repeated_rows(50_000, "A" * 5_000), "too large to read"),
     "OpenDocument with a cell 16,384 times": (build_ods(ods_sheet([REPEATED.format(16_384, "A")])), "beyond column 256"),
-    "OpenDocument with far too many cells": (open_rows(50_000, REPEATED.format(255, "A")), "too large to read"),
+    "OpenDocument with far too many cells": (ods_with_repeated_rows(50_000, REPEATED.format(255, "A")), "too large to read"),
     "OpenDocument with far too many repeated cells": (
         build_ods(ods_sheet(["Title"]) + ods_sheet(*[[REPEATED.format(250, "A")]] * 16_200)), "too large to read"
     ),
     "OpenDocument that does not end": (build_ods(ods_sheet(["Title"])[:-20]), "damaged"),
-    "OpenDocument with words that stand for words": (build_raw_zip({"mimetype": "application/vnd.oasis.opendocument.spreadsheet", "content.xml": TYPE + "<x>&b;</x>"}), "damaged"),
+    "OpenDocument with entity expansion": (build_raw_zip({"mimetype": "application/vnd.oasis.opendocument.spreadsheet", "content.xml": ENTITY_EXPANSION + "<x>&b;</x>"}), "damaged"),
 }  # fmt: skip
 
 
 @pytest.fixture
 def cost(monkeypatch):
-    """How many kB and seconds a reading takes, here and in the other process; nothing where nobody can tell."""
+    """Return a function that measures a read in kB and CPU seconds, sandbox included (zero if unsupported)."""
     status = Path("/proc/self/status")
-    if not os.access("/proc/self/clear_refs", os.W_OK):  # only Linux tells a process its highest memory
-        return lambda reading: reading() or (0, 0.0)
+    if not os.access("/proc/self/clear_refs", os.W_OK):  # only Linux reports peak memory
+        return lambda read: read() or (0, 0.0)
     monkeypatch.setattr(
         workbook_reader,
         "SANDBOX_BOOTSTRAP",
         workbook_reader.SANDBOX_BOOTSTRAP.replace("sys.exit(main(sys.argv[2]))", "code = main(sys.argv[2])")
         + "; sys.stderr.write(open('/proc/self/status').read()); sys.exit(code)",
     )
-    others = []
+    child_peaks = []
     run = subprocess.run
 
     def watched(*args, **options):
-        done = run(*args, **options)
-        others.append(_kilobytes(done.stderr.decode(), "VmHWM") - IDLE)
-        return done
+        process = run(*args, **options)
+        child_peaks.append(_kilobytes(process.stderr.decode(), "VmHWM") - IDLE_MEMORY_KB)
+        return process
 
     monkeypatch.setattr(workbook_reader.subprocess, "run", watched)
 
-    def measure(reading):
-        Path("/proc/self/clear_refs").write_text("5")  # forget the highest memory so far
-        before, begun = _kilobytes(status.read_text(), "VmRSS"), _seconds()
-        gc.disable()  # looking through all that earlier tests have left can take seconds
+    def measure(read):
+        Path("/proc/self/clear_refs").write_text("5")  # reset the peak
+        before, started = _kilobytes(status.read_text(), "VmRSS"), _seconds()
+        gc.disable()  # collecting earlier tests' garbage can take seconds
         try:
-            reading()
-            return _kilobytes(status.read_text(), "VmHWM") - before + sum(others), _seconds() - begun
+            read()
+            return _kilobytes(status.read_text(), "VmHWM") - before + sum(child_peaks), _seconds() - started
         finally:
             gc.enable()
 
     return measure
 
 
-IDLE = 14_000
-"""kB that a process takes which reads nothing."""
+IDLE_MEMORY_KB = 14_000
+"""The memory of a sandbox process that reads nothing."""
 
 
 def _kilobytes(status, name):
@@ -276,28 +276,28 @@ def _seconds():
     return time.process_time() + children.ru_utime + children.ru_stime
 
 
-@pytest.mark.parametrize("trait", REFUSED)
+@pytest.mark.parametrize("case", REJECTED_FILES)
 @pytest.mark.asvs("1.5.1", "5.2.1", "5.2.2", "5.2.3")
-def test_a_bad_file_is_refused_with_the_reason_at_little_cost(trait, cost):
-    data, reason = REFUSED[trait]
+def test_bad_file_is_rejected_with_reason_within_resource_limits(case, cost):
+    data, reason = REJECTED_FILES[case]
 
-    def reading():
-        with pytest.raises(ReadError, match=re.escape(reason)) as refused:
+    def read():
+        with pytest.raises(ReadError, match=re.escape(reason)) as error:
             read_works_file(data)
-        assert refused.value.status == 422
-        assert "%(" not in str(refused.value)
+        assert error.value.status == 422
+        assert "%(" not in str(error.value)
 
-    memory, seconds = cost(reading)
-    for _ in range(3):  # whoever reads first in a process also loads typefaces and names of countries
-        if seconds >= MOST_SECONDS:
-            seconds = cost(reading)[1]
-    assert memory < MOST_MEMORY
-    assert seconds < MOST_SECONDS
+    memory, seconds = cost(read)
+    for _ in range(3):  # the first read in a process also loads fonts and country names
+        if seconds >= MAX_SECONDS:
+            seconds = cost(read)[1]
+    assert memory < MAX_MEMORY_KB
+    assert seconds < MAX_SECONDS
 
 
 @pytest.mark.asvs("5.2.1", "15.2.2")
-def test_what_gets_past_the_guard_dies_alone(monkeypatch):
-    """The limits hold even if the guard knew nothing: the child dies, we get a sentence."""
+def test_sandbox_limits_contain_workbook_that_evades_size_check(monkeypatch):
+    """With the size check disabled, only the child process dies and the caller gets an error message."""
     blind = "from sandbox.main import main; from sandbox.sheet_bounds import SheetExtent; SheetExtent.look = lambda *_: None;"
     assert "from sandbox.main import main;" in workbook_reader.SANDBOX_BOOTSTRAP
     monkeypatch.setattr(
@@ -328,59 +328,59 @@ def test_what_gets_past_the_guard_dies_alone(monkeypatch):
         (b"Title\nA\n", ReadOptions("xlsx"), "text file, not a workbook"),
         (b"Title\nA\n", ReadOptions("", "ab"), "cannot be used as a separator"),
         (b"Title\nA\n", ReadOptions("", '"'), "cannot be used as a separator"),
-        (GOOD, ReadOptions(sheet="Other"), "“Other” is missing or empty. Available sheets: Works"),
-        (GOOD, ReadOptions(sheet="x" * 1_000_000), "is missing or empty"),
-        (GOOD, ReadOptions("cp932"), "workbook, not a text file"),
+        (VALID_XLSX, ReadOptions(sheet="Other"), "“Other” is missing or empty. Available sheets: Works"),
+        (VALID_XLSX, ReadOptions(sheet="x" * 1_000_000), "is missing or empty"),
+        (VALID_XLSX, ReadOptions("cp932"), "workbook, not a text file"),
     ],
 )
-def test_what_somebody_says_may_not_fit(data, how, reason):
+def test_read_options_that_do_not_fit_the_file_are_rejected(data, how, reason):
     with pytest.raises(ReadError, match=reason):
         read_works_file(data, wanted=WorksImportOptions(how))
 
 
 # --- rows -----------------------------------------------------------------------------------------
 
-HEADS = "Title,Kind,Year,ISBN,URL,Share,Rights from,Rights until,Territories,Co-owners"
-REPORTED = {
+HEADER = "Title,Kind,Year,ISBN,URL,Share,Rights from,Rights until,Territories,Co-owners"
+ROW_ERRORS = {
     "no title": (",tv", "Enter a title"),
     "a bell": ("A\x07B", "hidden control characters"),
     "a NUL": ("A\0B", "hidden control characters"),
-    "a title that turns the direction of what follows": ("gpj.\u202eexe", "hidden control characters"),
-    "a title that is turned by itself": ("A\u2066B", "hidden control characters"),
-    "a title that no typeface has": ("A\U00020000B", "cannot be printed"),
-    "a title without end": ("A" * 501, "500 characters or fewer"),
-    "a share above the whole": ("A,,,,,150%", "is not a valid share"),
+    "a bidi override": ("gpj.\u202eexe", "hidden control characters"),
+    "a bidi isolate": ("A\u2066B", "hidden control characters"),
+    "an unprintable title": ("A\U00020000B", "cannot be printed"),
+    "an overlong title": ("A" * 501, "500 characters or fewer"),
+    "a share above 100%": ("A,,,,,150%", "is not a valid share"),
     "rights that end before they begin": ("A,,,,,,2020,2019", "cannot be before the start date"),
     "an unknown country": ("A,,,,,,,,Atlantis", "recognise the country"),
-    "co-owners with more than the whole": ("A,,,,,,,,,B [60%] | C [60%]", "more than 100%"),
+    "co-owners with more than 100%": ("A,,,,,,,,,B [60%] | C [60%]", "more than 100%"),
     "more cells than columns": ("A,,,,,,,,,,more", "too many cells"),
 }
 
 
-@pytest.mark.parametrize("trait", REPORTED)
-def test_a_bad_row_is_reported_with_the_reason_and_the_others_are_read(trait):
-    row, reason = REPORTED[trait]
-    result = read_works_file(f"{HEADS}\nGood\n{row}\nGood too\n".encode())
-    assert [one.title for one in result.rows] == ["Good", "Good too"]
+@pytest.mark.parametrize("case", ROW_ERRORS)
+def test_invalid_row_is_reported_with_reason_and_other_rows_are_read(case):
+    row, reason = ROW_ERRORS[case]
+    result = read_works_file(f"{HEADER}\nGood\n{row}\nGood too\n".encode())
+    assert [work.title for work in result.rows] == ["Good", "Good too"]
     assert [problem.line for problem in result.problems] == [3]
     assert reason in str(result.problems[0].sentence)
 
 
-WARNED = {
+CELL_WARNINGS = {
     "an unknown kind": ("A,unheard of", "don’t recognise the type"),
     "a month too many": ("A,,2001-13", "not a valid date"),
     "a day too many": ("A,,2001-02-29", "not a valid date"),
-    "a year that is none": ("A,,20x1", "is not a valid date"),
+    "an invalid year": ("A,,20x1", "is not a valid date"),
     "a wrong check digit": ("A,,,9784088725094", "check"),
-    "an address that runs a program": ("A,,,,javascript:alert(1)", "not a valid URL"),
-    "an address that is none": ("A,,,,catalogue", "not a valid URL"),
+    "a javascript URL": ("A,,,,javascript:alert(1)", "not a valid URL"),
+    "an invalid URL": ("A,,,,catalogue", "not a valid URL"),
 }
 
 
-@pytest.mark.parametrize("trait", WARNED)
-def test_a_bad_optional_cell_is_reported_with_the_reason_and_its_row_is_read(trait):
-    row, reason = WARNED[trait]
-    result = read_works_file(f"{HEADS}\nGood\n{row}\nGood too\n".encode())
-    assert [one.title for one in result.rows] == ["Good", "A", "Good too"]
+@pytest.mark.parametrize("case", CELL_WARNINGS)
+def test_invalid_optional_cell_warns_with_reason_and_row_is_read(case):
+    row, reason = CELL_WARNINGS[case]
+    result = read_works_file(f"{HEADER}\nGood\n{row}\nGood too\n".encode())
+    assert [work.title for work in result.rows] == ["Good", "A", "Good too"]
     assert [warning.line for warning in result.report.warnings] == [3]
     assert reason in str(result.report.warnings[0].message)

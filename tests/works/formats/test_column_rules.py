@@ -16,7 +16,7 @@ from portal.works.formats.spreadsheet import (
     write_csv,
 )
 from portal.works.matching.diff import match_imported_works
-from tests.works.formats.test_good_files import by_program
+from tests.works.formats.test_good_files import build_workbook
 
 
 def read(text, answers=None):
@@ -51,7 +51,7 @@ def test_bad_optional_cell_warns_and_keeps_the_row(heading, cell):
 
 
 @pytest.mark.parametrize("column", [WorkField.published, WorkField.kind, WorkField.consent, WorkField.url])
-def test_forms_stay_strict(column):
+def test_work_form_rejects_invalid_optional_fields(column):
     assert parse_work_row({WorkField.title_main: "Fog", column: "diorama"}, lambda *_: None) is None
 
 
@@ -62,17 +62,17 @@ def test_forms_stay_strict(column):
         ("Rights until", "by contract"), ("Co-owners", "#N/A"), ("Co-owners", "〃"), ("Rights until", "3/4/2031"),
     ],
 )  # fmt: skip
-def test_unreadable_limit_of_a_claim_is_an_error(heading, cell):
+def test_unreadable_rights_restriction_is_a_row_error(heading, cell):
     result = read_column(heading, cell)
     assert (len(result.rows), [problem.column for problem in result.problems]) == (0, [heading])
 
 
-def test_member_can_choose_to_ignore_a_limit():
+def test_member_can_choose_to_ignore_unknown_territory():
     result = read_column("Territories", "Atlantis", "JP", answer="ignore")
     assert values(result, "territories") == [(), ("JP",)]
 
 
-def test_no_share_is_not_silently_unspecified():
+def test_share_of_none_warns_but_unknown_does_not():
     assert len(read_column("Your share", "なし", "不明").report.warnings) == 1
 
 
@@ -96,13 +96,13 @@ def test_vague_heading_can_withhold_but_not_publish():
     assert values(read_column("状態", "公開", "非公開", answer="yes"), "consent") == ["public", "withheld"]
 
 
-def test_confidential_mark_in_an_ignored_column_is_pointed_out():
+def test_confidential_mark_in_ignored_column_produces_notice():
     assert "ignored-listing-column" in [
         notice.code for notice in read_column("備考", "社外秘").report.notices
     ]
 
 
-def test_row_to_fix_keeps_the_decisions_and_names_every_bad_cell():
+def test_invalid_row_retains_column_decisions_and_reports_every_bad_cell():
     result = read("Title,Listing,Share %,Territories,Year\nFog,perhaps,1,Atlantis,someday\n")
     cells = result.unread[0].cells
     assert (cells[WorkField.consent], cells[WorkField.share]) == ("withheld", "1%")
@@ -110,7 +110,7 @@ def test_row_to_fix_keeps_the_decisions_and_names_every_bad_cell():
     assert result.report.warnings == ()
 
 
-def test_unknown_word_is_asked_once():
+def test_unknown_kind_prompts_one_question_for_all_spellings():
     result = read_column("Kind", "Diorama", "film", "ＤＩＯＲＡＭＡ", answer="illustration")
     assert values(result, "kind") == ["illustration", "film", "illustration"]
     assert [question.answer for question in result.report.questions] == ["illustration"]
@@ -139,7 +139,7 @@ def test_date_order_comes_from_the_column_or_the_member():
         ("Share", ["0.5", "1"], None, "1/2", False),
     ],
 )
-def test_unit_of_shares(heading, cells, answer, share, asks):
+def test_share_unit_is_inferred_from_column_or_prompted(heading, cells, answer, share, asks):
     result = read_column(heading, *cells, answer=answer)
     assert (result.rows[0].share, bool(result.report.questions)) == (Fraction(share), asks)
 
@@ -170,7 +170,7 @@ def test_link_text_is_read_as_its_target():
         sheet.write("A2", "Fog")
         sheet.write_url("B2", "https://c.example/fog", string="Details")
 
-    assert values(read_works_file(by_program(write)), "url") == ["https://c.example/fog"]
+    assert values(read_works_file(build_workbook(write)), "url") == ["https://c.example/fog"]
 
 
 def update(old, new):
@@ -205,12 +205,12 @@ def test_listing_column_of_a_later_table_updates_only_its_rows():
     assert list(matches.works.fields["consent"]) == ["addressee", "withheld"]
 
 
-def test_answers_survive_a_background_task():
+def test_import_option_answers_round_trip_through_json():
     options = WorksImportOptions(answers={"share-unit": "percent"})
     assert import_options_from_json(options.as_json(), {}) == options
 
 
-def test_detection_wrappers():
+def test_mapping_helpers_detect_header_and_guess_columns():
     assert find_mapping([["Our list"], ["題名", "Year"], ["Fog", "2001"]]) == ColumnMapping(
         1, ("題名", "Year"), (WorkField.title_main, WorkField.published)
     )
@@ -236,7 +236,7 @@ def test_either_listing_column_withholds_a_work(heading, yes, no):
 
 
 @pytest.mark.parametrize(("heading", "text"), [("Remarks", "Do not list before May"), ("Under NDA", "yes")])
-def test_an_unread_column_about_listing_is_pointed_out(heading, text):
+def test_ignored_column_about_listing_produces_notice(heading, text):
     (notice,) = read_column(heading, text).report.notices
     assert notice.code == "ignored-listing-column"
 

@@ -1,4 +1,4 @@
-"""Good files as awkward as people have them, each with a trait of its own, are read right."""
+"""Valid but awkward files, one quirk each, are read correctly."""
 
 import datetime as dt
 import io
@@ -24,7 +24,7 @@ from tests.works.workbooks import (
 )
 
 TABLE = "題名,種別,初公表\n霧の灯台守,映画,2014-10-01\n銀河の旅人,漫画,1998\n"
-RIGHT = {
+EXPECTED = {
     "title": ["霧の灯台守", "銀河の旅人"],
     "kind": [WorkKind.film, WorkKind.manga],
     "published": ["2014-10-01", "1998"],
@@ -32,13 +32,15 @@ RIGHT = {
 CELLS = [line.split(",") for line in TABLE.split()]
 
 
-def check(data, expected, wanted=None):
-    """What is said of some fields is so, and no row is left out."""
+def assert_reads_as(data, expected, wanted=None):
+    """Assert that the file is read without errors and that the given fields have the expected values."""
     result = read_works_file(data, wanted=wanted)
     assert result.problems == ()
-    found = {"isbn": [[one.value.replace("-", "") for one in row.identifiers] for row in result.rows]}
-    found |= {name: list(column) for name, column in result.rows.fields.items()}
-    assert {name: found[name] for name in expected} == expected
+    actual = {
+        "isbn": [[identifier.value.replace("-", "") for identifier in row.identifiers] for row in result.rows]
+    }
+    actual |= {name: list(column) for name, column in result.rows.fields.items()}
+    assert {name: actual[name] for name in expected} == expected
     return result
 
 
@@ -46,11 +48,11 @@ def check(data, expected, wanted=None):
 
 TEXTS = {
     "UTF-8": TABLE.encode(),
-    "UTF-8 with a mark": TABLE.encode("utf-8-sig"),
+    "UTF-8 with a BOM": TABLE.encode("utf-8-sig"),
     "UTF-16 of a spreadsheet program": TABLE.replace(",", "\t").encode("utf-16"),
-    "UTF-16, high bytes first": b"\xfe\xff" + TABLE.encode("utf-16-be"),
-    "UTF-16 without a mark": TABLE.encode("utf-16-le"),
-    "UTF-16, high bytes first, without a mark": TABLE.encode("utf-16-be"),
+    "UTF-16, big-endian": b"\xfe\xff" + TABLE.encode("utf-16-be"),
+    "UTF-16 without a BOM": TABLE.encode("utf-16-le"),
+    "UTF-16, big-endian, without a BOM": TABLE.encode("utf-16-be"),
     "Shift_JIS": TABLE.encode("cp932"),
     "EUC-JP": TABLE.encode("euc_jp"),
     "JIS of old mail": TABLE.encode("iso2022_jp"),
@@ -58,7 +60,7 @@ TEXTS = {
     "tabs": TABLE.replace(",", "\t").encode(),
     "bars": TABLE.replace(",", "|").encode(),
     "a first line that says the separator": ("sep=;\r\n" + TABLE.replace(",", ";")).encode("utf-8-sig"),
-    "a separator nobody would guess, but said": ("sep=^\n" + TABLE.replace(",", "^")).encode(),
+    "an unusual declared separator": ("sep=^\n" + TABLE.replace(",", "^")).encode(),
     "line ends of Windows": TABLE.replace("\n", "\r\n").encode(),
     "line ends of old Macintoshes": TABLE.replace("\n", "\r").encode(),
     "no end of the last line": TABLE.strip().encode(),
@@ -75,26 +77,26 @@ TEXTS = {
         f"{n or 'No.'},{line}\n" for n, line in enumerate(TABLE.split())
     ).encode(),
     "rows that end early": TABLE.replace("初公表", "初公表,備考,係").encode(),
-    "names of columns in two languages": TABLE.replace("題名,種別,初公表", "題名 / Title,種別 (Kind),初公表／First published").encode(),
-    "names of columns with a line break": TABLE.replace("種別", '"種別\n(選択)"').encode(),
-    "names of columns in full-width letters": TABLE.replace("題名,種別,初公表", "Ｔｉｔｌｅ,ＫＩＮＤ,Ｙｅａｒ").encode(),
+    "header in two languages": TABLE.replace("題名,種別,初公表", "題名 / Title,種別 (Kind),初公表／First published").encode(),
+    "header with a line break": TABLE.replace("種別", '"種別\n(選択)"').encode(),
+    "header in full-width letters": TABLE.replace("題名,種別,初公表", "Ｔｉｔｌｅ,ＫＩＮＤ,Ｙｅａｒ").encode(),
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("trait", TEXTS)
-def test_text(trait):
-    check(TEXTS[trait], RIGHT)
+@pytest.mark.parametrize("case", TEXTS)
+def test_csv_encoding_and_layout_variants_yield_the_same_works(case):
+    assert_reads_as(TEXTS[case], EXPECTED)
 
 
 OTHER_TEXTS = {
     "a line break inside a title": ('Title,Year\n"One\nTwo",2001\n', {"title": ["One Two"], "line": [2]}),
     "separators and quotation marks inside a title": ('Title,Year\n"A; B, ""C""",2001\n', {"title": ['A; B, "C"']}),
-    "no names of columns": (
+    "no header": (
         "霧の灯台守,2014-10-01,映画\n銀河の旅人,1998-04-01,漫画\n夜明けの王,2001-02-03,漫画\n",
         {"title": ["霧の灯台守", "銀河の旅人", "夜明けの王"], "published": ["2014-10-01", "1998-04-01", "2001-02-03"]},
     ),
     "only titles": ("霧の灯台守\n銀河の旅人\n", {"title": ["霧の灯台守", "銀河の旅人"]}),
-    "names of columns that say nothing": (
+    "meaningless header": (
         "項目1,項目2,題名\n978-4-08-872509-3,https://c.example/1,霧\n9784088725093,https://c.example/2,星\n",
         {"title": ["霧", "星"], "isbn": [["9784088725093"]] * 2, "url": ["https://c.example/1", "https://c.example/2"]},
     ),
@@ -120,15 +122,15 @@ OTHER_TEXTS = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("trait", OTHER_TEXTS)
-def test_other_text(trait):
-    text, expected = OTHER_TEXTS[trait]
-    check(text.encode(), expected)
+@pytest.mark.parametrize("case", OTHER_TEXTS)
+def test_csv_with_unusual_cell_content_is_read_correctly(case):
+    text, expected = OTHER_TEXTS[case]
+    assert_reads_as(text.encode(), expected)
 
 
-def test_a_european_file_in_its_own_encoding():
+def test_cp1252_file_with_french_heading_is_decoded():
     text = "Titre;Title\n1;Le Phare aux oiseaux étoilés\n2;À la lumière de l'été\n3;Garçon brûlé\n"
-    check(
+    assert_reads_as(
         text.encode("cp1252"),
         {"title": ["Le Phare aux oiseaux étoilés", "À la lumière de l'été", "Garçon brûlé"]},
     )
@@ -142,7 +144,7 @@ def test_a_european_file_in_its_own_encoding():
         (TABLE.encode(), ReadOptions("", ",")),
     ],
 )
-def test_what_somebody_says_counts(data, how):
+def test_explicit_encoding_and_separator_override_detection(data, how):
     result = read_works_file(data, wanted=WorksImportOptions(how))
     assert (result.how.encoding or how.encoding, result.how.separator) == (how.encoding or "utf-8", ",")
     assert not result.problems
@@ -160,23 +162,23 @@ DATES = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("given", DATES)
-def test_dates(given):
-    check(f"題名,初公表\n霧,{given}\n".encode("cp932"), {"published": [DATES[given]]})
+@pytest.mark.parametrize("cell", DATES)
+def test_western_japanese_era_and_serial_dates_are_parsed(cell):
+    assert_reads_as(f"題名,初公表\n霧,{cell}\n".encode("cp932"), {"published": [DATES[cell]]})
 
 
 # --- XLSX -----------------------------------------------------------------------------------------
 
 
-def by_program(write, **options):
-    """A workbook that *write* fills."""
+def build_workbook(write, **options):
+    """Return an XLSX workbook that *write* fills."""
     out = io.BytesIO()
     with xlsxwriter.Workbook(out, {"in_memory": True, **options}) as book:
         write(book)
     return out.getvalue()
 
 
-def a_cover(book):
+def cover_sheet(book):
     cover, works = book.add_worksheet("表紙"), book.add_worksheet("作品")
     cover.write(2, 1, "作品一覧")
     cover.write_row(4, 1, ["会社名", "霧島映像株式会社"])
@@ -185,74 +187,76 @@ def a_cover(book):
         works.write_row(number, 0, line)
 
 
-def names_in_two_rows(book):
-    page = book.add_worksheet()
-    page.merge_range("A1:B1", "題名", None)
-    page.merge_range("C1:C2", "種別", None)
-    page.merge_range("D1:D2", "初公表", None)
-    page.write_row("A2", ["日本語", "英語"])
-    page.write_row("A3", ["霧の灯台守", "Keeper of the Mist", "映画", "2014-10-01"])
-    page.write_row("A4", ["銀河の旅人", "Galaxy Traveller", "漫画", "1998"])
+def two_row_header(book):
+    sheet = book.add_worksheet()
+    sheet.merge_range("A1:B1", "題名", None)
+    sheet.merge_range("C1:C2", "種別", None)
+    sheet.merge_range("D1:D2", "初公表", None)
+    sheet.write_row("A2", ["日本語", "英語"])
+    sheet.write_row("A3", ["霧の灯台守", "Keeper of the Mist", "映画", "2014-10-01"])
+    sheet.write_row("A4", ["銀河の旅人", "Galaxy Traveller", "漫画", "1998"])
 
 
-def all_names_over_two_rows(book):
-    page = book.add_worksheet()
-    for place, name in enumerate(CELLS[0]):
-        page.merge_range(0, place, 1, place, name, None)
+def vertically_merged_header(book):
+    sheet = book.add_worksheet()
+    for column, name in enumerate(CELLS[0]):
+        sheet.merge_range(0, column, 1, column, name, None)
     for number, line in enumerate(CELLS[1:], start=2):
-        page.write_row(number, 0, line)
+        sheet.write_row(number, 0, line)
 
 
-def one_cell_for_several_works(book):
-    page = book.add_worksheet()
-    page.write_row("A1", CELLS[0])
-    page.write_column("A2", ["霧の灯台守", "銀河の旅人"])
-    page.merge_range("B2:B3", "漫画", None)
-    page.merge_range("C2:C3", "1998", None)
+def merged_data_cells(book):
+    sheet = book.add_worksheet()
+    sheet.write_row("A1", CELLS[0])
+    sheet.write_column("A2", ["霧の灯台守", "銀河の旅人"])
+    sheet.merge_range("B2:B3", "漫画", None)
+    sheet.merge_range("C2:C3", "1998", None)
 
 
-def a_title_over_all_columns(book):
-    page = book.add_worksheet()
-    page.merge_range("A1:C1", "作品", None)
+def merged_title_row(book):
+    sheet = book.add_worksheet()
+    sheet.merge_range("A1:C1", "作品", None)
     for number, line in enumerate(CELLS, start=2):
-        page.write_row(number, 0, line)
+        sheet.write_row(number, 0, line)
 
 
 def dates_and_numbers(book):
-    page = book.add_worksheet()
-    page.write_row("A1", ["題名", "種別", "初公表", "ISBN"])
-    page.write_row("A2", ["霧の灯台守", "映画", "", 9784088725093])
-    page.write_datetime("C2", dt.datetime(2014, 10, 1), book.add_format({"num_format": 'ggge"年"m"月"d"日"'}))
-    page.write_row("A3", ["銀河の旅人", "漫画", 1998, "978-4-08-872509-3"])
+    sheet = book.add_worksheet()
+    sheet.write_row("A1", ["題名", "種別", "初公表", "ISBN"])
+    sheet.write_row("A2", ["霧の灯台守", "映画", "", 9784088725093])
+    sheet.write_datetime(
+        "C2", dt.datetime(2014, 10, 1), book.add_format({"num_format": 'ggge"年"m"月"d"日"'})
+    )
+    sheet.write_row("A3", ["銀河の旅人", "漫画", 1998, "978-4-08-872509-3"])
 
 
-def letters_of_several_kinds(book):
-    page = book.add_worksheet()
-    page.write_row("A1", CELLS[0])
-    page.write_rich_string("A2", "霧の", book.add_format({"bold": True}), "灯台守")
-    page.write_row("B2", ["映画", "2014-10-01"])
-    page.write_row("A3", CELLS[2])
+def rich_text(book):
+    sheet = book.add_worksheet()
+    sheet.write_row("A1", CELLS[0])
+    sheet.write_rich_string("A2", "霧の", book.add_format({"bold": True}), "灯台守")
+    sheet.write_row("B2", ["映画", "2014-10-01"])
+    sheet.write_row("A3", CELLS[2])
 
 
-def formulas_that_were_worked_out(book):
-    page = book.add_worksheet()
-    page.write_row("A1", CELLS[0])
-    page.write_row("A2", ["", *CELLS[1][1:]])
-    page.write_formula("A2", '="霧の"&"灯台守"', None, "霧の灯台守")
-    page.write_formula("D2", 'Sheet1!A2&" | "&Sheet1!B2', None, "霧の灯台守 | 映画")
-    page.write_formula("E2", 'IF(A2="","x","")', None, "")
-    page.write_row("A3", CELLS[2])
+def cached_formula_results(book):
+    sheet = book.add_worksheet()
+    sheet.write_row("A1", CELLS[0])
+    sheet.write_row("A2", ["", *CELLS[1][1:]])
+    sheet.write_formula("A2", '="霧の"&"灯台守"', None, "霧の灯台守")
+    sheet.write_formula("D2", 'Sheet1!A2&" | "&Sheet1!B2', None, "霧の灯台守 | 映画")
+    sheet.write_formula("E2", 'IF(A2="","x","")', None, "")
+    sheet.write_row("A3", CELLS[2])
 
 
-def far_styles_and_a_picture(book):
-    page = book.add_worksheet()
-    page.set_column(0, 16383, 20, book.add_format({"bold": True}))
-    page.conditional_format("A1:C9", {"type": "no_blanks", "format": book.add_format({"bold": True})})
-    page.autofilter("A1:C3")
-    page.write_comment("A2", "題名を確認")
+def wide_styles_and_chart(book):
+    sheet = book.add_worksheet()
+    sheet.set_column(0, 16383, 20, book.add_format({"bold": True}))
+    sheet.conditional_format("A1:C9", {"type": "no_blanks", "format": book.add_format({"bold": True})})
+    sheet.autofilter("A1:C3")
+    sheet.write_comment("A2", "題名を確認")
     book.add_chartsheet("グラフ").set_chart(_chart(book))
     for number, line in enumerate(CELLS):
-        page.write_row(number, 0, line)
+        sheet.write_row(number, 0, line)
 
 
 def _chart(book):
@@ -261,67 +265,67 @@ def _chart(book):
     return chart
 
 
-BY_PROGRAM = [
-    a_cover, names_in_two_rows, all_names_over_two_rows, one_cell_for_several_works, a_title_over_all_columns,
-    dates_and_numbers, letters_of_several_kinds, formulas_that_were_worked_out, far_styles_and_a_picture,
+WORKBOOK_WRITERS = [
+    cover_sheet, two_row_header, vertically_merged_header, merged_data_cells, merged_title_row,
+    dates_and_numbers, rich_text, cached_formula_results, wide_styles_and_chart,
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize("write", BY_PROGRAM)
-def test_workbooks(write):
-    expected = RIGHT
-    if write is one_cell_for_several_works:
-        expected = {"title": RIGHT["title"], "kind": [WorkKind.manga] * 2, "published": ["1998"] * 2}
-    check(by_program(write), expected)
+@pytest.mark.parametrize("write", WORKBOOK_WRITERS)
+def test_xlsx_layout_variants_are_read_correctly(write):
+    expected = EXPECTED
+    if write is merged_data_cells:
+        expected = {"title": EXPECTED["title"], "kind": [WorkKind.manga] * 2, "published": ["1998"] * 2}
+    assert_reads_as(build_workbook(write), expected)
 
 
-def test_names_over_two_rows_are_one_name():
-    titles = {"title_ja": RIGHT["title"], "title_en": ["Keeper of the Mist", "Galaxy Traveller"]}
-    check(by_program(names_in_two_rows), titles)
+def test_two_row_header_is_combined_into_column_names():
+    titles = {"title_ja": EXPECTED["title"], "title_en": ["Keeper of the Mist", "Galaxy Traveller"]}
+    assert_reads_as(build_workbook(two_row_header), titles)
 
 
-def test_numbers_of_a_workbook_are_as_people_see_them():
-    result = check(by_program(dates_and_numbers), {"isbn": [["9784088725093"]] * 2})
+def test_xlsx_numbers_and_dates_are_converted_to_plain_text():
+    result = assert_reads_as(build_workbook(dates_and_numbers), {"isbn": [["9784088725093"]] * 2})
     assert result.top[1] == ("霧の灯台守", "映画", "2014-10-01", "9784088725093")
 
 
 def test_codes_keep_the_zeros_that_their_format_shows():
     def write(book):
         code = book.add_format({"num_format": "00000"})
-        page = book.add_worksheet()
-        page.write_row("A1", ["作品番号", "題名", "初公表"])
+        sheet = book.add_worksheet()
+        sheet.write_row("A1", ["作品番号", "題名", "初公表"])
         for number, year in enumerate((1998, 2001), start=1):
-            page.write_number(number, 0, number * 12, code)
-            page.write_row(number, 1, ["霧", year])
+            sheet.write_number(number, 0, number * 12, code)
+            sheet.write_row(number, 1, ["霧", year])
 
-    check(by_program(write), {"code": ["00012", "00024"], "published": ["1998", "2001"]})
+    assert_reads_as(build_workbook(write), {"code": ["00012", "00024"], "published": ["1998", "2001"]})
 
 
-def test_days_counted_from_1904():
-    check(by_program(dates_and_numbers, date_1904=True), RIGHT)
+def test_xlsx_with_1904_date_system_is_read_correctly():
+    assert_reads_as(build_workbook(dates_and_numbers, date_1904=True), EXPECTED)
 
 
 def test_a_sheet_can_be_chosen_and_hidden_ones_are_not_offered():
     def write(book):
         for name in ("漫画", "下書き", "映画"):
-            page = book.add_worksheet(name)
-            page.write_column("A1", ["題名", name])
+            sheet = book.add_worksheet(name)
+            sheet.write_column("A1", ["題名", name])
         book.add_worksheet("空")
         book.worksheets()[1].hide()
 
-    data = by_program(write)
-    assert check(data, {"title": ["漫画"]}).sheets == ("漫画", "映画")
-    assert check(data, {"title": ["映画"]}, WorksImportOptions(ReadOptions(sheet="映画"))).how == ReadOptions(
-        "xlsx", "", "映画"
-    )
+    data = build_workbook(write)
+    assert assert_reads_as(data, {"title": ["漫画"]}).sheets == ("漫画", "映画")
+    assert assert_reads_as(
+        data, {"title": ["映画"]}, WorksImportOptions(ReadOptions(sheet="映画"))
+    ).how == ReadOptions("xlsx", "", "映画")
 
 
 STRICT = {
     "_rels/.rels": RELS, "xl/_rels/workbook.xml.rels": BOOK_RELS, "xl/workbook.xml": BOOK,
 }  # fmt: skip
-BY_HAND = {
-    "texts in the cells": build_raw_xlsx(xlsx_rows(*CELLS)),
-    "cells that do not say where they are": build_raw_xlsx(
+RAW_WORKBOOKS = {
+    "inline strings": build_raw_xlsx(xlsx_rows(*CELLS)),
+    "cells without references": build_raw_xlsx(
         "".join(
             "<row>" + "".join(xlsx_cell("A1", text).replace(' r="A1"', "") for text in line) + "</row>" for line in CELLS
         )
@@ -356,18 +360,18 @@ BY_HAND = {
             }.items()
         }
     ),
-    "not packed": build_raw_zip(
+    "uncompressed": build_raw_zip(
         {"[Content_Types].xml": CONTENT_TYPES, **STRICT, "xl/worksheets/sheet1.xml": xlsx_sheet(xlsx_rows(*CELLS))}, 0
     ),
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("trait", BY_HAND)
-def test_workbooks_of_other_programs(trait):
-    check(BY_HAND[trait], RIGHT)
+@pytest.mark.parametrize("case", RAW_WORKBOOKS)
+def test_xlsx_xml_variants_from_other_applications_are_read(case):
+    assert_reads_as(RAW_WORKBOOKS[case], EXPECTED)
 
 
-def test_errors_of_a_sheet_are_seen():
+def test_xlsx_error_cells_are_reported_as_row_errors():
     error = '<row r="2"><c r="A2" t="e"><v>#REF!</v></c></row><row r="3"><c r="A3" s="0" t="e"><v>#N/A</v></c></row>'
     result = read_works_file(build_raw_xlsx(xlsx_rows(["Title"]) + error))
     assert [problem.line for problem in result.problems] == [2, 3]
@@ -390,7 +394,7 @@ def spanning(text, down, right):
     )
 
 
-OPEN = {
+ODS_FILES = {
     "texts": build_ods(ods_sheet(*CELLS)),
     "a million blank rows at the end": build_ods(ods_sheet(*CELLS).replace("</table:table>", LAST_ROWS)),
     "dates and numbers": build_ods(
@@ -413,17 +417,17 @@ OPEN = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("trait", OPEN)
-def test_opendocument(trait):
-    assert check(OPEN[trait], RIGHT).how == ReadOptions("ods", "", "Works")
+@pytest.mark.parametrize("case", ODS_FILES)
+def test_ods_layout_variants_are_read_correctly(case):
+    assert assert_reads_as(ODS_FILES[case], EXPECTED).how == ReadOptions("ods", "", "Works")
 
 
-def test_a_long_list_is_no_small_file_in_opendocument_either():
-    assert is_small_file(OPEN["texts"])
+def test_ods_with_many_rows_is_not_a_small_file():
+    assert is_small_file(ODS_FILES["texts"])
     assert not is_small_file(build_ods(ods_sheet(*[["霧"]] * (SMALL_ROWS + 2))))
 
 
-def test_opendocument_cells_of_several_works_and_codes():
+def test_ods_merged_repeated_and_zero_padded_cells_are_read():
     number = '<table:table-cell office:value-type="float" office:value="12"><text:p>0012</text:p></table:table-cell>'
     twice = '<table:table-cell table:number-columns-repeated="2" office:value-type="string"><text:p>霧<text:s/>の</text:p><text:p>守</text:p></table:table-cell>'
     data = build_ods(
@@ -433,7 +437,7 @@ def test_opendocument_cells_of_several_works_and_codes():
             [number, twice, COVERED],
         )
     )
-    check(
+    assert_reads_as(
         data,
         {
             "code": ["0012"] * 2,

@@ -1,4 +1,4 @@
-"""Files as people have them are read right; what cannot be read says where and why; nothing is lost silently."""
+"""Reading and writing works files. Errors give the location and reason, and no row is dropped silently."""
 
 import contextlib
 import datetime as dt
@@ -29,7 +29,7 @@ TEXT = "題名,英語題名,種別,初公表\n霧の灯台守,Keeper of the Mist
 WITHOUT_PLANE_2 = TEXT.replace("𠮷", "吉")
 
 
-def plain(rows):
+def without_line_numbers(rows):
     return [replace(row, line=0) for row in rows]
 
 
@@ -50,7 +50,7 @@ def titles(data):
         ("cp932", "cp932", "題名\nﾈｺﾏﾁ\nネコ町\n"),
     ],
 )
-def test_encodings(encoding, name, text):
+def test_text_encoding_is_detected(encoding, name, text):
     result = read_works_file(text.encode(encoding))
     assert result.how.encoding == name
     assert [row.title for row in result.rows] == [line.split(",")[0] for line in text.splitlines()[1:]]
@@ -58,7 +58,7 @@ def test_encodings(encoding, name, text):
 
 @pytest.mark.parametrize("separator", [",", ";", "\t"])
 @pytest.mark.parametrize("end", ["\n", "\r\n", "\r"])
-def test_separators_and_line_ends(separator, end):
+def test_separator_is_detected_with_any_line_ending(separator, end):
     lines = ["Title;Kind;Year".replace(";", separator), '"A; B, C\t""D""";tv;2001'.replace(";", separator)]
     if separator != ";":
         lines[1] = f'"A; B, C\t""D"""{separator}tv{separator}2001'
@@ -66,22 +66,22 @@ def test_separators_and_line_ends(separator, end):
         lines[1] = '"A; B, C\t""D""";tv;2001'
     result = read_works_file((end.join(lines) + end).encode())
     assert result.how.separator == separator
-    assert plain(result.rows) == [WorkRow('A; B, C "D"', kind=WorkKind.tv, published="2001")]
+    assert without_line_numbers(result.rows) == [WorkRow('A; B, C "D"', kind=WorkKind.tv, published="2001")]
 
 
-def test_a_quoted_line_break_counts_as_lines_of_the_file():
+def test_error_line_numbers_count_quoted_line_breaks():
     result = read_works_file(b'Title,Rights from\n"One\nTwo",2001\nThree,abc\n')
     assert [row.title for row in result.rows] == ["One Two"]
     assert [(p.line, p.column) for p in result.problems] == [(4, "Rights from")]
     assert result.left_out == 1
 
 
-def test_names_of_columns_below_titles_and_remarks():
+def test_header_is_found_below_title_and_note_rows():
     data = "作品リスト 2026年度,,\n担当: 法務部,,\n,,\nNo.,作品名（正式）,公開日\n1,霧の灯台守,2014/10/1\n"
     result = read_works_file(data.encode("cp932"))
     assert result.mapping.row == 2  # blank rows are not counted
     assert result.mapping.left_out == ("No.",)
-    assert plain(result.rows) == [WorkRow("霧の灯台守", published="2014-10-01")]
+    assert without_line_numbers(result.rows) == [WorkRow("霧の灯台守", published="2014-10-01")]
     assert result.rows[0].line == 5
 
 
@@ -95,19 +95,19 @@ def test_names_of_columns_below_titles_and_remarks():
         ("", None), ("!!", None),
     ],
 )  # fmt: skip
-def test_names_of_columns(name, column):
+def test_column_headings_map_to_work_fields(name, column):
     assert field_for_header(name) is column
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
-def test_the_template_is_understood_by_ourselves(language):
+def test_filled_in_csv_template_imports_every_column(language):
     header = template_csv(language)
     result = read_works_file(
         header
         + "c-1,霧,キリ,霧,Mist,Kiri,tv,2001,日本 FR,A | B,https://c.example/1,public,ISBN 9784088725093\r\n".encode()
     )
     assert result.mapping.left_out == ()
-    assert plain(result.rows) == [
+    assert without_line_numbers(result.rows) == [
         WorkRow(
             "霧", title_ja="霧", title_en="Mist", romanised="Kiri", reading="キリ", kind=WorkKind.tv, published="2001",
             territories=("FR", "JP"), co_owners=(CoOwner("A"), CoOwner("B")), url="https://c.example/1", code="c-1", consent=WorkListing.public,
@@ -123,7 +123,7 @@ def test_the_template_is_understood_by_ourselves(language):
         ("A" * 501 + ",tv,2001,,", "Title"), ("A,tv,2001,,,more", "URL"), ("A, B,tv,2001,,", None),
     ],
 )  # fmt: skip
-def test_a_bad_row_is_named_and_left_out_and_the_others_are_taken(cells, column):
+def test_invalid_row_is_skipped_and_reported_with_line_and_column(cells, column):
     result = read_works_file(f"Title,Kind,Year,ISBN,URL\nGood,tv,2001,,\n{cells}\nGood too,,,,\n".encode())
     assert [row.title for row in result.rows] == ["Good", "Good too"]
     assert result.left_out == 1
@@ -153,14 +153,14 @@ def test_a_bad_row_is_named_and_left_out_and_the_others_are_taken(cells, column)
         (b"Title\n" + b"A\n" * 100_201, 100_101, "more than"),
     ],
 )  # fmt: skip
-def test_a_file_that_cannot_be_read_says_where_and_why(data, line, words):
-    with pytest.raises(ReadError, match=words) as refused:
+def test_unreadable_file_error_gives_location_and_reason(data, line, words):
+    with pytest.raises(ReadError, match=words) as error:
         read_works_file(data)
-    assert refused.value.line == line
-    assert (refused.value.column > 0) == (line in {1, 2, 3})
+    assert error.value.line == line
+    assert (error.value.column > 0) == (line in {1, 2, 3})
 
 
-def test_a_european_file():
+def test_cp1252_encoding_is_detected():
     assert titles(
         "Title;Kind\nLe Phare aux oiseaux étoilés;film\nÀ la lumière de l'été;film\nGarçon brûlé;film\n".encode(
             "cp1252"
@@ -171,7 +171,7 @@ def test_a_european_file():
 # --- workbooks ------------------------------------------------------------------------------------
 
 
-def test_a_workbook_with_dates_numbers_and_a_title_row():
+def test_xlsx_with_dates_numbers_and_title_row_is_read():
     rows = [
         ["作品一覧"], [], ["題名", "公開日", "ISBN"],
         ["霧の灯台守", dt.date(2014, 10, 1), 9784088725093], ["1984", 1984, ""], [2001, 2001.0, ""], ["=1+1", "", ""],
@@ -185,7 +185,7 @@ def test_a_workbook_with_dates_numbers_and_a_title_row():
     assert "formula-zeros" in [notice.code for notice in result.report.notices]
 
 
-def test_the_first_sheet_with_content_is_read_wherever_it_begins():
+def test_first_non_empty_sheet_is_read_at_any_offset():
     result = read_works_file(
         build_xlsx([], [[], [], ["", "", "Title", "Year"], ["", "", "A", "abc"], ["", "", "B", 2001]])
     )
@@ -193,7 +193,7 @@ def test_the_first_sheet_with_content_is_read_wherever_it_begins():
     assert [(p.line, p.column) for p in result.report.warnings] == [(4, "Year")]
 
 
-def test_a_workbook_made_by_hand_is_read():
+def test_minimal_raw_xlsx_is_read():
     assert titles(build_raw_xlsx(HEADER_ROW + f'<row r="2">{xlsx_cell("A2", "霧")}</row>')) == ["霧"]
 
 
@@ -201,20 +201,20 @@ def test_a_workbook_made_by_hand_is_read():
 
 
 @pytest.mark.parametrize("text", ["=1+1", "+81", "-5", "@x", "\tx", "＝1", "'=1", "''+1"])
-def test_no_live_formula_leaves(text):
+def test_csv_export_escapes_formulas_and_import_unescapes_them(text):
     assert escape_formula(text) == "'" + text
     assert titles(write_csv([WorkRow(text.strip())], "en")) == [text.strip()]
 
 
 @pytest.mark.parametrize("text", ["A=B", "", "'quoted'", "霧", "1-2"])
-def test_other_text_is_left_alone(text):
+def test_escape_formula_leaves_ordinary_text_unchanged(text):
     assert escape_formula(text) == text
 
 
 words = st.text(st.characters(blacklist_categories=("C", "Z")), min_size=1, max_size=12).filter(
     lambda word: not is_placeholder(word) and not is_ditto(word)
 )
-# Titles are what a typeface of the letter has; anything else is refused at entry (test_printable).
+# Titles are limited to the letter's fonts; other characters are rejected on entry (test_printable).
 printed = st.text(
     st.sampled_from("Aé=+-@'\"|,;ßΩЖשعไก髙﨑𠮷田あガー한①〜％").filter(
         lambda c: not find_unprintable_char(c, "sans")
@@ -240,21 +240,21 @@ rows = st.builds(
 
 
 @given(st.lists(rows, min_size=1, max_size=5))
-def test_what_is_exported_is_read_back(given_rows):
+def test_works_round_trip_through_csv_and_json(work_rows):
     for language in ("en", "ja"):
-        result = read_works_file(write_csv(given_rows, language))
+        result = read_works_file(write_csv(work_rows, language))
         assert not result.problems
-        assert plain(result.rows) == given_rows
-    assert [work_from_json(row.as_json()) for row in given_rows] == given_rows
+        assert without_line_numbers(result.rows) == work_rows
+    assert [work_from_json(row.as_json()) for row in work_rows] == work_rows
 
 
-def test_a_workbook_is_read_back_and_holds_no_formula():
-    given_rows = [
+def test_xlsx_export_round_trips_and_contains_no_formula():
+    work_rows = [
         WorkRow("=HYPERLINK(1)", title_ja="霧", kind=WorkKind.tv),
         WorkRow("B", co_owners=(CoOwner("A, Inc."), CoOwner("B"))),
     ]
-    data = write_xlsx(given_rows, "ja")
-    assert plain(read_works_file(data).rows) == given_rows
+    data = write_xlsx(work_rows, "ja")
+    assert without_line_numbers(read_works_file(data).rows) == work_rows
     import io
     import zipfile
 
@@ -263,13 +263,13 @@ def test_a_workbook_is_read_back_and_holds_no_formula():
 
 @given(st.binary(max_size=300))
 @pytest.mark.asvs("16.5.3")
-def test_any_bytes_are_read_or_refused(data):
+def test_arbitrary_bytes_are_read_or_raise_read_error(data):
     with contextlib.suppress(ReadError):
         read_works_file(data)
 
 
 @given(st.text(max_size=200))
-def test_any_text_below_a_heading_is_read_or_refused(text):
+def test_arbitrary_text_below_header_yields_rows_or_read_error(text):
     with contextlib.suppress(ReadError):
         result = read_works_file(b"Title,Year\n" + text.encode("utf-8", "replace"))
         assert len(result.rows) + result.left_out > 0
@@ -278,8 +278,7 @@ def test_any_text_below_a_heading_is_read_or_refused(text):
 @pytest.mark.parametrize(
     "title", ["STEINS;GATE", "Cowboy Bebop (TV)", "A | B", "Fog [part 1]", "霧；雲", "C:\\"]
 )
-def test_signs_of_a_title_are_not_taken_for_those_between_titles(title):
-    """Whatever a further title is made of, it comes back from an export as it was."""
+def test_other_titles_containing_separators_round_trip_through_csv(title):
     row = WorkRow("Fog", other_titles=(OtherTitle(title), OtherTitle("Haze", TitleType.short, "en")))
-    back = read_works_file(write_csv([row], "en")).rows[0]
-    assert back.other_titles == row.other_titles
+    imported = read_works_file(write_csv([row], "en")).rows[0]
+    assert imported.other_titles == row.other_titles

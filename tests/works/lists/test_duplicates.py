@@ -1,4 +1,4 @@
-"""Works that may stand twice in a list: shown side by side, made one, or kept as two; undone like other changes."""
+"""Possible duplicates in a works list: comparing, merging, marking as distinct, and undoing."""
 
 import re
 from dataclasses import replace
@@ -29,42 +29,38 @@ from tests.application.small_app import client_with_new_seat, submit
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
 ISBN, OTHER_ISBN = parse_identifier("isbn", "9784088725093"), parse_identifier("isbn", "9784101092058")
-AGAIN = WorkRow(
+MIST_VARIANT = WorkRow(
     "霧の燈台守", reading="キリノトウダイモリ", kind=WorkKind.tv, published="2014", identifiers=(ISBN,)
 )
 
 
 @pytest.fixture
-def stage(database) -> WorksScenario:
+def scenario(database) -> WorksScenario:
     return make_works_scenario()
 
 
-@pytest.fixture
-def lite(database) -> WorksScenario:
-    return make_works_scenario()
+def duplicate_pairs(scenario, act=None):
+    view = db.read(duplicates.list_duplicate_works, act or scenario.one, **scenario.here(act or scenario.one))
+    return [(pair.first.number, pair.second.number) for pair in view.pairs]
 
 
-def found(stage, act=None):
-    view = db.read(duplicates.list_duplicate_works, act or stage.one, **stage.here(act or stage.one))
-    return [(one.first.number, one.second.number) for one in view.pairs]
-
-
-def rows(stage):
+def draft_rows(scenario):
     return {
-        one.number: one.row for one in db.read(works.get_draft_page, stage.one, **stage.here(stage.one)).rows
+        item.number: item.row
+        for item in db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one)).rows
     }
 
 
-def decide(stage, use_case, first, second, act=None, shown=None):
-    here = stage.here(stage.one)
-    shown = stage.list(stage.one).version if shown is None else shown
-    db.run(use_case, act or stage.one, **here, first=first, second=second, shown=shown)
+def decide(scenario, use_case, first, second, act=None, shown=None):
+    scope = scenario.here(scenario.one)
+    shown = scenario.list(scenario.one).version if shown is None else shown
+    db.run(use_case, act or scenario.one, **scope, first=first, second=second, shown=shown)
 
 
-# --- two rows made one ----------------------------------------------------------------------------
+# --- merging rows ----- ----------------------------------------------------------------------------
 
 
-def test_the_first_row_stays_and_takes_over_what_it_lacks():
+def test_merged_row_prefers_first_row_and_fills_gaps_from_second():
     first = WorkRow(
         "霧", title_en="Mist", kind=WorkKind.tv, published="2014", identifiers=(ISBN,), co_owners=(CoOwner("A"),),
         territories=("JP",), code="K-1", consent=WorkListing.public, other_titles=(OtherTitle("Fog"),),
@@ -84,12 +80,12 @@ def test_the_first_row_stays_and_takes_over_what_it_lacks():
     )  # fmt: skip
 
 
-def test_a_reading_goes_with_its_title_and_rights_are_one_statement():
+def test_row_merge_does_not_mix_readings_or_rights_of_different_rows():
     first = WorkRow("霧", role=HolderRole.agent)
-    joined = merge_work_rows(
+    merged = merge_work_rows(
         first, WorkRow("塩", reading="シオ", role=HolderRole.owner, share=Fraction(1, 2), since="2001")
     )
-    assert joined == replace(first, other_titles=(OtherTitle("塩"),))
+    assert merged == replace(first, other_titles=(OtherTitle("塩"),))
 
 
 shares = st.sampled_from([None, Fraction(1, 4), Fraction(1, 2)])
@@ -102,138 +98,161 @@ some_rows = st.builds(WorkRow, st.sampled_from("霧塩"), share=shares, co_owner
 
 
 @given(some_rows, some_rows)
-def test_shares_of_two_rows_never_add_up_to_more_than_all(first, second):
+def test_merged_row_shares_never_exceed_100_percent(first, second):
     row = merge_work_rows(first, second)
-    assert (row.share or 0) + sum(one.share or 0 for one in row.co_owners) <= 1
-    assert {one.name for one in row.co_owners} == {one.name for one in (*first.co_owners, *second.co_owners)}
+    assert (row.share or 0) + sum(owner.share or 0 for owner in row.co_owners) <= 1
+    assert {owner.name for owner in row.co_owners} == {
+        owner.name for owner in (*first.co_owners, *second.co_owners)
+    }
 
 
 @given(some_rows)
-def test_a_row_made_one_with_itself_is_itself(row):
+def test_merging_row_with_itself_changes_nothing(row):
     assert merge_work_rows(row, row) == row
 
 
 # --- use cases ------------------------------------------------------------------------------------
 
 
-def test_two_rows_are_made_one_and_that_is_undone(stage):
-    stage.fill(stage.one, ROCKET, AGAIN, replace(MIST, identifiers=(ISBN,)))
-    assert found(stage) == [(2, 3)]
-    before = rows(stage)
-    decide(stage, duplicates.merge_rows, 2, 3)
-    assert sorted(rows(stage)) == [1, 2]
-    assert rows(stage)[2].title_en == MIST.title_en
-    assert OtherTitle(MIST.title) in rows(stage)[2].other_titles
-    assert db.read(works.get_draft_page, stage.one, **stage.here(stage.one), search=MIST.title).found == 1
-    assert found(stage) == []
-    db.run(works.undo_last_change, stage.one, **stage.here(stage.one), shown=stage.list(stage.one).version)
-    assert rows(stage) == before
+def test_duplicate_rows_can_be_merged_and_the_merge_undone(scenario):
+    scenario.fill(scenario.one, ROCKET, MIST_VARIANT, replace(MIST, identifiers=(ISBN,)))
+    assert duplicate_pairs(scenario) == [(2, 3)]
+    before = draft_rows(scenario)
+    decide(scenario, duplicates.merge_rows, 2, 3)
+    assert sorted(draft_rows(scenario)) == [1, 2]
+    assert draft_rows(scenario)[2].title_en == MIST.title_en
+    assert OtherTitle(MIST.title) in draft_rows(scenario)[2].other_titles
+    assert (
+        db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), search=MIST.title).found
+        == 1
+    )
+    assert duplicate_pairs(scenario) == []
+    db.run(
+        works.undo_last_change,
+        scenario.one,
+        **scenario.here(scenario.one),
+        shown=scenario.list(scenario.one).version,
+    )
+    assert draft_rows(scenario) == before
 
 
-def test_what_is_said_to_be_two_is_not_shown_again_until_it_has_another_name(stage):
-    stage.fill(stage.one, MIST, ROCKET, MIST, replace(MIST, published="2013"))
-    assert found(stage) == [(1, 3), (1, 4), (3, 4)]
-    version = stage.list(stage.one).version
-    decide(stage, duplicates.mark_rows_distinct, 1, 4)
-    assert stage.list(stage.one).version == version  # the list is as it was
-    assert found(stage) == [(1, 3)]
-    decide(stage, duplicates.mark_rows_distinct, 3, 4)  # said twice is said once
-    stage.fill(stage.one, replace(MIST, published="2013"), MIST)
-    assert found(stage) == []  # the same works in another order, from a new file
-    stage.fill(stage.one, replace(MIST, published="2013"), replace(MIST, title=MIST.title + "！"))
-    assert found(stage) == [(1, 2)]
-    assert found(stage, stage.other) == []
+def test_pair_marked_distinct_stays_hidden_until_a_title_changes(scenario):
+    scenario.fill(scenario.one, MIST, ROCKET, MIST, replace(MIST, published="2013"))
+    assert duplicate_pairs(scenario) == [(1, 3), (1, 4), (3, 4)]
+    version = scenario.list(scenario.one).version
+    decide(scenario, duplicates.mark_rows_distinct, 1, 4)
+    assert scenario.list(scenario.one).version == version  # the list is unchanged
+    assert duplicate_pairs(scenario) == [(1, 3)]
+    decide(scenario, duplicates.mark_rows_distinct, 3, 4)  # idempotent
+    scenario.fill(scenario.one, replace(MIST, published="2013"), MIST)
+    assert duplicate_pairs(scenario) == []  # the same works in another order, from a new file
+    scenario.fill(scenario.one, replace(MIST, published="2013"), replace(MIST, title=MIST.title + "！"))
+    assert duplicate_pairs(scenario) == [(1, 2)]
+    assert duplicate_pairs(scenario, scenario.other) == []
 
 
 @pytest.mark.parametrize("use_case", [duplicates.merge_rows, duplicates.mark_rows_distinct])
-def test_only_the_member_decides_and_only_on_what_it_sees(lite, use_case):
-    lite.fill(lite.one, MIST, MIST)
-    for act, refusal in ((lite.other, NotFound), (lite.staff, Forbidden)):
-        with pytest.raises(refusal):
-            decide(lite, use_case, 1, 2, act=act)
+def test_duplicate_decision_requires_owner_and_current_open_draft(scenario, use_case):
+    scenario.fill(scenario.one, MIST, MIST)
+    for act, error in ((scenario.other, NotFound), (scenario.staff, Forbidden)):
+        with pytest.raises(error):
+            decide(scenario, use_case, 1, 2, act=act)
     with pytest.raises(StaleDataError):
-        decide(lite, use_case, 1, 2, shown=0)
+        decide(scenario, use_case, 1, 2, shown=0)
     for first, second in ((1, 1), (1, 3), (3, 1)):
         with pytest.raises(NotFound):
-            decide(lite, use_case, first, second)
-    lite.submit(lite.one)
+            decide(scenario, use_case, first, second)
+    scenario.submit(scenario.one)
     with pytest.raises(Conflict):
-        decide(lite, use_case, 1, 2)
+        decide(scenario, use_case, 1, 2)
     with pytest.raises(NotFound):
         db.read(
-            duplicates.list_duplicate_works, lite.staff, **lite.here(lite.one)
-        )  # a draft is its member's own
+            duplicates.list_duplicate_works, scenario.staff, **scenario.here(scenario.one)
+        )  # drafts are private to the member
 
 
 # --- long lists -----------------------------------------------------------------------------------
 
 
-def test_a_long_list_is_looked_through_by_the_worker(lite, monkeypatch):
+def test_long_list_uses_stored_duplicate_scan(scenario, monkeypatch):
     monkeypatch.setattr(duplicates, "MAX_INLINE_SCAN_ROWS", 2)
-    here = lite.here(lite.one)
-    lite.fill(lite.one, MIST, ROCKET, MIST, ROCKET, WorkRow("塩"))
-    view = db.read(duplicates.list_duplicate_works, lite.one, **here)
+    scope = scenario.here(scenario.one)
+    scenario.fill(scenario.one, MIST, ROCKET, MIST, ROCKET, WorkRow("塩"))
+    view = db.read(duplicates.list_duplicate_works, scenario.one, **scope)
     assert (view.looked, view.pairs) == (False, ())
-    decide(lite, duplicates.mark_rows_distinct, 2, 4)
-    kept = db.read(duplicates.scan_for_duplicates, lite.one, **here)
-    assert kept.pairs == [[1, 3]]
-    db.run(lambda s, _a: duplicates.save_duplicate_scan(s, kept), lite.one)
-    view = db.read(duplicates.list_duplicate_works, lite.one, **here)
-    assert (view.looked, view.current, found(lite)) == (True, True, [(1, 3)])
-    decide(lite, duplicates.merge_rows, 1, 3)
-    view = db.read(duplicates.list_duplicate_works, lite.one, **here)
+    decide(scenario, duplicates.mark_rows_distinct, 2, 4)
+    scan = db.read(duplicates.scan_for_duplicates, scenario.one, **scope)
+    assert scan.pairs == [[1, 3]]
+    db.run(lambda s, _a: duplicates.save_duplicate_scan(s, scan), scenario.one)
+    view = db.read(duplicates.list_duplicate_works, scenario.one, **scope)
+    assert (view.looked, view.current, duplicate_pairs(scenario)) == (True, True, [(1, 3)])
+    decide(scenario, duplicates.merge_rows, 1, 3)
+    view = db.read(duplicates.list_duplicate_works, scenario.one, **scope)
     assert (view.looked, view.current, view.pairs) == (True, False, ())
 
 
 # --- pages ----------------------------------------------------------------------------------------
 
 
-def shown(answer) -> str:
-    assert answer.status_code == 200, answer.text
-    return text_of(page(answer.text))
+def page_text(response) -> str:
+    assert response.status_code == 200, response.text
+    return text_of(page(response.text))
 
 
-def test_the_page_shows_pairs_side_by_side_and_takes_the_answer(app):
-    stage = make_works_scenario()
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    stage.fill(
-        stage.one, AGAIN, replace(MIST, identifiers=(ISBN,)), ROCKET, replace(ROCKET, territories=("JP",))
+def test_duplicates_page_compares_merges_and_separates_pairs(app):
+    scenario = make_works_scenario()
+    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    scenario.fill(
+        scenario.one,
+        MIST_VARIANT,
+        replace(MIST, identifiers=(ISBN,)),
+        ROCKET,
+        replace(ROCKET, territories=("JP",)),
     )
-    assert f"{home}/doubles" in one.get(home).text
-    text = shown(one.get(f"{home}/doubles"))
-    for words in (AGAIN.title, MIST.title, "same ISBN", "same title, type and year", "Japan", "2014-10"):
-        assert words in text
-    assert "ISBN 978" not in text  # they agree in it
-    version = re.search(r'name="version" value="(\d+)"', one.get(f"{home}/doubles").text).group(1)
-    answer = submit(one, f"{home}/doubles", first="1", second="2", version=version, do="one")
-    assert answer.status_code == 303
-    text = shown(one.get(f"{home}/doubles"))
+    assert f"{home}/doubles" in client.get(home).text
+    text = page_text(client.get(f"{home}/doubles"))
+    for expected in (
+        MIST_VARIANT.title,
+        MIST.title,
+        "same ISBN",
+        "same title, type and year",
+        "Japan",
+        "2014-10",
+    ):
+        assert expected in text
+    assert "ISBN 978" not in text  # equal fields are not shown
+    version = re.search(r'name="version" value="(\d+)"', client.get(f"{home}/doubles").text).group(1)
+    response = submit(client, f"{home}/doubles", first="1", second="2", version=version, do="one")
+    assert response.status_code == 303
+    text = page_text(client.get(f"{home}/doubles"))
     assert "Works merged." in text
     assert "same ISBN" not in text
-    assert submit(one, f"{home}/doubles", first="3", second="4", version=version, do="two").status_code == 409
+    assert (
+        submit(client, f"{home}/doubles", first="3", second="4", version=version, do="two").status_code == 409
+    )
     now = str(int(version) + 1)
-    assert submit(one, f"{home}/undo", on=f"{home}/doubles", version=now).status_code == 303
-    assert "same ISBN" in shown(one.get(f"{home}/doubles"))
-    answer = submit(one, f"{home}/doubles", first="3", second="4", version=str(int(now) + 1), do="two")
-    assert answer.status_code == 303
-    text = one.get(f"{home}/doubles").text
+    assert submit(client, f"{home}/undo", on=f"{home}/doubles", version=now).status_code == 303
+    assert "same ISBN" in page_text(client.get(f"{home}/doubles"))
+    response = submit(client, f"{home}/doubles", first="3", second="4", version=str(int(now) + 1), do="two")
+    assert response.status_code == 303
+    text = client.get(f"{home}/doubles").text
     assert "same title, type and year" not in text
     back = dict(
         re.findall(r'name="(first|second|version|do)" value="(\w+)"', text.split("Both works kept.")[1])[:4]
     )
     assert back["do"] == "ask"
-    assert submit(one, f"{home}/doubles", **back).status_code == 303
-    assert "same title, type and year" in shown(one.get(f"{home}/doubles"))
-    assert submit(one, f"{home}/doubles", first="x", second="4", version=now).status_code == 404
+    assert submit(client, f"{home}/doubles", **back).status_code == 303
+    assert "same title, type and year" in page_text(client.get(f"{home}/doubles"))
+    assert submit(client, f"{home}/doubles", first="x", second="4", version=now).status_code == 404
 
 
-def test_a_long_list_can_be_looked_through_from_the_page(app, monkeypatch):
-    stage = make_works_scenario()
+def test_duplicates_page_starts_background_scan_for_long_list(app, monkeypatch):
+    scenario = make_works_scenario()
     monkeypatch.setattr(duplicates, "MAX_INLINE_SCAN_ROWS", 2)
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    stage.fill(stage.one, MIST, ROCKET, MIST)
-    assert "The check can take a minute." in shown(one.get(f"{home}/doubles"))
-    answer = submit(one, f"{home}/doubles/look", on=f"{home}/doubles")
-    assert answer.status_code == 303
+    client, home = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
+    scenario.fill(scenario.one, MIST, ROCKET, MIST)
+    assert "The check can take a minute." in page_text(client.get(f"{home}/doubles"))
+    response = submit(client, f"{home}/doubles/look", on=f"{home}/doubles")
+    assert response.status_code == 303
     app.extensions["rensho-worker"]().drain(datetime.now(UTC))
-    assert "same title, type and year" in shown(one.get(f"{home}/doubles"))
+    assert "same title, type and year" in page_text(client.get(f"{home}/doubles"))

@@ -14,7 +14,7 @@ from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_sce
 
 
 @pytest.fixture
-def stage(database) -> WorksScenario:
+def scenario(database) -> WorksScenario:
     return make_works_scenario()
 
 
@@ -24,59 +24,65 @@ def execute(*statements):
             session.execute(sa.text(statement))
 
 
-def draft_totals(stage):
-    scope = stage.here(stage.one)
+def draft_totals(scenario):
+    scope = scenario.here(scenario.one)
     return (
-        stage.list(stage.one).count,
-        db.read(works.get_draft_page, stage.one, **scope).found,
-        db.read(stats.draft_works_stats, stage.one, **scope).total,
+        scenario.list(scenario.one).count,
+        db.read(works.get_draft_page, scenario.one, **scope).found,
+        db.read(stats.draft_works_stats, scenario.one, **scope).total,
     )
 
 
-def test_draft_totals_follow_every_change(stage):
+def test_draft_totals_follow_every_change(scenario):
     def change(function, **arguments):
-        db.run(function, stage.one, **stage.here(stage.one), shown=stage.list(stage.one).version, **arguments)
-        return draft_totals(stage)
+        db.run(
+            function,
+            scenario.one,
+            **scenario.here(scenario.one),
+            shown=scenario.list(scenario.one).version,
+            **arguments,
+        )
+        return draft_totals(scenario)
 
-    stage.fill(stage.one, MIST, ROCKET)
+    scenario.fill(scenario.one, MIST, ROCKET)
     assert change(works.save_row, cells={TITLE_FIELDS[0]: "Salt"}) == (3, 3, 3)
     assert change(works.delete_row, number=1) == (2, 2, 2)
     assert change(works.undo_last_change) == (3, 3, 3)
-    stage.fill(stage.other, MIST, WorkRow("Sand"))
-    db.run(move_member, stage.staff, twin_id=stage.other.member_id, kept_id=stage.one.member_id)
-    assert draft_totals(stage) == (4, 4, 4)
+    scenario.fill(scenario.other, MIST, WorkRow("Sand"))
+    db.run(move_member, scenario.staff, twin_id=scenario.other.member_id, kept_id=scenario.one.member_id)
+    assert draft_totals(scenario) == (4, 4, 4)
 
 
-def test_a_draft_changed_by_an_earlier_version_is_counted(stage):
-    stage.fill(stage.one, MIST, ROCKET)
+def test_draft_changed_by_earlier_release_is_recounted(scenario):
+    scenario.fill(scenario.one, MIST, ROCKET)
     execute("DELETE FROM works_row WHERE number = 1", "UPDATE works_list SET version = version + 1")
-    assert draft_totals(stage) == (1, 1, 1)
+    assert draft_totals(scenario) == (1, 1, 1)
 
 
-def test_a_submission_without_stored_totals_is_counted(stage):
-    submission = stage.give(
-        stage.one, MIST, ROCKET, WorkRow("Salt", consent=WorkListing.withheld, territories=("JP",))
+def test_submission_totals_are_computed_when_not_stored(scenario):
+    submission = scenario.give(
+        scenario.one, MIST, ROCKET, WorkRow("Salt", consent=WorkListing.withheld, territories=("JP",))
     )
 
     def totals(session, _act):
         return works.count_works_by_consent(session, submission.id), stats.campaign_works_stats(
-            session, stage.campaign_id
+            session, scenario.campaign_id
         )
 
-    stored = db.read(totals, stage.staff)
+    stored = db.read(totals, scenario.staff)
     assert stored[0] == {WorkListing.public: 2, WorkListing.withheld: 1}
     assert (stored[1].total, stored[1].territories) == (3, {"JP": 1})
     execute("DELETE FROM works_submission_totals")
-    assert db.read(totals, stage.staff) == stored
+    assert db.read(totals, scenario.staff) == stored
 
 
-def test_the_migration_stores_the_totals_of_existing_lists(stage):
+def test_the_migration_stores_the_totals_of_existing_lists(scenario):
     def stored():
         with db.transaction() as session:
             queries = ("totals, totals_version FROM works_list", "* FROM works_submission_totals")
             return [session.execute(sa.text(f"SELECT {query}")).all() for query in queries]
 
-    stage.give(stage.one, MIST, MIST)
+    scenario.give(scenario.one, MIST, MIST)
     before = stored()
     execute(
         "CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)",
@@ -87,13 +93,13 @@ def test_the_migration_stores_the_totals_of_existing_lists(stage):
     assert stored() == before
 
 
-def test_reading_a_page_and_the_totals_does_not_grow_with_the_list(stage):
+def test_reading_a_page_and_the_totals_does_not_grow_with_the_list(scenario):
     def measure(act, size):
-        submission = stage.give(act, *(WorkRow(f"Work {size} {n}") for n in range(size)))
+        submission = scenario.give(act, *(WorkRow(f"Work {size} {n}") for n in range(size)))
         with count_sqlite_steps() as steps:
             for function in (works.get_works_list, works.get_draft_page, stats.draft_works_stats):
-                db.read(function, act, **stage.here(act))
+                db.read(function, act, **scenario.here(act))
             db.read(lambda session, _act: works.count_works_by_consent(session, submission.id), act)
         return len(steps)
 
-    assert measure(stage.one, 60) * 1.1 >= measure(stage.other, 300)
+    assert measure(scenario.one, 60) * 1.1 >= measure(scenario.other, 300)

@@ -1,4 +1,4 @@
-"""A file is looked at before it is taken, read in another way where it was misread, and updates a list."""
+"""Uploading a works file: previewing, changing how it is read, updating a list and fixing invalid rows."""
 
 import io
 import json
@@ -27,142 +27,146 @@ from tests.works.workbooks import build_xlsx
 
 
 @pytest.fixture
-def stage(app) -> WorksScenario:
+def scenario(app) -> WorksScenario:
     return make_works_scenario()
 
 
-class AtHome:
-    """The first member at its list."""
+class WorksListPage:
+    """The works list pages, as the scenario's first member uses them."""
 
-    def __init__(self, app, stage) -> None:
-        self.stage, self.client, self.home = (
-            stage,
-            client_with_new_seat(app, stage.one),
-            f"/campaigns/{stage.campaign_id}/works",
+    def __init__(self, app, scenario) -> None:
+        self.scenario, self.client, self.home = (
+            scenario,
+            client_with_new_seat(app, scenario.one),
+            f"/campaigns/{scenario.campaign_id}/works",
         )
 
-    def reads(self, path=""):
-        answer = self.client.get(self.home + path)
-        assert answer.status_code == 200, answer.text
-        return text_of(page(answer.text))
+    def page_text(self, path=""):
+        response = self.client.get(self.home + path)
+        assert response.status_code == 200, response.text
+        return text_of(page(response.text))
 
-    def gives(self, data: bytes, name="works.csv"):
+    def upload(self, data: bytes, name="works.csv"):
         return submit(self.client, f"{self.home}/upload", on=self.home, file=(io.BytesIO(data), name))
 
-    def sends(self, path: str, **fields):
+    def post_preview(self, path: str, **fields):
         form = self.client.get(f"{self.home}/preview").text
-        shown = re.search(r'name="shown"[^>]*value="([^"]+)"', form)[1]
-        return submit(self.client, self.home + path, on=f"{self.home}/preview", shown=shown, **fields)
+        upload_id = re.search(r'name="shown"[^>]*value="([^"]+)"', form)[1]
+        return submit(self.client, self.home + path, on=f"{self.home}/preview", shown=upload_id, **fields)
 
     def works(self):
         return [
             (row.title, row.published)
-            for row in db.read(works.get_draft_works, self.stage.one, **self.here())
+            for row in db.read(works.get_draft_works, self.scenario.one, **self.scope())
         ]
 
     def version(self) -> str:
-        return str(self.stage.list(self.stage.one).version)
+        return str(self.scenario.list(self.scenario.one).version)
 
-    def here(self):
-        return self.stage.here(self.stage.one)
+    def scope(self):
+        return self.scenario.here(self.scenario.one)
 
     def preview(self):
-        return db.read(works.get_upload_preview, self.stage.one, **self.here())
+        return db.read(works.get_upload_preview, self.scenario.one, **self.scope())
 
 
 @pytest.fixture
-def member(app, stage):
-    return AtHome(app, stage)
+def member(app, scenario):
+    return WorksListPage(app, scenario)
 
 
-def test_a_column_is_corrected_and_remembered_for_the_next_file(member):
+def test_corrected_column_mapping_is_saved_for_next_upload(member):
     table = "件名,メモ\n霧,塩\n潮騒,塔\n".encode()
-    assert member.gives(table).status_code == 303
-    assert member.preview().upload.rows == 3  # no name is known, so the first row is taken for a work
-    assert member.sends("/read", head="0").status_code == 303
+    assert member.upload(table).status_code == 303
+    assert member.preview().upload.rows == 3  # no heading is recognized, so the first row is data
+    assert member.post_preview("/read", head="0").status_code == 303
     assert [row.title for row in member.preview().sample] == ["霧", "潮騒"]
-    assert "Best guess" in member.reads("/preview")
-    twice = member.sends("/read", head="0", **{"column-0": "title", "column-1": "title"})
+    assert "Best guess" in member.page_text("/preview")
+    twice = member.post_preview("/read", head="0", **{"column-0": "title", "column-1": "title"})
     assert twice.status_code == 422
     assert "for one column only" in twice.text
-    assert member.sends("/read", head="0", **{"column-0": "title", "column-1": "code"}).status_code == 303
+    assert (
+        member.post_preview("/read", head="0", **{"column-0": "title", "column-1": "code"}).status_code == 303
+    )
     assert [(row.title, row.code) for row in member.preview().sample] == [("霧", "塩"), ("潮騒", "塔")]
-    assert member.sends("/confirm", do="discard").status_code == 303
-    member.gives("件名,メモ\n雲,駅\n".encode())
+    assert member.post_preview("/confirm", do="discard").status_code == 303
+    member.upload("件名,メモ\n雲,駅\n".encode())
     assert [(row.title, row.code) for row in member.preview().sample] == [("雲", "駅")]
 
 
-def test_what_was_detected_is_overruled(member):
-    member.gives("Title;Year\nGarçon;2001\n".encode("cp1252"))
+def test_member_can_override_detected_encoding_and_separator(member):
+    member.upload("Title;Year\nGarçon;2001\n".encode("cp1252"))
     preview = member.preview()
-    assert member.sends("/read", encoding="cp1252", separator=",", head="0").status_code == 303
+    assert member.post_preview("/read", encoding="cp1252", separator=",", head="0").status_code == 303
     assert member.preview().how == ReadOptions("cp1252", ",", "")
     assert member.preview().upload.id != preview.upload.id
 
 
-def test_a_sheet_is_chosen(member):
-    member.gives(build_xlsx([["Title"], ["One"], ["Two"]], [["Title"], ["Other"]]), "works.xlsx")
+def test_member_can_choose_sheet_to_import(member):
+    member.upload(build_xlsx([["Title"], ["One"], ["Two"]], [["Title"], ["Other"]]), "works.xlsx")
     assert member.preview().sheets == ("Sheet1", "Sheet2")
-    member.sends("/read", sheet="Sheet2", head="0")
+    member.post_preview("/read", sheet="Sheet2", head="0")
     assert [row.title for row in member.preview().sample] == ["Other"]
 
 
-def test_a_table_is_pasted(member):
-    answer = submit(member.client, f"{member.home}/paste", table="題名\t年\n霧\t2014\n雲\t平成24年")
-    assert answer.status_code == 303
-    assert member.sends("/confirm", do="replace").status_code == 303
+def test_pasted_table_is_imported_unless_empty_or_malformed(member):
+    response = submit(member.client, f"{member.home}/paste", table="題名\t年\n霧\t2014\n雲\t平成24年")
+    assert response.status_code == 303
+    assert member.post_preview("/confirm", do="replace").status_code == 303
     assert member.works() == [("霧", "2014"), ("雲", "2012")]
     assert submit(member.client, f"{member.home}/paste", table="").status_code == 422
     assert submit(member.client, f"{member.home}/paste", table='Title\n"open').status_code == 422
 
 
-def test_a_file_updates_what_it_names_and_leaves_the_rest(member):
-    member.stage.fill(
-        member.stage.one,
+def test_upload_updates_matching_works_and_leaves_others_unchanged(member):
+    member.scenario.fill(
+        member.scenario.one,
         WorkRow("霧", code="1", kind=WorkKind.tv),
         WorkRow("雲", code="2"),
         WorkRow("潮", code="3"),
     )
-    member.gives("作品番号,題名,年\n2,雲の駅,2019\n1,霧,\n9,灯台,2020\n".encode())
+    member.upload("作品番号,題名,年\n2,雲の駅,2019\n1,霧,\n9,灯台,2020\n".encode())
     preview = member.preview()
     assert (preview.new, preview.changed, preview.gone) == (1, 1, 1)
-    assert "Not in the file" in member.reads("/preview")
-    assert member.sends("/confirm", do="add").status_code == 303
+    assert "Not in the file" in member.page_text("/preview")
+    assert member.post_preview("/confirm", do="add").status_code == 303
     assert member.works() == [("霧", ""), ("雲の駅", "2019"), ("潮", ""), ("灯台", "2020")]
-    rows = db.read(works.get_draft_works, member.stage.one, **member.here())
+    rows = db.read(works.get_draft_works, member.scenario.one, **member.scope())
     assert rows[0].kind is WorkKind.tv  # the file has no column for it
-    version = member.stage.list(member.stage.one).version
-    db.run(works.undo_last_change, member.stage.one, **member.here(), shown=version)
+    version = member.scenario.list(member.scenario.one).version
+    db.run(works.undo_last_change, member.scenario.one, **member.scope(), shown=version)
     assert member.works() == [("霧", ""), ("雲", ""), ("潮", "")]
 
 
-def test_a_list_that_moved_is_not_updated_by_what_was_compared_before(member):
-    member.stage.fill(member.stage.one, WorkRow("霧", code="1"))
-    member.gives("作品番号,題名\n1,雲\n".encode())
-    member.stage.fill(member.stage.one, WorkRow("潮", code="1"), WorkRow("塩", code="2"))
-    assert "Your list has changed since this file was read." in member.reads("/preview")
-    assert member.sends("/confirm", do="add").status_code == 409
-    assert member.sends("/confirm", do="replace").status_code == 409  # it was filled up from the old list
+def test_upload_must_be_reread_after_the_list_changes(member):
+    member.scenario.fill(member.scenario.one, WorkRow("霧", code="1"))
+    member.upload("作品番号,題名\n1,雲\n".encode())
+    member.scenario.fill(member.scenario.one, WorkRow("潮", code="1"), WorkRow("塩", code="2"))
+    assert "Your list has changed since this file was read." in member.page_text("/preview")
+    assert member.post_preview("/confirm", do="add").status_code == 409
+    assert member.post_preview("/confirm", do="replace").status_code == 409  # it has values from the old list
     assert member.works() == [("潮", ""), ("塩", "")]
-    member.sends("/read", head="0", **{"column-0": "code", "column-1": "title"})
-    assert member.sends("/confirm", do="add").status_code == 303
+    member.post_preview("/read", head="0", **{"column-0": "code", "column-1": "title"})
+    assert member.post_preview("/confirm", do="add").status_code == 303
     assert member.works() == [("雲", ""), ("塩", "")]
 
 
-BAD = "題名,種別,年,ISBN,持分\n霧,テレビ,20x1,9784088725094,150%\n雲,映画,2013,,\n,テレビ,2014,,\n"
+CSV_WITH_ERRORS = (
+    "題名,種別,年,ISBN,持分\n霧,テレビ,20x1,9784088725094,150%\n雲,映画,2013,,\n,テレビ,2014,,\n"
+)
 
 
-def test_bad_rows_wait_in_the_list_until_they_are_mended(member):
-    member.gives(BAD.encode())
-    member.sends("/confirm", do="replace")
+def test_invalid_rows_block_submission_until_fixed_or_removed(member):
+    member.upload(CSV_WITH_ERRORS.encode())
+    member.post_preview("/confirm", do="replace")
     assert member.works() == [("雲", "2013")]
-    assert member.stage.list(member.stage.one).to_mend == 2
-    text = member.reads("/mend")
+    assert member.scenario.list(member.scenario.one).to_mend == 2
+    text = member.page_text("/mend")
     assert "First published: “20x1” is not a valid date." in text
     assert "Enter a title." in text
-    refused = submit(member.client, f"{member.home}/submit", consent="public", version=member.version())
-    assert refused.status_code == 422
-    assert "2 rows have errors." in refused.text
+    rejected = submit(member.client, f"{member.home}/submit", consent="public", version=member.version())
+    assert rejected.status_code == 422
+    assert "2 rows have errors." in rejected.text
 
     form = member.client.get(f"{member.home}/mend/1").text
     assert "ISBN 9784088725094" in form
@@ -188,9 +192,9 @@ def test_bad_rows_wait_in_the_list_until_they_are_mended(member):
         ).status_code
         == 303
     )
-    assert member.stage.list(member.stage.one).to_mend == 0
-    answer = submit(member.client, f"{member.home}/submit", consent="public", version=member.version())
-    assert answer.status_code == 303
+    assert member.scenario.list(member.scenario.one).to_mend == 0
+    response = submit(member.client, f"{member.home}/submit", consent="public", version=member.version())
+    assert response.status_code == 303
 
 
 def fix_first_row(member, **changes):
@@ -199,7 +203,7 @@ def fix_first_row(member, **changes):
     (form,) = lxml.html.fromstring(member.client.get(path).text).xpath("//form[.//*[@name='share']]")
     fields = MultiDict([pair for pair in form.form_values() if pair[0] not in changes] + [*changes.items()])
     assert member.client.post(path, data=fields).status_code == 303
-    return list(db.read(works.get_draft_works, member.stage.one, **member.here()))
+    return list(db.read(works.get_draft_works, member.scenario.one, **member.scope()))
 
 
 @pytest.mark.parametrize(
@@ -215,136 +219,139 @@ def fix_first_row(member, **changes):
 )
 def test_fixed_row_equals_the_row_imported_without_the_error(member, heading, cell):
     table = f'Title,{heading},Your share\nDelta Bridge,"{cell}",250%\n'
-    member.gives(table.encode())
-    member.sends("/confirm", do="replace")
+    member.upload(table.encode())
+    member.post_preview("/confirm", do="replace")
     (expected,) = read_works_file(table.replace("250%", "25%").encode()).rows
     assert fix_first_row(member, share="25%") == [replace(expected, line=0)]
 
 
 def test_fixed_row_keeps_the_rights_that_were_recognized(member):
-    member.gives(b"Title,Rights\nDelta Bridge,adaptation|juggling\n")
-    member.sends("/confirm", do="replace")
+    member.upload(b"Title,Rights\nDelta Bridge,adaptation|juggling\n")
+    member.post_preview("/confirm", do="replace")
     assert fix_first_row(member)[0].rights == (WorkRight.adaptation,)
 
 
 def test_fixed_row_keeps_the_title_and_identifiers_of_the_work_that_it_replaces(member):
     work = WorkRow("Mist", code="1", identifiers=(parse_identifier(IdentifierScheme.isbn, "9784088725093"),))
-    member.stage.fill(member.stage.one, work)
-    member.gives(b"Your code,Title,Your share\n1,,250%\n")
-    member.sends("/confirm", do="add")
+    member.scenario.fill(member.scenario.one, work)
+    member.upload(b"Your code,Title,Your share\n1,,250%\n")
+    member.post_preview("/confirm", do="add")
     assert fix_first_row(member, share="") == [work]
 
 
-def test_a_corrected_file_settles_what_waited(member):
-    member.gives(BAD.encode())
-    member.sends("/confirm", do="replace")
-    member.gives(BAD.replace("20x1,9784088725094,150%", "2011,,").encode())
-    member.sends("/confirm", do="add")
+def test_corrected_upload_resolves_earlier_invalid_rows(member):
+    member.upload(CSV_WITH_ERRORS.encode())
+    member.post_preview("/confirm", do="replace")
+    member.upload(CSV_WITH_ERRORS.replace("20x1,9784088725094,150%", "2011,,").encode())
+    member.post_preview("/confirm", do="add")
     assert member.works() == [("雲", "2013"), ("霧", "2011")]
-    assert member.stage.list(member.stage.one).to_mend == 1  # the row without a title, which is as it was
+    assert member.scenario.list(member.scenario.one).to_mend == 1  # the row that still has no title
 
 
-def test_a_first_file_of_mistakes_is_not_thrown_away_by_the_second(member):
-    member.gives("題名,権利開始日\n霧,20x1\n".encode())
-    member.sends("/confirm", do="replace")
-    member.gives("題名,年\n雲,2013\n".encode())
+def test_second_upload_retains_invalid_rows_of_the_first(member):
+    member.upload("題名,権利開始日\n霧,20x1\n".encode())
+    member.post_preview("/confirm", do="replace")
+    member.upload("題名,年\n雲,2013\n".encode())
     assert 'value="add"' in member.client.get(f"{member.home}/preview").text
-    member.sends("/confirm", do="add")
-    assert member.stage.list(member.stage.one).to_mend == 1
+    member.post_preview("/confirm", do="add")
+    assert member.scenario.list(member.scenario.one).to_mend == 1
 
 
-def test_a_mended_row_takes_the_place_of_the_work_with_its_code(member):
-    member.stage.fill(member.stage.one, WorkRow("霧", code="1", notice="© A", kind=WorkKind.tv))
-    member.gives("作品番号,題名,権利開始日\n1,霧の駅,20x1\n".encode())
-    member.sends("/confirm", do="add")
+def test_fixed_row_replaces_work_with_same_code(member):
+    member.scenario.fill(member.scenario.one, WorkRow("霧", code="1", notice="© A", kind=WorkKind.tv))
+    member.upload("作品番号,題名,権利開始日\n1,霧の駅,20x1\n".encode())
+    member.post_preview("/confirm", do="add")
     form = member.client.get(f"{member.home}/mend/1").text
     assert "Work number 1 in your list has the same internal code" in form
     assert "© A" in form
     row = {"title": "霧の駅", "kind": "tv", "published": "2011", "code": "1", "consent": "", "notice": "© A"}
-    answer = submit(member.client, f"{member.home}/mend/1", **row, since="", version=member.version())
-    assert answer.status_code == 303
+    response = submit(member.client, f"{member.home}/mend/1", **row, since="", version=member.version())
+    assert response.status_code == 303
     assert member.works() == [("霧の駅", "2011")]
     db.run(
         works.undo_last_change,
-        member.stage.one,
-        **member.here(),
-        shown=member.stage.list(member.stage.one).version,
+        member.scenario.one,
+        **member.scope(),
+        shown=member.scenario.list(member.scenario.one).version,
     )
     assert member.works() == [("霧", "")]
-    assert member.stage.list(member.stage.one).to_mend == 1
+    assert member.scenario.list(member.scenario.one).to_mend == 1
 
 
-def test_a_column_that_is_not_to_be_read_is_not_told_by_its_values(member):
+def test_ignored_column_is_not_guessed_again_on_next_upload(member):
     table = "題名,社内締切\n霧,2014-10-02\n雲,2015-10-02\n".encode()
-    member.gives(table)
+    member.upload(table)
     assert member.preview().mapping.guessed == {1}
-    member.sends("/read", head="0", **{"column-0": "title", "column-1": ""})
-    member.gives(table + b"\xe6\xbd\xae,2016-10-02\n")
+    member.post_preview("/read", head="0", **{"column-0": "title", "column-1": ""})
+    member.upload(table + b"\xe6\xbd\xae,2016-10-02\n")
     assert member.preview().mapping.columns == (WorkField.title_main, None)
 
 
-def test_a_cell_too_many_is_still_one_in_the_file_with_remarks(member):
-    member.gives(b"Title,English title,Code\nHello, World,X,c1\nA,B,c2\n")
+def test_row_with_extra_cell_stays_invalid_in_error_report(member):
+    member.upload(b"Title,English title,Code\nHello, World,X,c1\nA,B,c2\n")
     again = read_works_file(member.client.get(f"{member.home}/remarks").data)
     assert [row.title for row in again.rows] == ["A"]
     assert again.left_out == 1
 
 
-def test_mending_can_be_undone(member):
-    member.gives(BAD.encode())
-    member.sends("/confirm", do="replace")
-    here = member.here()
+def test_removing_invalid_rows_can_be_undone(member):
+    member.upload(CSV_WITH_ERRORS.encode())
+    member.post_preview("/confirm", do="replace")
+    scope = member.scope()
     submit(member.client, f"{member.home}/mend/take-out", on=f"{member.home}/mend", version=member.version())
-    assert member.stage.list(member.stage.one).to_mend == 0
+    assert member.scenario.list(member.scenario.one).to_mend == 0
     db.run(
-        works.undo_last_change, member.stage.one, **here, shown=member.stage.list(member.stage.one).version
+        works.undo_last_change,
+        member.scenario.one,
+        **scope,
+        shown=member.scenario.list(member.scenario.one).version,
     )
-    assert member.stage.list(member.stage.one).to_mend == 2
-    found = db.read(works.get_invalid_row, member.stage.one, **here, number=1)
-    assert found.cells[WorkField.published] == "20x1"
+    assert member.scenario.list(member.scenario.one).to_mend == 2
+    invalid_row = db.read(works.get_invalid_row, member.scenario.one, **scope, number=1)
+    assert invalid_row.cells[WorkField.published] == "20x1"
 
 
-def test_the_same_file_comes_back_with_what_is_wrong(member):
-    member.gives(BAD.encode("cp932"))
-    answer = member.client.get(f"{member.home}/remarks")
-    lines = answer.data.decode("utf-8-sig").splitlines()
+def test_error_report_is_the_uploaded_file_with_problems_column(member):
+    member.upload(CSV_WITH_ERRORS.encode("cp932"))
+    response = member.client.get(f"{member.home}/remarks")
+    lines = response.data.decode("utf-8-sig").splitlines()
     assert lines[0] == "Problems to fix,題名,種別,年,ISBN,持分"
     assert "20x1" in lines[1]
     assert "incorrect check digit" in lines[1]
     assert lines[2] == ",雲,映画,2013,,"
-    again = read_works_file(answer.data)
+    again = read_works_file(response.data)
     assert [row.title for row in again.rows] == ["雲"]
-    member.gives(build_xlsx([["Title", "Rights from"], ["Fog", "20x1"], ["A", 2001]]), "works.xlsx")
-    answer = member.client.get(f"{member.home}/remarks")
-    assert answer.mimetype.endswith("spreadsheetml.sheet")
-    assert [row.title for row in read_works_file(answer.data).rows] == ["A"]
+    member.upload(build_xlsx([["Title", "Rights from"], ["Fog", "20x1"], ["A", 2001]]), "works.xlsx")
+    response = member.client.get(f"{member.home}/remarks")
+    assert response.mimetype.endswith("spreadsheetml.sheet")
+    assert [row.title for row in read_works_file(response.data).rows] == ["A"]
 
 
-def test_a_long_file_is_read_and_given_back_with_remarks_by_the_worker(app, member, monkeypatch):
+def test_worker_reads_large_upload_and_builds_its_error_report(app, member, monkeypatch):
     monkeypatch.setattr("portal.works.formats.spreadsheet.SMALL_ROWS", 2)
     work = app.extensions["rensho-worker"]().drain
-    member.gives(BAD.encode())
+    member.upload(CSV_WITH_ERRORS.encode())
     work(datetime.now(UTC))
     assert member.preview().problem_count == 4
-    assert member.client.get(f"{member.home}/remarks").status_code == 303  # not by a GET: it takes long
+    assert member.client.get(f"{member.home}/remarks").status_code == 303  # too slow for a GET
     assert submit(member.client, f"{member.home}/remarks", on=f"{member.home}/preview").status_code == 303
     work(datetime.now(UTC))
-    (done,) = [one for one in db.read(tasks.list_own_tasks, member.stage.one) if one.file]
-    answer = member.client.get(f"/work/{done.id}/file")
-    assert "20x1" in answer.data.decode("utf-8-sig").splitlines()[1]
-    assert [row.title for row in read_works_file(answer.data).rows] == ["雲"]
+    (done,) = [task for task in db.read(tasks.list_own_tasks, member.scenario.one) if task.file]
+    response = member.client.get(f"/work/{done.id}/file")
+    assert "20x1" in response.data.decode("utf-8-sig").splitlines()[1]
+    assert [row.title for row in read_works_file(response.data).rows] == ["雲"]
 
 
 def test_a_warning_keeps_the_listed_value_and_is_in_the_error_report(member):
-    member.stage.fill(member.stage.one, WorkRow("霧", kind=WorkKind.tv, published="2011"))
-    member.gives("題名,種別,年\n霧,テレビ,20x1\n".encode())
+    member.scenario.fill(member.scenario.one, WorkRow("霧", kind=WorkKind.tv, published="2011"))
+    member.upload("題名,種別,年\n霧,テレビ,20x1\n".encode())
     assert "is not a valid date" in member.client.get(f"{member.home}/remarks").text
-    member.sends("/confirm", do="replace")
+    member.post_preview("/confirm", do="replace")
     assert member.works() == [("霧", "2011")]
 
 
 def test_an_upload_stored_without_a_report_still_opens(member):
-    member.gives(BAD.encode())
+    member.upload(CSV_WITH_ERRORS.encode())
 
     def remove_report(session, _act):
         upload = session.query(Upload).one()
@@ -352,22 +359,22 @@ def test_an_upload_stored_without_a_report_still_opens(member):
         del content["report"], content["choices"]
         upload.content = zlib.compress(json.dumps(content).encode())
 
-    db.run(remove_report, member.stage.one)
+    db.run(remove_report, member.scenario.one)
     report = member.preview().report
     assert (report.total, report.imported, report.failed, report.fields[0]) == (3, 1, 2, "title")
-    assert "雲" in member.reads("/preview")
-    assert member.sends("/confirm", do="replace").status_code == 303
+    assert "雲" in member.page_text("/preview")
+    assert member.post_preview("/confirm", do="replace").status_code == 303
 
 
-def test_a_reading_that_is_not_on_the_screen_any_more_is_not_confirmed(member):
-    member.gives(b"Title\nA\n")
+def test_confirming_superseded_upload_of_same_file_is_rejected(member):
+    member.upload(b"Title\nA\n")
     old = member.preview().upload.id
-    member.gives(b"Title\nA\n")
+    member.upload(b"Title\nA\n")
     with pytest.raises(StaleDataError):
-        db.run(works.confirm_upload, member.stage.one, **member.here(), shown=old)
+        db.run(works.confirm_upload, member.scenario.one, **member.scope(), shown=old)
 
 
-def test_a_file_without_column_names_is_told_by_its_values():
+def test_columns_without_known_headings_are_guessed_from_values():
     result = read_works_file(
         "霧の灯台守,2014-10-02,978-4-08-872509-3\n雲の駅,2019-03-01,978-4-06-384276-0\n".encode()
     )
@@ -379,16 +386,16 @@ def test_a_file_without_column_names_is_told_by_its_values():
     named = read_works_file("題名,x\n霧,9784088725093\n雲,9784063842760\n".encode())
     assert named.mapping.guessed == {1}
     assert named.rows[0].identifiers[0].scheme.value == "isbn"
-    told = read_works_file(
+    explicit = read_works_file(
         b"Title,Note\nA,B\n", wanted=WorksImportOptions(columns={0: None, 1: WorkField.title_main})
     )
-    assert [row.title for row in told.rows] == ["B"]
+    assert [row.title for row in explicit.rows] == ["B"]
 
 
-def test_another_member_finds_nothing_of_it(app, stage, member):
-    member.gives(BAD.encode())
-    other = client_with_new_seat(app, stage.other)
+def test_upload_is_hidden_from_other_members_and_staff(app, scenario, member):
+    member.upload(CSV_WITH_ERRORS.encode())
+    other = client_with_new_seat(app, scenario.other)
     for path in ("/preview", "/remarks", "/mend/1"):
         assert other.get(member.home + path).status_code == 404
     with pytest.raises(Forbidden):
-        db.read(works.get_upload_preview, stage.staff, **member.here())
+        db.read(works.get_upload_preview, scenario.staff, **member.scope())

@@ -1,4 +1,4 @@
-"""Near titles: slips of the pen are found, parts of a series are not; nobody compares all pairs."""
+"""Fuzzy title matching: typos match, parts of a series do not, and the cost is subquadratic."""
 
 from itertools import combinations
 
@@ -21,15 +21,15 @@ from portal.works.matching.fuzzy import (
 ISBN, OTHER_ISBN = parse_identifier("isbn", "9784088725093"), parse_identifier("isbn", "9784101092058")
 
 
-def found(one, other):
-    """What is said of two works, in either order."""
-    said = [score_similarity(one, other), score_similarity(other, one)]
-    assert said[0] == said[1]
-    return said[0] and (said[0][0], said[0][1].render("en"))
+def similarity(first, second):
+    """Return the score and reason for two works, and check that they do not depend on the order."""
+    results = [score_similarity(first, second), score_similarity(second, first)]
+    assert results[0] == results[1]
+    return results[0] and (results[0][0], results[0][1].render("en"))
 
 
 @pytest.mark.parametrize(
-    ("one", "other", "score"),
+    ("first", "second", "score"),
     [
         ("霧の灯台守と七人の船乗り", "霧の燈台守と七人の船乗り", 91),
         ("Keeper of the Misty Light", "Keeper of Misty Light", 92),
@@ -51,17 +51,17 @@ def found(one, other):
         ("霧", "塩", None),
     ],
 )
-def test_a_slip_is_near_and_a_part_of_a_series_is_not(one, other, score):
-    said = find_similar_titles(WorkColumns.of([WorkRow(one), WorkRow(other)]))
-    assert [pair.score for pair in said] == ([score] if score else [])
+def test_typos_are_similar_titles_but_series_parts_are_not(first, second, score):
+    results = find_similar_titles(WorkColumns.of([WorkRow(first), WorkRow(second)]))
+    assert [pair.score for pair in results] == ([score] if score else [])
 
 
-LONG = "霧の灯台守と七人の船乗り"
-SLIP = "霧の燈台守と七人の船乗り"
+TITLE = "霧の灯台守と七人の船乗り"
+MISSPELLED = "霧の燈台守と七人の船乗り"
 
 
 @pytest.mark.parametrize(
-    ("one", "other", "said"),
+    ("first", "second", "expected"),
     [
         (WorkRow("A", identifiers=(ISBN,)), WorkRow("B", identifiers=(ISBN,)), (100, "same ISBN")),
         (
@@ -76,29 +76,29 @@ SLIP = "霧の燈台守と七人の船乗り"
         ),
         (WorkRow("霧"), WorkRow("霧"), (100, "same title and type")),
         (WorkRow("霧", published="2001"), WorkRow("霧", published="2002"), (100, "titles 100% similar")),
-        (WorkRow(LONG, published="2001"), WorkRow(SLIP, published="2002"), (91, "titles 91% similar")),
-        (WorkRow(LONG, published="2001"), WorkRow(SLIP), (91, "titles 91% similar")),
-        (WorkRow(LONG, published="2001"), WorkRow(SLIP, published="2003"), None),
-        (WorkRow(LONG, kind=WorkKind.tv), WorkRow(SLIP, kind=WorkKind.film), None),
-        (WorkRow(LONG, identifiers=(ISBN,)), WorkRow(SLIP, identifiers=(OTHER_ISBN,)), None),
-        (WorkRow("Nebel", title_ja=LONG), WorkRow("Dunst", title_ja=SLIP), (91, "titles 91% similar")),
+        (WorkRow(TITLE, published="2001"), WorkRow(MISSPELLED, published="2002"), (91, "titles 91% similar")),
+        (WorkRow(TITLE, published="2001"), WorkRow(MISSPELLED), (91, "titles 91% similar")),
+        (WorkRow(TITLE, published="2001"), WorkRow(MISSPELLED, published="2003"), None),
+        (WorkRow(TITLE, kind=WorkKind.tv), WorkRow(MISSPELLED, kind=WorkKind.film), None),
+        (WorkRow(TITLE, identifiers=(ISBN,)), WorkRow(MISSPELLED, identifiers=(OTHER_ISBN,)), None),
+        (WorkRow("Nebel", title_ja=TITLE), WorkRow("Dunst", title_ja=MISSPELLED), (91, "titles 91% similar")),
         # Parts of a series have one Japanese title; the English one tells them apart.
         (WorkRow("霧", title_en="Mist"), WorkRow("霧", title_en="Mist Part 2"), None),
         (WorkRow("霧", title_en="Mist Season 2"), WorkRow("霧", title_en="Mist Season 3"), None),
     ],
 )
-def test_what_is_said_of_two_works(one, other, said):
-    assert found(one, other) == said
+def test_similarity_returns_expected_score_and_reason(first, second, expected):
+    assert similarity(first, second) == expected
 
 
-def test_a_sure_pair_is_told_once_and_first():
+def test_exact_duplicate_pair_is_listed_once_and_first():
     rows = [
-        WorkRow(SLIP),
+        WorkRow(MISSPELLED),
         WorkRow("塩", identifiers=(ISBN,)),
-        WorkRow(LONG),
-        WorkRow(SLIP, identifiers=(ISBN,)),
+        WorkRow(TITLE),
+        WorkRow(MISSPELLED, identifiers=(ISBN,)),
     ]
-    assert [(one.first, one.second, one.score) for one in find_duplicate_pairs(WorkColumns.of(rows))] == [
+    assert [(pair.first, pair.second, pair.score) for pair in find_duplicate_pairs(WorkColumns.of(rows))] == [
         (0, 3, 100),
         (0, 2, 91),
         (2, 3, 91),
@@ -109,24 +109,24 @@ letters = st.text("アイウエオカキクケコサシスセソ", min_size=8, m
 
 
 @given(st.lists(letters, min_size=1, max_size=5), st.data())
-def test_no_near_title_is_missed(titles, data):
+def test_similar_title_search_agrees_with_all_pairs_comparison(titles, data):
     changed = []
     for title in titles:
-        place = data.draw(st.integers(0, len(title) - 1))
-        changed.append(title[:place] + data.draw(st.sampled_from(["", "ア", "タチ"])) + title[place + 1 :])
-    given_titles = titles + changed
+        index = data.draw(st.integers(0, len(title) - 1))
+        changed.append(title[:index] + data.draw(st.sampled_from(["", "ア", "タチ"])) + title[index + 1 :])
+    all_titles = titles + changed
     expected = {
         (a, b)
-        for (a, one), (b, other) in combinations(enumerate(given_titles), 2)
-        if ratio(one, other) >= MIN_TITLE_SIMILARITY
+        for (a, first), (b, second) in combinations(enumerate(all_titles), 2)
+        if ratio(first, second) >= MIN_TITLE_SIMILARITY
     }
-    said = find_similar_titles(WorkColumns.of([WorkRow(title) for title in given_titles]))
-    assert {(one.first, one.second) for one in said} == expected
+    results = find_similar_titles(WorkColumns.of([WorkRow(title) for title in all_titles]))
+    assert {(pair.first, pair.second) for pair in results} == expected
 
 
-def test_how_many_titles_are_compared_grows_with_the_list_and_not_with_its_square(monkeypatch):
+def test_fuzzy_title_comparisons_grow_subquadratically(monkeypatch):
     compared = []
-    monkeypatch.setattr(module, "ratio", lambda *some, **kw: compared.append(1) or ratio(*some, **kw))
+    monkeypatch.setattr(module, "ratio", lambda *args, **kw: compared.append(1) or ratio(*args, **kw))
 
     def count(size: int) -> int:
         kana = "アイウエオカキクケコサシスセソタチツテトナニヌネノハヒフヘホ"
@@ -142,5 +142,5 @@ def test_how_many_titles_are_compared_grows_with_the_list_and_not_with_its_squar
     assert many < 16 * few  # all pairs would be 64 times as many
 
 
-def test_a_title_that_many_works_have_is_near_to_none():
+def test_very_common_title_yields_no_similar_pairs():
     assert find_similar_titles(WorkColumns.of([WorkRow("無題", published="2001")] * 30)) == ()

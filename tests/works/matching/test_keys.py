@@ -1,4 +1,4 @@
-"""Works of two members: the same by identifier, catalogue entry or title; and the real lists, exactly."""
+"""Matching works across members by identifier, catalogue URL or title, including on the real lists."""
 
 import time
 from collections import Counter
@@ -31,11 +31,11 @@ def lists(**members):
 
 
 def groups(*listed):
-    return [[(one.member_id, one.number) for one in s.rows] for s in find_shared_works(listed)]
+    return [[(item.member_id, item.number) for item in s.rows] for s in find_shared_works(listed)]
 
 
 @pytest.mark.parametrize(
-    ("one", "other"),
+    ("first", "second"),
     [
         ("霧の灯台守", "霧の灯台守"),
         ("ＡＢＣ物語", "abc物語"),
@@ -49,15 +49,15 @@ def groups(*listed):
         ("12歳。～夏～", "12歳 〜夏〜"),
     ],
 )
-def test_titles_that_are_one(one, other):
-    assert title_key(one) == title_key(other)
+def test_title_key_ignores_width_case_kana_script_and_punctuation(first, second):
+    assert title_key(first) == title_key(second)
 
 
 @pytest.mark.parametrize(
-    ("one", "other"), [("はし", "ばし"), ("Part 1", "Part 2"), ("！", "？"), ("カ", "ガ"), ("é", "e")]
+    ("first", "second"), [("はし", "ばし"), ("Part 1", "Part 2"), ("！", "？"), ("カ", "ガ"), ("é", "e")]
 )
-def test_titles_that_are_two(one, other):
-    assert title_key(one) != title_key(other)
+def test_title_key_distinguishes_voicing_accents_numbers_and_symbols(first, second):
+    assert title_key(first) != title_key(second)
 
 
 @pytest.mark.parametrize(
@@ -70,8 +70,8 @@ def test_titles_that_are_two(one, other):
         "霧 第10期|霧 10期|霧 Season 10|霧 第十期",
     ],
 )
-def test_one_season_is_written_in_many_ways(spellings):
-    keys = {title_key(one) for one in spellings.split("|")}
+def test_spellings_of_one_season_share_a_title_key(spellings):
+    keys = {title_key(item) for item in spellings.split("|")}
     assert len(keys) == 1
 
 
@@ -87,9 +87,9 @@ def test_one_season_is_written_in_many_ways(spellings):
         "Preseason 2|Season 2",
     ],
 )
-def test_other_seasons_parts_and_sequels_are_other_titles(titles):
-    given = titles.split("|")
-    assert len({title_key(one) for one in given}) == len(given)
+def test_different_seasons_parts_and_sequels_have_different_keys(titles):
+    variants = titles.split("|")
+    assert len({title_key(item) for item in variants}) == len(variants)
 
 
 plain = st.characters(blacklist_categories=("Cs",), blacklist_characters="\0")
@@ -99,17 +99,17 @@ words = st.lists(
 
 
 @given(words, st.sampled_from([" ", "　", "・", " – ", "！ ", "_"]), st.sampled_from([str.upper, str.title]))
-def test_signs_case_and_script_of_kana_say_nothing(words, between, changed):
+def test_title_key_is_invariant_under_separators_case_and_kana_script(words, between, changed):
     written = between.join(words).replace("トウダイ", "とうだい").replace("ヴァ", "ゔぁ")
     assert title_key(changed(written)) == title_key(" ".join(words))
 
 
 @given(st.lists(st.text(plain, max_size=8)))
-def test_many_titles_are_folded_like_each(titles):
-    assert title_keys(titles) == [title_key(one) for one in titles]
+def test_batch_title_keys_equal_individual_title_keys(titles):
+    assert title_keys(titles) == [title_key(item) for item in titles]
 
 
-def test_addresses():
+def test_url_match_key_normalizes_urls_and_ignores_home_pages():
     assert url_match_key("https://www.catalogue.example/work/1/") == url_match_key(
         "http://catalogue.example/work/1"
     )
@@ -122,7 +122,7 @@ isbn, isbn2 = parse_identifier("isbn", "9784088725093"), parse_identifier("isbn"
 
 
 @pytest.mark.parametrize(
-    ("one", "other", "same"),
+    ("first", "second", "same"),
     [
         (WorkRow("A", identifiers=(isbn,)), WorkRow("B", identifiers=(isbn,)), True),
         (WorkRow("A", url="https://c.example/1"), WorkRow("B", url="http://www.c.example/1/"), True),
@@ -149,11 +149,11 @@ isbn, isbn2 = parse_identifier("isbn", "9784088725093"), parse_identifier("isbn"
         (WorkRow("A", identifiers=(isbn, isbn2)), WorkRow("A", identifiers=(isbn2,)), True),
     ],
 )
-def test_when_two_rows_are_one_work(one, other, same):
-    assert bool(find_shared_works(lists(a=[one], b=[other]))) is same
+def test_rows_match_by_identifier_url_or_title_unless_contradicted(first, second, same):
+    assert bool(find_shared_works(lists(a=[first], b=[second]))) is same
 
 
-def test_a_list_never_meets_itself():
+def test_rows_within_one_list_are_repeats_rather_than_shared_works():
     assert find_shared_works(lists(a=[WorkRow("A"), WorkRow("A")])) == ()
     assert find_repeated_rows([WorkRow("A"), WorkRow("B"), WorkRow("a!")]) == ((0, 2),)
     assert (
@@ -162,21 +162,21 @@ def test_a_list_never_meets_itself():
     )
 
 
-def test_seasons_that_share_a_title_have_keys_of_their_own():
+def test_seasons_that_share_a_title_have_distinct_keys():
     """One key for both would lose the second from a letter, and one answer would count for both."""
-    for other in ("Fog", "Mist"):  # without a season in common, nothing but 霧 is
+    for other in ("Fog", "Mist"):  # with "Fog", only 霧 is common to both lists
         both = [
             [WorkRow("霧", title_en=f"{name} Season {n}", kind=WorkKind.tv, published="2019") for n in (1, 2)]
             for name in ("Mist", other)
         ]
-        found = find_shared_works(lists(a=both[0], b=both[1]))
-        assert [[one.number for one in s.rows] for s in found] == [[1, 1], [2, 2]]
-        assert len({s.key for s in found}) == 2
+        shared_works = find_shared_works(lists(a=both[0], b=both[1]))
+        assert [[item.number for item in s.rows] for s in shared_works] == [[1, 1], [2, 2]]
+        assert len({s.key for s in shared_works}) == 2
     alone = find_shared_works(lists(a=both[0][1:], b=both[1]))
-    assert alone[0].key == found[1].key  # whether the first is listed or not
+    assert alone[0].key == shared_works[1].key  # whether the first is listed or not
 
 
-def test_an_address_that_many_works_have_names_none_of_them():
+def test_url_shared_by_many_works_is_not_a_match_key():
     site = "https://a.example/anime"
     many = [WorkRow(f"Work {n}", url=site) for n in range(3)]
     assert find_shared_works(lists(a=many, b=[WorkRow("Salt", url=site)])) == ()
@@ -189,7 +189,7 @@ def test_an_address_that_many_works_have_names_none_of_them():
     ]
 
 
-def test_three_owners_are_one_group_and_the_surest_key_names_it():
+def test_three_matching_rows_form_one_group_keyed_by_identifier():
     listed = lists(
         b=[WorkRow("other"), WorkRow("Mist", identifiers=(isbn,))],
         a=[WorkRow("mist")],
@@ -227,57 +227,61 @@ full_rows = st.builds(
 
 
 @given(st.lists(full_rows, max_size=8))
-def test_keys_of_many_works_are_those_of_each(some):
-    assert list(build_match_keys(WorkColumns.of(some))) == [get_match_keys(row) for row in some]
+def test_batch_match_keys_equal_individual_match_keys(works):
+    assert list(build_match_keys(WorkColumns.of(works))) == [get_match_keys(row) for row in works]
 
 
-def test_a_work_is_known_by_its_other_titles_but_not_by_vague_ones():
+def test_match_keys_include_other_titles_except_short_titles():
     row = WorkRow("A", other_titles=(OtherTitle("B"), OtherTitle("C", TitleType.short), OtherTitle("！")))
     assert get_match_keys(row) == ("title:other::a", "title:other::b", "title:other::!")
     assert find_shared_works(lists(a=[row], b=[WorkRow("B")]))
 
 
 @given(st.lists(full_rows, max_size=12))
-def test_what_repeats_an_earlier_work_is_found_as_by_looking_at_each(some):
+def test_find_repeated_rows_agrees_with_naive_implementation(works):
     expected = []
     first = {}
-    for place, row in enumerate(some):
+    for index, row in enumerate(works):
         earlier = sorted({first[key] for key in get_match_keys(row) if key in first})
-        same = [at for at in earlier if not are_certainly_different(some[at], row)]
-        expected += [(at, place) for at in same[:1]]
+        same = [at for at in earlier if not are_certainly_different(works[at], row)]
+        expected += [(at, index) for at in same[:1]]
         for key in get_match_keys(row):
-            first.setdefault(key, place)
-    assert find_repeated_rows(WorkColumns.of(some)) == tuple(expected)
+            first.setdefault(key, index)
+    assert find_repeated_rows(WorkColumns.of(works)) == tuple(expected)
 
 
-def test_a_title_that_many_works_have_names_none_of_them():
+def test_title_shared_by_many_works_is_not_a_match_key():
     untitled = [
         WorkRow("無題", kind=WorkKind.photograph, identifiers=(isbn,) * (n == 3))
         for n in range(MAX_ROWS_PER_TITLE + 1)
     ]
     assert find_shared_works(lists(a=untitled[4:], b=untitled[4:]))
-    found = find_shared_works(lists(a=untitled, b=untitled))
-    assert [[one.number for one in s.rows] for s in found] == [[4, 4]]
+    shared_works = find_shared_works(lists(a=untitled, b=untitled))
+    assert [[item.number for item in s.rows] for s in shared_works] == [[4, 4]]
     kept = list(drop_common_keys(build_match_keys(WorkColumns.of(untitled))))
     assert [len(keys) for keys in kept] == [0, 0, 0, 1] + [0] * (MAX_ROWS_PER_TITLE - 3)
 
 
 @given(st.lists(st.tuples(st.sampled_from("abc"), rows), max_size=10), st.randoms())
-def test_it_agrees_with_comparing_all_pairs(content, chance):
+def test_find_shared_works_agrees_with_all_pairs_comparison(content, rng):
     listed = [ListedWork(m, n, row) for n, (m, row) in enumerate(content)]
 
-    places = Counter((one.member_id, key) for one in listed for key in get_match_keys(one.row))
+    key_counts = Counter((item.member_id, key) for item in listed for key in get_match_keys(item.row))
 
-    def telling(one):
-        return {key for key in get_match_keys(one.row) if key[:3] != "at:" or places[one.member_id, key] == 1}
+    def usable_keys(item):
+        return {
+            key
+            for key in get_match_keys(item.row)
+            if key[:3] != "at:" or key_counts[item.member_id, key] == 1
+        }
 
     def same(x, y):
-        common = telling(x) & telling(y)
+        common = usable_keys(x) & usable_keys(y)
         if any(not key.startswith("title:") for key in common):
             return True
         return bool(common) and not are_certainly_different(x.row, y.row)
 
-    linked = {one.number: {one.number} for one in listed}
+    linked = {item.number: {item.number} for item in listed}
     for x in listed:
         for y in listed:
             if x.member_id != y.member_id and same(x, y):
@@ -285,12 +289,12 @@ def test_it_agrees_with_comparing_all_pairs(content, chance):
                 for n in union:
                     linked[n] = union
     expected = {frozenset(group) for group in linked.values() if len(group) > 1}
-    found = find_shared_works(listed)
-    assert {frozenset(one.number for one in s.rows) for s in found} == expected
-    assert all(len(s.member_ids) > 1 for s in found)
-    assert len({s.key for s in found}) == len(found)
-    again = find_shared_works(chance.sample(listed, len(listed)))
-    assert {(s.key, s.rows) for s in again} == {(s.key, s.rows) for s in found}
+    shared_works = find_shared_works(listed)
+    assert {frozenset(item.number for item in s.rows) for s in shared_works} == expected
+    assert all(len(s.member_ids) > 1 for s in shared_works)
+    assert len({s.key for s in shared_works}) == len(shared_works)
+    again = find_shared_works(rng.sample(listed, len(listed)))
+    assert {(s.key, s.rows) for s in again} == {(s.key, s.rows) for s in shared_works}
 
 
 @pytest.mark.shared
@@ -301,21 +305,21 @@ def test_the_real_lists_have_forty_works_in_common(shared_data: Path):
     assert not any(result.problems for result in results.values())
     listed = lists(**{name: result.rows for name, result in results.items()})
     assert len(listed) == 2070
-    begun = time.perf_counter()
+    started = time.perf_counter()
     shared = find_shared_works(listed)
-    assert time.perf_counter() - begun < 5
+    assert time.perf_counter() - started < 5
     assert len(shared) == 40
-    assert all(len(one.member_ids) == 2 and len(one.rows) == 2 for one in shared)
-    assert len(listed) - sum(len(one.rows) - 1 for one in shared) == 2030
-    in_two = {one.row.url for one in listed if sum(o.row.url == one.row.url for o in listed) == 2}
-    assert {one.rows[0].row.url for one in shared} == in_two
+    assert all(len(item.member_ids) == 2 and len(item.rows) == 2 for item in shared)
+    assert len(listed) - sum(len(item.rows) - 1 for item in shared) == 2030
+    in_two = {item.row.url for item in listed if sum(o.row.url == item.row.url for o in listed) == 2}
+    assert {item.rows[0].row.url for item in shared} == in_two
 
 
-def test_many_rows_take_seconds_not_pairs():
+def test_matching_40000_rows_takes_under_ten_seconds():
     listed = [
         ListedWork(f"m{i % 40}", i, WorkRow(f"Work {i // 2}", published="2000", kind=WorkKind.tv))
         for i in range(40_000)
     ]
-    begun = time.perf_counter()
+    started = time.perf_counter()
     assert len(find_shared_works(listed)) == 20_000
-    assert time.perf_counter() - begun < 10
+    assert time.perf_counter() - started < 10
