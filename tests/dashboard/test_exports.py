@@ -1,4 +1,4 @@
-"""All tables of a campaign in one file, for staff."""
+"""Exporting all tables of a campaign as one ZIP file."""
 
 import io
 import zipfile
@@ -16,19 +16,19 @@ from tests.application.small_app import client_with_new_seat, submit
 from tests.works.sample_lists import MIST, ROCKET, make_works_scenario
 
 
-def test_staff_take_all_tables_along(app):
-    stage = make_works_scenario()
-    stage.give(stage.one, MIST, ROCKET)
-    stage.give(stage.other, WorkRow("=1+1", kind=WorkKind.tv))
+def test_campaign_zip_contains_all_tables_with_safe_names_and_cells(app):
+    scenario = make_works_scenario()
+    scenario.give(scenario.one, MIST, ROCKET)
+    scenario.give(scenario.other, WorkRow("=1+1", kind=WorkKind.tv))
     with db.get_database().write.begin() as connection:
         connection.execute(
             sa.text("UPDATE member SET names = :names WHERE id = :id"),
-            {"names": '{"en":"=cmd/../Evil"}', "id": stage.other.member_id},
+            {"names": '{"en":"=cmd/../Evil"}', "id": scenario.other.member_id},
         )
-    staff, board = client_with_new_seat(app, stage.staff), f"/campaigns/{stage.campaign_id}/board"
-    work = submit(staff, f"/campaigns/{stage.campaign_id}/tables", on=board).headers["Location"]
+    staff, board = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/board"
+    task_url = submit(staff, f"/campaigns/{scenario.campaign_id}/tables", on=board).headers["Location"]
     make_worker(app.extensions["rensho-house"]).drain(datetime.now(UTC) + timedelta(seconds=1))
-    file = staff.get(f"{work}/file")
+    file = staff.get(f"{task_url}/file")
     assert file.headers["Content-Disposition"] == "attachment; filename=campaign-tables.zip"
     with zipfile.ZipFile(io.BytesIO(file.data)) as archive:
         files = {name: archive.read(name) for name in archive.namelist()}
@@ -40,16 +40,23 @@ def test_staff_take_all_tables_along(app):
     assert all(".." not in name for name in files)
     assert b"'=cmd" in files["members.csv"]
     assert files["members.csv"] == staff.get(f"{board}.csv").data
-    member = client_with_new_seat(app, stage.one)
-    assert submit(member, f"/campaigns/{stage.campaign_id}/tables", on="/account").status_code == 403
-    assert member.get(work).status_code == 404
 
 
-def test_exhibits_as_a_table():
-    one = ExhibitView(
+def test_members_cannot_start_or_open_campaign_export(app):
+    scenario = make_works_scenario()
+    staff, board = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/board"
+    task_url = submit(staff, f"/campaigns/{scenario.campaign_id}/tables", on=board).headers["Location"]
+    assert staff.get(task_url).status_code == 200
+    member = client_with_new_seat(app, scenario.one)
+    assert submit(member, f"/campaigns/{scenario.campaign_id}/tables", on="/account").status_code == 403
+    assert member.get(task_url).status_code == 404
+
+
+def test_exhibits_csv_contains_titles_and_escapes_formulas():
+    exhibit = ExhibitView(
         "e", "c", 1, {"ja": "灯台の映像"}, {}, None, "=HYPERLINK()", "Fable 2", datetime(2026, 11, 1, tzinfo=UTC),
         "sha256:x", "a.png", 5, None,
     )  # fmt: skip
-    text = write_exhibits_csv([one]).decode("utf-8-sig")
+    text = write_exhibits_csv([exhibit]).decode("utf-8-sig")
     assert "灯台の映像" in text
     assert "'=HYPERLINK()" in text

@@ -7,20 +7,20 @@ from portal.signoffs.quorum.evaluation import evaluate_quorum
 from tests.bench.query_counter import count_queries
 
 
-def test_grouped_counts_equal_the_counts_by_member(database, stage_of):
-    stage = stage_of(7)
-    stage.submissions.clear()
+def test_sql_grouped_tally_equals_per_member_tally(database, stage_of):
+    scenario = stage_of(7)
+    scenario.submissions.clear()
     conditions = [
         {"kind": "share", "at_least": "2/3", "of": "roll", "by": "weight"},
-        {"kind": "must_include", "members": sorted([stage.member_ids[1], stage.member_ids[6]])},
+        {"kind": "must_include", "members": sorted([scenario.member_ids[1], scenario.member_ids[6]])},
         {"kind": "declines_at_most", "at_most": 0},
     ]
     rule = {"format": "rensho/quorum/1", "abstentions": "against", "reservations": "count"}
-    round_ = stage.open({**rule, "condition": {"kind": "all", "of": conditions}})
+    round_ = scenario.open({**rule, "condition": {"kind": "all", "of": conditions}})
     for member, decision in enumerate(["approve", "approve", "decline", "approve", "abstain"]):
-        stage.sign(member, decision, reason="Too early." if decision == "decline" else "")
-    stage.sign(2)
-    stage.withdraw(3)
+        scenario.sign(member, decision, reason="Too early." if decision == "decline" else "")
+    scenario.sign(2)
+    scenario.withdraw(3)
 
     def compare(session, act):
         answers = tally.current_signoffs(session, round_.id, act.at)
@@ -37,28 +37,28 @@ def test_grouped_counts_equal_the_counts_by_member(database, stage_of):
             text.render("en") for text in expected.missing
         ]
 
-        board = progress.get_campaign_board(session, act, stage.campaign_id)
+        board = progress.get_campaign_board(session, act, scenario.campaign_id)
         assert board.sums == progress.BoardTotals.of(board.lines)
-        member_ids = tuple(progress.list_board_member_ids(session, act, stage.campaign_id))
+        member_ids = tuple(progress.list_board_member_ids(session, act, scenario.campaign_id))
         assert progress.load_board_rows(session, act, board, member_ids) == board.lines
 
-    db.read(compare, stage.staff)
+    db.read(compare, scenario.staff)
 
 
-def test_members_that_answer_alike_add_no_rows(database, stage_of):
-    stage = stage_of(8)
-    stage.submissions.clear()
-    round_ = stage.open()
+def test_identical_answers_do_not_increase_rows_fetched_for_totals(database, stage_of):
+    scenario = stage_of(8)
+    scenario.submissions.clear()
+    round_ = scenario.open()
 
     def load_totals(session, act):
         with count_queries() as counted:
             tally.get_verdict(session, round_.id, act.at)
             tally.count_open_reservations(session, round_.id, act.at)
-            board_queries.query_groups(session, stage.campaign_id, "", round_.id)
+            board_queries.query_groups(session, scenario.campaign_id, "", round_.id)
         return counted
 
-    unanswered = db.read(load_totals, stage.staff)
+    unanswered = db.read(load_totals, scenario.staff)
     for member in range(8):
-        stage.sign(member)
-    assert db.read(load_totals, stage.staff) == unanswered
+        scenario.sign(member)
+    assert db.read(load_totals, scenario.staff) == unanswered
     assert unanswered.rows < 8

@@ -12,10 +12,10 @@ AT = datetime(2026, 12, 1, tzinfo=UTC)
 
 
 @pytest.mark.parametrize(
-    ("character", "shown"),
+    ("character", "replacement"),
     [*((end, "\n") for end in ("\r", "\r\n", "\x0b", "\x0c", "\x85", "\u2028")), ("\x00", ""), ("\x1b", "")],
 )
-def test_text_stays_inside_its_property(app, character, shown):
+def test_control_characters_cannot_inject_calendar_properties(app, character, replacement):
     text = f"Holidays{character}END:VEVENT{character}BEGIN:VEVENT"
     round_ = SimpleNamespace(id="r", subject={"en": text}, opened_at=AT, deadline=AT)
     extension = SimpleNamespace(earlier=AT, later=AT, at=AT, reason=text)
@@ -24,7 +24,7 @@ def test_text_stays_inside_its_property(app, character, shown):
     assert all(line.isprintable() for line in feed.split("\r\n"))
     (event,) = Calendar.from_ical(feed).walk("VEVENT")
     for name in ("summary", "description"):
-        assert event[name].endswith(text.replace(character, shown))
+        assert event[name].endswith(text.replace(character, replacement))
 
 
 def test_a_calendar_without_events_still_has_a_component():

@@ -1,4 +1,4 @@
-"""The pages on which entries are merged, sisters named, and a second company of a name is asked about."""
+"""The pages for merging members, managing affiliates and confirming a duplicate name."""
 
 from datetime import UTC, datetime
 
@@ -22,9 +22,13 @@ def app(database, tmp_path):
     app = small_app(tmp_path)
     db.run(members.set_association, act, **ASSOCIATION)
     person = db.run(
-        identity.create_person, act, email="sakura@alliance.example", name="雲野 さくら", language="en",
+        identity.create_person,
+        act,
+        email="sakura@alliance.example",
+        name="雲野 さくら",
+        language="en",
         password=PASSWORD,
-    )  # fmt: skip
+    )
     db.run(members.add_seat, act, person_id=person.id, member_id=None, roles=[Role.case_manager])
     return app
 
@@ -41,7 +45,7 @@ def pair(app):
     return make_member(), make_member(slug="mizuki-2", en="Mizuki Music Inc.")
 
 
-def manager_at(app, member, email="aya@mizuki.example"):
+def sign_in_manager(app, member, email="aya@mizuki.example"):
     act = system_actor(datetime.now(UTC))
     person = db.run(
         identity.create_person, act, email=email, name="水城 彩", language="en", password=PASSWORD
@@ -52,119 +56,133 @@ def manager_at(app, member, email="aya@mizuki.example"):
     return browser
 
 
-def shown(page):
+def digest_in_form(page):
     return page.split('name="shown"')[1].split('value="')[1].split('"')[0]
 
 
-def test_from_the_member_to_the_deed(app, staff, pair):
+def test_staff_can_merge_members_in_browser_after_confirming_password(app, staff, pair):
     restore_step_up(app)
-    kept, twin = pair
-    here = f"/members/{kept.id}/merge"
-    assert here in staff.get(f"/members/{kept.id}")
-    assert f"{here}?twin={twin.id}" in staff.get(here), "an entry of the same Japanese name is offered"
-    assert f"{here}?twin={twin.id}" in staff.get(f"{here}?q=mizuki")
-    assert "No members found" in staff.get(f"{here}?q=zzz")
-    page = staff.get(f"{here}?twin={twin.id}")
+    kept, duplicate = pair
+    path = f"/members/{kept.id}/merge"
+    assert path in staff.get(f"/members/{kept.id}")
+    assert f"{path}?twin={duplicate.id}" in staff.get(path), "an entry of the same Japanese name is offered"
+    assert f"{path}?twin={duplicate.id}" in staff.get(f"{path}?q=mizuki")
+    assert "No members found" in staff.get(f"{path}?q=zzz")
+    page = staff.get(f"{path}?twin={duplicate.id}")
     assert "Name in another language" not in page
     assert 'name="password"' in page
-    given = {"twin": twin.id, "shown": shown(page), "page": f"{here}?twin={twin.id}"}
+    form = {"twin": duplicate.id, "shown": digest_in_form(page), "page": f"{path}?twin={duplicate.id}"}
     assert "not be merged" not in page
-    assert "Confirm your identity to continue" in staff.post(here, 422, **given)
-    assert "Incorrect password" in staff.post(here, 422, **given, password="wrong")
-    place = staff.post(here, **given, password=PASSWORD)
-    assert place == f"/members/{kept.id}"
-    told = staff.get(place)
-    assert "Members merged." in told
-    assert "Merged members" in told
-    answer = staff.client.get(f"/members/{twin.id}")
-    assert (answer.status_code, answer.headers["Location"]) == (302, f"/members/{kept.id}")
+    assert "Confirm your identity to continue" in staff.post(path, 422, **form)
+    assert "Incorrect password" in staff.post(path, 422, **form, password="wrong")
+    location = staff.post(path, **form, password=PASSWORD)
+    assert location == f"/members/{kept.id}"
+    member_page = staff.get(location)
+    assert "Members merged." in member_page
+    assert "Merged members" in member_page
+    response = staff.client.get(f"/members/{duplicate.id}")
+    assert (response.status_code, response.headers["Location"]) == (302, f"/members/{kept.id}")
 
 
-def test_what_stands_against_it_is_said_and_no_button_is_there(staff, pair):
-    kept, twin = pair
+def test_blocked_merge_shows_reason_and_hides_button(staff, pair):
+    kept, duplicate = pair
     act = system_actor(datetime.now(UTC))
 
-    def numbered(session, _act):
+    def set_numbers(session, _act):
         from portal.members.models import Member
 
         session.get(Member, kept.id).corporate_number = "7000012050002"
-        session.get(Member, twin.id).corporate_number = "3010001076738"
+        session.get(Member, duplicate.id).corporate_number = "3010001076738"
 
-    db.run(numbered, act)
-    page = staff.get(f"/members/{kept.id}/merge?twin={twin.id}")
+    db.run(set_numbers, act)
+    page = staff.get(f"/members/{kept.id}/merge?twin={duplicate.id}")
     assert "have different identifiers" in page
     assert "Merge records</button>" not in page
     text = staff.post(
         f"/members/{kept.id}/merge",
         422,
         page=f"/members/{kept.id}/merge",
-        twin=twin.id,
-        shown=shown_of(kept, twin),
+        twin=duplicate.id,
+        shown=preview_digest(kept, duplicate),
     )
     assert text.count("have different identifiers") == 2
 
 
-def shown_of(kept, twin):
+def preview_digest(kept, duplicate):
     from portal.dashboard import member_merge
 
     return db.read(
-        member_merge.preview_member_merge, system_actor(datetime.now(UTC)), kept_id=kept.id, twin_id=twin.id
+        member_merge.preview_member_merge,
+        system_actor(datetime.now(UTC)),
+        kept_id=kept.id,
+        twin_id=duplicate.id,
     ).digest
 
 
-def test_what_changed_meanwhile_is_shown_again(staff, pair):
-    kept, twin = pair
+def test_stale_merge_form_is_redisplayed_with_current_preview(staff, pair):
+    kept, duplicate = pair
     text = staff.post(
-        f"/members/{kept.id}/merge", 422, page=f"/members/{kept.id}/merge", twin=twin.id, shown="old"
+        f"/members/{kept.id}/merge", 422, page=f"/members/{kept.id}/merge", twin=duplicate.id, shown="old"
     )
     assert "The records have changed" in text
-    assert shown(text) == shown_of(kept, twin)
+    assert digest_in_form(text) == preview_digest(kept, duplicate)
 
 
-def test_an_entry_that_is_not_there(staff, pair):
+def test_merge_page_for_unknown_member_returns_404(staff, pair):
     assert "This page does not exist" in staff.get(f"/members/{pair[0].id}/merge?twin={'0' * 32}", 404)
     assert "This page does not exist" in staff.get(f"/members/{'0' * 32}/merge", 404)
 
 
-def test_sisters(app, staff, pair):
-    kept, twin = pair
-    here = f"/members/{kept.id}/sisters"
-    assert "No affiliates" in staff.get(here)
-    assert ">Add</button>" in staff.get(f"{here}?q=mizuki")
-    assert "Select a different company" in staff.post(here, 422, do="add", sister=kept.id)
-    assert staff.post(here, do="add", sister=twin.id) == here
-    assert "Mizuki Music Inc." in staff.get(here)
-    assert f"/members/{twin.id}" in staff.get(f"/members/{kept.id}")
-    assert "already affiliates" in staff.post(here, 422, do="add", sister=twin.id)
-    own = manager_at(app, kept)
-    page = own.get(f"/members/{kept.id}")
+def test_only_staff_can_add_and_remove_affiliates(app, staff, pair):
+    kept, duplicate = pair
+    path = f"/members/{kept.id}/sisters"
+    assert "No affiliates" in staff.get(path)
+    assert ">Add</button>" in staff.get(f"{path}?q=mizuki")
+    assert "Select a different company" in staff.post(path, 422, do="add", sister=kept.id)
+    assert staff.post(path, do="add", sister=duplicate.id) == path
+    assert "Mizuki Music Inc." in staff.get(path)
+    assert f"/members/{duplicate.id}" in staff.get(f"/members/{kept.id}")
+    assert "already affiliates" in staff.post(path, 422, do="add", sister=duplicate.id)
+    manager = sign_in_manager(app, kept)
+    page = manager.get(f"/members/{kept.id}")
     assert "Affiliates" in page
-    assert f"/members/{twin.id}" not in page, "another company's page is not for them"
-    own.get(here, 403)
-    staff.post(here, do="remove", sister=twin.id)
-    assert "No affiliates" in staff.get(here)
-    assert "This page does not exist" in staff.post(here, 404, do="remove", sister=twin.id)
+    assert f"/members/{duplicate.id}" not in page, "another company's page is not linked"
+    manager.get(path, 403)
+    staff.post(path, do="remove", sister=duplicate.id)
+    assert "No affiliates" in staff.get(path)
+    assert "This page does not exist" in staff.post(path, 404, do="remove", sister=duplicate.id)
 
 
-def fields(**changes):
-    return {"kind": "company", "name_en": "Other Inc.", "name_ja": "水城音楽出版㈱", "name_kana": "ミズキ", "category": "toys", "country": "JP", "weight": "1", **changes}  # fmt: skip
+def member_form(**changes):
+    return {
+        "kind": "company",
+        "name_en": "Other Inc.",
+        "name_ja": "水城音楽出版㈱",
+        "name_kana": "ミズキ",
+        "category": "toys",
+        "country": "JP",
+        "weight": "1",
+        **changes,
+    }
 
 
-def test_a_second_company_of_a_name_is_entered_when_said_again(staff, pair):
+def test_member_with_duplicate_name_is_created_only_after_confirmation(staff, pair):
     before = staff.get("/members").count("/members/0")
-    text = staff.post("/members/new", 422, **fields(name_ja="水城音楽出版株式会社"))
+    text = staff.post("/members/new", 422, **member_form(name_ja="水城音楽出版株式会社"))
     assert "A member with this name already exists" in text
     assert staff.get("/members").count("/members/0") == before
     besides = text.split('name="besides"')[1].split('value="')[1].split('"')[0]
-    assert set(besides.split()) == {one.id for one in pair}
-    assert staff.post("/members/new", **fields(name_ja="水城音楽出版株式会社"), besides=besides).startswith(
-        "/members/"
-    )
+    assert set(besides.split()) == {member.id for member in pair}
+    assert staff.post(
+        "/members/new", **member_form(name_ja="水城音楽出版株式会社"), besides=besides
+    ).startswith("/members/")
 
 
-def test_the_same_number_leads_to_the_member_that_has_it(staff):
+def test_duplicate_corporate_number_error_links_to_existing_member(staff):
     first = make_member(corporate_number="7000012050002")
-    text = staff.post("/members/new", 422, **fields(name_ja="別名株式会社", corporate_number="7000012050002"))
+    text = staff.post(
+        "/members/new", 422, **member_form(name_ja="別名株式会社", corporate_number="7000012050002")
+    )
     assert "already belongs to" in text
     assert f'href="/members/{first.id}"' in text
     other = make_member(slug="other", en="Other Inc.", ja="別名株式会社", kana="ベツメイ")
@@ -172,20 +190,20 @@ def test_the_same_number_leads_to_the_member_that_has_it(staff):
     text = staff.post(
         page,
         422,
-        **fields(name_ja="別名株式会社", corporate_number="7000012050002"),
-        shown=shown(staff.get(page)),
+        **member_form(name_ja="別名株式会社", corporate_number="7000012050002"),
+        shown=digest_in_form(staff.get(page)),
     )
     assert f"/members/{other.id}/merge?twin={first.id}" in text
 
 
 @pytest.mark.parametrize("path", ["merge", "sisters"])
-def test_a_members_people_have_no_such_pages(app, pair, path):
-    own = manager_at(app, pair[0])
-    own.get(f"/members/{pair[0].id}/{path}", 403)
-    own.get(f"/members/{pair[1].id}/{path}", 404)
+def test_member_users_cannot_open_merge_or_affiliate_pages(app, pair, path):
+    manager = sign_in_manager(app, pair[0])
+    manager.get(f"/members/{pair[0].id}/{path}", 403)
+    manager.get(f"/members/{pair[1].id}/{path}", 404)
 
 
-def test_an_import_says_which_names_are_there_already(staff, pair):
+def test_member_import_preview_flags_duplicate_names(staff, pair):
     from io import BytesIO
 
     table = (
@@ -195,25 +213,25 @@ def test_an_import_says_which_names_are_there_already(staff, pair):
         "kaze,Kaze Works Inc.,風工房株式会社,カゼコウボウ,games,JP\n"
     )
     token = staff.token("/members/import")
-    answer = staff.client.post(
+    response = staff.client.post(
         "/members/import", data={"csrf_token": token, "file": (BytesIO(table.encode()), "members.csv")}
     )
-    assert answer.status_code == 200
-    assert answer.text.count(">Duplicate name<") == 1  # mizuki is entered already, and shown as a change
-    assert "1 row has the same name as an existing member" in answer.text
+    assert response.status_code == 200
+    assert response.text.count(">Duplicate name<") == 1  # mizuki exists, so it is shown as a change
+    assert "1 row has the same name as an existing member" in response.text
 
 
-def test_a_sisters_people_are_offered_to_staff_only(app, staff, pair):
-    kept, twin = pair
-    own = manager_at(app, twin)
-    manager_at(app, kept, "kaori@mizuki.example")
-    here = f"/members/{kept.id}/invite"
-    assert "Users at affiliates" not in staff.get(here)
-    staff.post(f"/members/{kept.id}/sisters", do="add", sister=twin.id)
-    page = staff.get(here)
+def test_invite_page_suggests_affiliate_users_to_staff_only(app, staff, pair):
+    kept, duplicate = pair
+    manager = sign_in_manager(app, duplicate)
+    sign_in_manager(app, kept, "kaori@mizuki.example")
+    path = f"/members/{kept.id}/invite"
+    assert "Users at affiliates" not in staff.get(path)
+    staff.post(f"/members/{kept.id}/sisters", do="add", sister=duplicate.id)
+    page = staff.get(path)
     assert "Users at affiliates" in page
     person = page.split("/invite?person=")[1].split('"')[0]
-    filled = staff.get(f"{here}?person={person}")
+    filled = staff.get(f"{path}?person={person}")
     assert 'value="aya@mizuki.example"' in filled
-    assert "aya@mizuki.example" not in staff.get(f"{here}?person={'0' * 32}")
-    assert "Users at affiliates" not in own.get(f"/members/{twin.id}/invite")
+    assert "aya@mizuki.example" not in staff.get(f"{path}?person={'0' * 32}")
+    assert "Users at affiliates" not in manager.get(f"/members/{duplicate.id}/invite")

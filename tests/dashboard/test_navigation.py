@@ -19,7 +19,7 @@ NOW = datetime.now(UTC)
 site, round_id = test_links.site, test_links.round_id  # fixtures
 
 
-def test_tabs_lead_straight_to_the_letter_and_its_status(app):
+def test_campaign_tabs_redirect_to_current_letter_and_vote(app):
     scenario = build_scenario(2, at=NOW - timedelta(days=1))
     staff = client_for(app, scenario.staff.person_id)
     campaign = f"/campaigns/{scenario.campaign_id}"
@@ -32,7 +32,7 @@ def test_tabs_lead_straight_to_the_letter_and_its_status(app):
     assert "/review" not in staff.get("/").text
 
 
-def test_an_invited_member_reads_the_summary_before_it_answers(app):
+def test_campaign_summary_precedes_the_invitation_question(app):
     scenario = make_works_scenario()
     current = db.read(campaigns.get_campaign, scenario.staff, scenario.campaign_id)
     db.run(
@@ -48,7 +48,7 @@ def test_an_invited_member_reads_the_summary_before_it_answers(app):
     assert text.index("Tariffs on toys.") < text.index("Will your company take part?")
 
 
-def test_a_member_whose_signature_is_wanted_is_asked_for_nothing_else(site, round_id):
+def test_signing_is_the_only_step_shown_when_signature_is_pending(site, round_id):
     steps = (
         client_for(site.app, site.member(0).person_id).get(f"/campaigns/{site.stage.campaign_id}/steps").text
     )
@@ -58,7 +58,7 @@ def test_a_member_whose_signature_is_wanted_is_asked_for_nothing_else(site, roun
         assert other not in steps
 
 
-def test_a_code_session_sees_only_links_that_it_may_follow(site, round_id):
+def test_email_code_session_sees_only_accessible_links(site, round_id):
     signer = test_links.ask(site, round_id)
     receipt = signer.confirm(signer.start()).text
     campaign = f"/campaigns/{site.stage.campaign_id}"

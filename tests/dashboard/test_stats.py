@@ -1,4 +1,4 @@
-"""The page of figures: what it counts, who may see it, and that it asks the database no more for many members."""
+"""The campaign statistics page: its numbers, access control and query count."""
 
 import csv
 import io
@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import Stage as CampaignStage
-from portal.core.errors import Forbidden
+from portal.core.errors import Forbidden, NotFound
 from portal.core.permissions import Role
 from portal.dashboard import progress, stats
 from portal.drafting import service as drafting
@@ -28,7 +28,7 @@ from tests.signoffs.stage import AT, EXAMPLE, build_scenario
 from tests.support.sessions import client_for
 from tests.works.sample_lists import make_works_scenario
 
-NAMES = ("quorum", "approvals", "participation", "works", "territories", "stages", "timeline")
+CHART_NAMES = ("quorum", "approvals", "participation", "works", "territories", "stages", "timeline")
 RULE = {
     "format": "rensho/quorum/1", "abstentions": "against", "reservations": "count",
     "condition": {"kind": "all", "of": [
@@ -41,163 +41,166 @@ RULE = {
 }  # fmt: skip
 
 
-def a_vote(count=4, **kw):
-    """A campaign whose members gave no works, and an open round."""
-    stage = build_scenario(count)
-    stage.submissions = {}
-    stage.open(**kw)
-    return stage
+def open_vote(count=4, **kw):
+    """Return a campaign with no submitted works and an open round."""
+    scenario = build_scenario(count)
+    scenario.submissions = {}
+    scenario.open(**kw)
+    return scenario
 
 
-def entered(app, act):
-    """A browser of somebody who has a seat already."""
+def client_for_actor(app, act):
+    """Return a signed-in client for an actor who already has a seat."""
     query = sa.text("SELECT id FROM seat WHERE person_id = :person")
     seat_id = db.read(lambda s, _a: s.scalar(query, {"person": act.person_id}), act)
     return client_for(app, act.person_id, seat_id)
 
 
-def gathered(stage, act=None):
-    return db.read(stats.collect_campaign_stats, act or stage.staff, stage.campaign_id)
+def collect_stats(scenario, act=None):
+    return db.read(stats.collect_campaign_stats, act or scenario.staff, scenario.campaign_id)
 
 
 @contextmanager
-def statements() -> Iterator[list[str]]:
-    seen: list[str] = []
+def record_statements() -> Iterator[list[str]]:
+    executed: list[str] = []
 
-    def note(_connection, _cursor, statement, *_rest) -> None:
-        seen.append(statement)
+    def record(_connection, _cursor, statement, *_rest) -> None:
+        executed.append(statement)
 
-    sa.event.listen(sa.Engine, "before_cursor_execute", note)
-    yield seen
-    sa.event.remove(sa.Engine, "before_cursor_execute", note)
+    sa.event.listen(sa.Engine, "before_cursor_execute", record)
+    yield executed
+    sa.event.remove(sa.Engine, "before_cursor_execute", record)
 
 
-def table_of(client, stage, name):
-    answer = client.get(f"/campaigns/{stage.campaign_id}/figures/{name}.csv")
-    assert answer.status_code == 200, answer.text
-    assert answer.mimetype == "text/csv"
-    return list(csv.reader(io.StringIO(answer.get_data().decode("utf-8-sig"))))
+def download_csv(client, scenario, name):
+    response = client.get(f"/campaigns/{scenario.campaign_id}/figures/{name}.csv")
+    assert response.status_code == 200, response.text
+    assert response.mimetype == "text/csv"
+    return list(csv.reader(io.StringIO(response.get_data().decode("utf-8-sig"))))
 
 
 # --- what is counted --------------------------------------------------------------------------------
 
 
-def test_a_vote_in_figures(database):
-    stage = a_vote(4, rule=RULE)  # animation, music, games, animation
-    stage.sign(0)
-    stage.sign(2, "abstain")
+def test_stats_count_answers_conditions_stages_and_timeline(database):
+    scenario = open_vote(4, rule=RULE)  # animation, music, games, animation
+    scenario.sign(0)
+    scenario.sign(2, "abstain")
     db.run(
         campaigns.move_stage,
-        replace(stage.staff, at=AT + timedelta(days=1)),
-        campaign_id=stage.campaign_id,
+        replace(scenario.staff, at=AT + timedelta(days=1)),
+        campaign_id=scenario.campaign_id,
         stage=CampaignStage.letter,
     )
-    found = gathered(stage)
-    assert [(line.category, *line.parts) for line in found.categories] == [
+    result = collect_stats(scenario)
+    assert [(line.category, *line.parts) for line in result.categories] == [
         ("animation", 1, 0, 1, 0), ("games", 0, 1, 0, 0), ("music", 0, 0, 1, 0),
     ]  # fmt: skip
-    assert [one.have for one in found.vote.verdict.conditions] == [1, 0]
-    assert [one.have for one in found.vote.best.conditions] == [3, 1]  # of the others, the music one counts
-    assert [count for _, count in found.vote.approvals] == [1, 1]
-    assert dict(found.reached) == {"outreach": AT, "letter": AT + timedelta(days=1)}
-    said = [str(one.what) for one in found.happenings]
-    assert said[0] == "Campaign created"
-    assert {"4 members invited", "Revision 1 published", "Vote 1 opened"} <= set(said)
-    assert [one.at for one in found.happenings] == sorted(one.at for one in found.happenings)
+    assert [item.have for item in result.vote.verdict.conditions] == [1, 0]
+    assert [item.have for item in result.vote.best.conditions] == [
+        3,
+        1,
+    ]  # of the others, the music one counts
+    assert [count for _, count in result.vote.approvals] == [1, 1]
+    assert dict(result.reached) == {"outreach": AT, "letter": AT + timedelta(days=1)}
+    messages = [str(item.what) for item in result.happenings]
+    assert messages[0] == "Campaign created"
+    assert {"4 members invited", "Revision 1 published", "Vote 1 opened"} <= set(messages)
+    assert [item.at for item in result.happenings] == sorted(item.at for item in result.happenings)
 
 
-def test_works_and_territories(database):
-    stage = make_works_scenario()
-    stage.give(
-        stage.one,
+def test_stats_count_works_by_kind_year_and_territory(database):
+    scenario = make_works_scenario()
+    scenario.give(
+        scenario.one,
         WorkRow("A", kind=WorkKind.tv, published="2014", territories=("FR", "JP")),
         WorkRow("B", kind=WorkKind.tv, published="2014", territories=("JP",)),
         WorkRow("C", kind=WorkKind.film),
     )
-    stage.give(stage.other, WorkRow("D", kind=WorkKind.tv, published="2015", territories=("001",)))
-    works = gathered(stage).works
+    scenario.give(scenario.other, WorkRow("D", kind=WorkKind.tv, published="2015", territories=("001",)))
+    works = collect_stats(scenario).works
     assert works.kinds == {WorkKind.tv: {2014: 2, 2015: 1}, WorkKind.film: {None: 1}}
     assert dict(works.territories) == {"JP": 2, "FR": 1}
     assert (works.worldwide, works.silent, works.total) == (1, 1, 4)
 
 
-def test_what_was_returned_or_is_a_draft_does_not_count(database):
+def test_stats_exclude_draft_and_returned_works_lists(database):
     from portal.works import service as works
 
-    stage = make_works_scenario()
-    given = stage.give(stage.one, WorkRow("A", kind=WorkKind.tv))
-    stage.fill(stage.other, WorkRow("B", kind=WorkKind.film))
-    assert gathered(stage).works.total == 1
+    scenario = make_works_scenario()
+    submission = scenario.give(scenario.one, WorkRow("A", kind=WorkKind.tv))
+    scenario.fill(scenario.other, WorkRow("B", kind=WorkKind.film))
+    assert collect_stats(scenario).works.total == 1
     db.run(
         works.return_submission,
-        stage.staff,
-        **stage.here(stage.one),
-        submission_id=given.id,
+        scenario.staff,
+        **scenario.here(scenario.one),
+        submission_id=submission.id,
         reason="Mend it.",
     )
-    assert gathered(stage).works.total == 0
+    assert collect_stats(scenario).works.total == 0
 
 
-def test_many_members_ask_no_more_of_the_database(tmp_path, sqlite_template):
-    seen = []
+def test_stats_query_count_is_independent_of_member_count(tmp_path, sqlite_template):
+    counts = []
     for count in (3, 24):
         (tmp_path / str(count)).mkdir()
         with small_app(tmp_path / str(count), sqlite_template):
-            stage = a_vote(count)
+            scenario = open_vote(count)
             for member in range(0, count, 2):
-                stage.sign(member)
-            with statements() as asked:
-                gathered(stage)
-            seen.append(len(asked))
-    assert seen[0] == seen[1] > 5
+                scenario.sign(member)
+            with record_statements() as executed:
+                collect_stats(scenario)
+            counts.append(len(executed))
+    assert counts[0] == counts[1] > 5
 
 
 # --- the page and the files -------------------------------------------------------------------------
 
 
-def test_every_picture_has_its_table_and_file(app):
-    stage = a_vote()
-    stage.sign(0)
-    client = entered(app, stage.staff)
-    answer = client.get(f"/campaigns/{stage.campaign_id}/figures")
-    assert answer.status_code == 200
-    assert len(answer.get_data()) < 100_000
-    root = page(answer.text)
-    ids = [one.get("id") for one in root.iter() if one.tag.endswith("section")]
-    assert ids == list(NAMES)
-    for name in NAMES:
-        rows = table_of(client, stage, name)
+def test_every_chart_has_matching_table_and_csv(app):
+    scenario = open_vote()
+    scenario.sign(0)
+    client = client_for_actor(app, scenario.staff)
+    response = client.get(f"/campaigns/{scenario.campaign_id}/figures")
+    assert response.status_code == 200
+    assert len(response.get_data()) < 100_000
+    root = page(response.text)
+    ids = [item.get("id") for item in root.iter() if item.tag.endswith("section")]
+    assert ids == list(CHART_NAMES)
+    for name in CHART_NAMES:
+        rows = download_csv(client, scenario, name)
         assert len({len(row) for row in rows}) == 1
         for cell in rows[1] if len(rows) > 1 else ():
             assert cell in text_of(root) or cell.endswith("Z"), (name, cell)
-    assert table_of(client, stage, "participation")[1:] == [
+    assert download_csv(client, scenario, "participation")[1:] == [
         ["animation", "1", "0", "1", "0", "2"], ["games", "0", "0", "1", "0", "1"], ["music", "0", "0", "1", "0", "1"],
     ]  # fmt: skip
 
 
-def test_before_anything_has_happened_the_page_says_so(app):
-    stage = make_works_scenario()
+def test_stats_page_shows_empty_states_for_new_campaign(app):
+    scenario = make_works_scenario()
     text = text_of(
-        page(client_with_new_seat(app, stage.staff).get(f"/campaigns/{stage.campaign_id}/figures").text)
+        page(client_with_new_seat(app, scenario.staff).get(f"/campaigns/{scenario.campaign_id}/figures").text)
     )
     assert "No vote has been opened yet." in text
     assert "No works have been submitted yet." in text
 
 
-def test_no_formula_in_the_files(app):
-    stage = build_scenario(3)
+def test_stats_and_board_csv_escape_formulas(app):
+    scenario = build_scenario(3)
     change = sa.text("UPDATE member SET category = '=cmd()' WHERE id = :id")
-    db.run(lambda s, _a: s.execute(change, {"id": stage.member_ids[0]}) and None, stage.staff)
-    client = entered(app, stage.staff)
-    assert "'=cmd()" in [row[0] for row in table_of(client, stage, "participation")]
-    board = client.get(f"/campaigns/{stage.campaign_id}/board.csv").get_data().decode("utf-8-sig")
+    db.run(lambda s, _a: s.execute(change, {"id": scenario.member_ids[0]}) and None, scenario.staff)
+    client = client_for_actor(app, scenario.staff)
+    assert "'=cmd()" in [row[0] for row in download_csv(client, scenario, "participation")]
+    board = client.get(f"/campaigns/{scenario.campaign_id}/board.csv").get_data().decode("utf-8-sig")
     assert "'=cmd()" in board
 
 
-def test_japanese_and_unknown_files(app):
-    stage = a_vote()
-    client = entered(app, stage.staff)
-    assert client.get(f"/campaigns/{stage.campaign_id}/figures/other.csv").status_code == 404
+def test_stats_for_unknown_campaign_or_chart_return_404(app):
+    scenario = open_vote()
+    client = client_for_actor(app, scenario.staff)
+    assert client.get(f"/campaigns/{scenario.campaign_id}/figures/other.csv").status_code == 404
     assert client.get("/campaigns/nothing/figures").status_code == 404
     assert client.get("/campaigns/nothing/figures/works.csv").status_code == 404
 
@@ -205,101 +208,102 @@ def test_japanese_and_unknown_files(app):
 # --- who sees what ----------------------------------------------------------------------------------
 
 
-def test_members_never_see_the_page_nor_the_files(app):
-    stage = a_vote(visibility=Visibility.names)
-    act = stage.signatories[stage.member_ids[0]]
+def test_members_cannot_open_stats_page_or_csv_files(app):
+    scenario = open_vote(visibility=Visibility.names)
+    act = scenario.signatories[scenario.member_ids[0]]
     with pytest.raises(Forbidden):
-        gathered(stage, act)
-    client = entered(app, act)
-    for address in ("figures", *(f"figures/{name}.csv" for name in NAMES)):
-        answer = client.get(f"/campaigns/{stage.campaign_id}/{address}")
-        assert answer.status_code in {403, 404}, address
-        assert "animation" not in answer.text
+        collect_stats(scenario, act)
+    client = client_for_actor(app, act)
+    for path in ("figures", *(f"figures/{name}.csv" for name in CHART_NAMES)):
+        response = client.get(f"/campaigns/{scenario.campaign_id}/{path}")
+        assert response.status_code in {403, 404}, path
+        assert "animation" not in response.text
 
 
 @pytest.mark.parametrize("visibility", list(Visibility))
-def test_a_member_sees_of_the_count_what_the_round_allows(app, visibility):
-    stage = a_vote(visibility=visibility)
-    stage.sign(1)
+def test_vote_progress_shown_to_member_follows_round_visibility(app, visibility):
+    scenario = open_vote(visibility=visibility)
+    scenario.sign(1)
     text = text_of(
         page(
-            entered(app, stage.signatories[stage.member_ids[0]])
-            .get(f"/campaigns/{stage.campaign_id}/steps")
+            client_for_actor(app, scenario.signatories[scenario.member_ids[0]])
+            .get(f"/campaigns/{scenario.campaign_id}/steps")
             .text
         )
     )
-    shown = "Vote progress" in text
-    assert shown == (visibility is not Visibility.nothing)
+    is_visible = "Vote progress" in text
+    assert is_visible == (visibility is not Visibility.nothing)
     assert "Company 1" not in text
 
 
-def test_a_member_sees_its_own_works_by_kind_and_nobody_elses(app):
+def test_draft_works_stats_are_visible_only_to_the_owning_member(app):
     from portal.works import stats
 
-    stage = make_works_scenario()
-    stage.fill(stage.one, WorkRow("A", kind=WorkKind.tv, published="2014"))
-    stage.fill(stage.other, WorkRow("B", kind=WorkKind.film, published="1999"))
+    scenario = make_works_scenario()
+    scenario.fill(scenario.one, WorkRow("A", kind=WorkKind.tv, published="2014"))
+    scenario.fill(scenario.other, WorkRow("B", kind=WorkKind.film, published="1999"))
     text = text_of(
-        page(client_with_new_seat(app, stage.one).get(f"/campaigns/{stage.campaign_id}/works").text)
+        page(client_with_new_seat(app, scenario.one).get(f"/campaigns/{scenario.campaign_id}/works").text)
     )
     assert "Works by type and year" in text
     assert "2014" in text
     assert "1999" not in text
-    here = {"campaign_id": stage.campaign_id, "member_id": stage.other.member_id}
-    for act in (stage.one, stage.staff, make_act(Role.auditor, at=AT)):
-        with pytest.raises(Exception) as refused:
-            db.read(stats.draft_works_stats, act, **here)
-        assert refused.value.status in {403, 404}
+    target = {"campaign_id": scenario.campaign_id, "member_id": scenario.other.member_id}
+    for act in (scenario.one, scenario.staff, make_act(Role.auditor, at=AT)):
+        with pytest.raises((Forbidden, NotFound)):
+            db.read(stats.draft_works_stats, act, **target)
 
 
-def test_the_board_has_the_chart_and_leads_to_the_figures(app):
-    stage = a_vote()
-    stage.sign(0)
-    answer = entered(app, stage.staff).get(f"/campaigns/{stage.campaign_id}/board")
-    assert "1 approval" in answer.text
-    assert f"/campaigns/{stage.campaign_id}/figures" in answer.text
+def test_board_shows_approval_count_and_links_to_stats(app):
+    scenario = open_vote()
+    scenario.sign(0)
+    response = client_for_actor(app, scenario.staff).get(f"/campaigns/{scenario.campaign_id}/board")
+    assert "1 approval" in response.text
+    assert f"/campaigns/{scenario.campaign_id}/figures" in response.text
 
 
-def test_prospects_take_members_at_their_word(database):
-    stage = a_vote(4, rule=RULE)
-    stage.sign(1, "decline", reason="No.")
-    now, best = db.read(lambda s, a: signoffs_prospects(s, stage.round.id, a.at), stage.staff)
+def test_best_case_tally_does_not_count_declines_as_approvals(database):
+    scenario = open_vote(4, rule=RULE)
+    scenario.sign(1, "decline", reason="No.")
+    now, best = db.read(lambda s, a: evaluate_prospects(s, scenario.round.id, a.at), scenario.staff)
     assert (now.tally.approved, best.tally.approved) == (0, 3)
     assert (now.tally.declined, best.tally.declined) == (1, 1)
 
 
-def signoffs_prospects(session, round_id, at):
+def evaluate_prospects(session, round_id, at):
     from portal.signoffs import tally
 
     assert signoffs.get_verdict(session, round_id, at) == tally.evaluate_prospects(session, round_id, at)[0]
     return tally.evaluate_prospects(session, round_id, at)
 
 
-def test_the_works_table_has_every_number_of_the_picture(app):
-    stage = make_works_scenario()
-    stage.give(
-        stage.one,
+def test_works_csv_lists_counts_by_type_and_year(app):
+    scenario = make_works_scenario()
+    scenario.give(
+        scenario.one,
         *(WorkRow(f"A{n}", kind=WorkKind.tv, published=str(2014 + n % 3)) for n in range(7)),
         WorkRow("B", kind=WorkKind.film),
     )
-    rows = table_of(client_with_new_seat(app, stage.staff), stage, "works")
+    rows = download_csv(client_with_new_seat(app, scenario.staff), scenario, "works")
     assert rows == [
         ["Type", "Year", "Works"], ["Television", "2014", "3"], ["Television", "2015", "2"], ["Television", "2016", "2"],
         ["Film", "Year unknown", "1"],
     ]  # fmt: skip
 
 
-def test_a_letter_in_a_vote_stays_in_sight_while_the_next_is_begun(app):
-    """Home, board and figures are about the letter that is voted on, not about a newer draft."""
-    stage = a_vote()
+def test_board_shows_letter_under_vote_rather_than_newer_draft(app):
+    """The home and statistics pages use the same letter as the board."""
+    scenario = open_vote()
 
-    def shown() -> str:
-        letter = db.read(progress.get_campaign_board, stage.staff, stage.campaign_id).letter
+    def board_letter_id() -> str:
+        letter = db.read(progress.get_campaign_board, scenario.staff, scenario.campaign_id).letter
         assert letter is not None
         return letter.id
 
     brief = brief_from_toml(EXAMPLE.encode())
-    begun = db.run(drafting.create_letter, stage.staff, campaign_id=stage.campaign_id, brief=brief)
-    assert shown() == stage.letter_id
-    db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="The text has to change.")
-    assert shown() == begun.id
+    newer = db.run(drafting.create_letter, scenario.staff, campaign_id=scenario.campaign_id, brief=brief)
+    assert board_letter_id() == scenario.letter_id
+    db.run(
+        signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="The text has to change."
+    )
+    assert board_letter_id() == newer.id
