@@ -26,13 +26,13 @@ from portal.api.v1 import OPERATIONS
 from portal.core.ids import new_id
 from tests.api import scenario
 
-SLOW = 2.0
+MAX_SECONDS = 2.0
 """Maximum seconds for any request in the long run."""
 SETTINGS = """
 [checks]
-# No schema says a check digit (422) or a version (412). What fits the schema must never be called malformed (400),
+# The schema cannot express a check digit (422) or a version (412). Schema-valid data must never get a 400,
 positive_data_acceptance.expected-statuses = ["2xx", 404, 409, 412, 422]
-# and what does not fit must never get as far as a use case (409, 422).
+# and schema-invalid data must never reach a use case (409, 422).
 negative_data_rejection.expected-statuses = [400, 401, 404, 405, 415, 428]
 missing_required_header.expected-statuses = [401, 428]
 """
@@ -53,19 +53,19 @@ class Counts:
 
     def __str__(self) -> str:
         lines = [f"{name:20} {dict(sorted(self.statuses[name].items()))}" for name in OPERATIONS]
-        whole = sum(self.statuses.values(), Counter())
-        lines.append(f"{self.cases} cases, {whole.total()} requests: {dict(sorted(whole.items()))}")
+        totals = sum(self.statuses.values(), Counter())
+        lines.append(f"{self.cases} cases, {totals.total()} requests: {dict(sorted(totals.items()))}")
         lines.append("the slowest took {:.2f} s: {}".format(*self.slowest))
         return "\n".join(
             [*lines, f"{len(self.succeeded)} of {len(OPERATIONS)} operations succeeded at least once"]
         )
 
 
-def _counting(app: Flask, counts: Counts):
+def _counting_middleware(app: Flask, counts: Counts):
     numbers = count()
 
     def application(environ, start):
-        number, name, begun = next(numbers), "", time.monotonic()
+        number, name, started = next(numbers), "", time.monotonic()
         environ["REMOTE_ADDR"] = f"127.1.{number // 250 % 250}.{1 + number % 250}"  # Avoids rate limits.
         if number % 10 and re.fullmatch(IDEMPOTENCY_KEY_PATTERN, environ.get("HTTP_IDEMPOTENCY_KEY", "")):
             # Schemathesis reuses a few keys, which would only replay.
@@ -73,12 +73,12 @@ def _counting(app: Flask, counts: Counts):
         with suppress(HTTPException):
             name = app.url_map.bind_to_environ(environ).match()[0].removeprefix("v1.")
 
-        def note(status, *more):
+        def record_status(status, *more):
             counts.statuses["" if environ["REQUEST_METHOD"] == "OPTIONS" else name][int(status[:3])] += 1
-            counts.slowest = max(counts.slowest, (time.monotonic() - begun, name))
+            counts.slowest = max(counts.slowest, (time.monotonic() - started, name))
             return start(status, *more)
 
-        return app(environ, note)
+        return app(environ, record_status)
 
     return application
 
@@ -110,8 +110,8 @@ def _settings() -> str:
 def run(app: Flask, folder: Path, counts: Counts, *options: str) -> subprocess.CompletedProcess[str]:
     """Run Schemathesis once against *app* on loopback, and add the results to *counts*."""
     (folder / "schemathesis.toml").write_text(_settings(), "utf-8")
-    with scenario.served(_counting(app, counts)) as url:
-        done = subprocess.run(
+    with scenario.serve_app(_counting_middleware(app, counts)) as url:
+        result = subprocess.run(
             [
                 Path(sys.executable).with_name("schemathesis"), "run", f"{url}/api/v1/openapi.json", "--checks=all",
                 f"--header=Authorization: Bearer {scenario.token().secret}", "--no-color", "--no-shrink",
@@ -119,8 +119,8 @@ def run(app: Flask, folder: Path, counts: Counts, *options: str) -> subprocess.C
             ],
             cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=3_000, check=False,
         )  # fmt: skip
-    counts.cases += sum(map(int, re.findall(r"(\d+) generated", done.stdout)))
-    return done
+    counts.cases += sum(map(int, re.findall(r"(\d+) generated", result.stdout)))
+    return result
 
 
 def main(cases: str = "20000", url: str = "") -> int:
@@ -129,16 +129,16 @@ def main(cases: str = "20000", url: str = "") -> int:
     with tempfile.TemporaryDirectory() as folder:
         app = scenario.create_api_app(Path(folder), url)
         while counts.cases < int(cases) and not failed:
-            done = run(
+            result = run(
                 app,
                 Path(folder),
                 counts,
                 f"--seed={next(seeds)}",
                 f"--max-examples={max(1, (int(cases) - counts.cases) // 150)}",
             )
-            print(done.stdout, flush=True)
-            failed = done.returncode
-    failed = failed or int(counts.slowest[0] > SLOW)
+            print(result.stdout, flush=True)
+            failed = result.returncode
+    failed = failed or int(counts.slowest[0] > MAX_SECONDS)
     print(counts, "FAILED: see above" if failed else "0 failures", sep="\n")
     return failed
 

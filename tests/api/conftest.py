@@ -13,12 +13,12 @@ from tests.support.sessions import bypass_step_up
 
 
 @pytest.fixture(scope="session")
-def made_once(tmp_path_factory):
+def shared_app(tmp_path_factory):
     folder, before = tmp_path_factory.mktemp("api"), mailer._mailer
     app = scenario.create_api_app(folder)
     app.testing, app.test_client_class = True, ValidatingClient
     bypass_step_up(app)
-    shutil.copytree(folder / "keys", folder / "keys-then")  # The log key stores what it has signed.
+    shutil.copytree(folder / "keys", folder / "keys-initial")  # The log key stores what it has signed.
     state = app, folder, db.get_database(), mailer.get_mailer()
     mailer.configure_mailer(before)
     db.set_database(None)
@@ -27,12 +27,12 @@ def made_once(tmp_path_factory):
 
 
 @pytest.fixture
-def portal(made_once, database):
-    app, folder, source, its_mailer = made_once
-    mailer.configure_mailer(its_mailer)
+def portal(shared_app, database):
+    app, folder, source, app_mailer = shared_app
+    mailer.configure_mailer(app_mailer)
     db_snapshots.fill_or_restore(source.url, lambda: db_snapshots.copy_all(source, database))
     yield app
-    shutil.copytree(folder / "keys-then", folder / "keys", dirs_exist_ok=True)
+    shutil.copytree(folder / "keys-initial", folder / "keys", dirs_exist_ok=True)
 
 
 @pytest.fixture
@@ -42,6 +42,6 @@ def api(portal):
 
 
 @pytest.fixture
-def empty(made_once, database):
+def empty_app(shared_app, database):
     """Return the application on an empty database of each kind."""
-    return made_once[0]
+    return shared_app[0]

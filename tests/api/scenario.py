@@ -59,27 +59,27 @@ def create_api_app(folder: Path, url: str = "") -> Flask:
     return app
 
 
-def column(query: str) -> list:
+def query_column(query: str) -> list:
     with db.get_database().read.connect() as connection:
         return list(connection.scalars(sa.text(query)))
 
 
 def list_path_values() -> dict[str, list[str]]:
     """Return the existing values of each path parameter, oldest first."""
-    ids = {part: column(f"SELECT id FROM {table} ORDER BY id") for part, table in TABLES.items()}
+    ids = {part: query_column(f"SELECT id FROM {table} ORDER BY id") for part, table in TABLES.items()}
     return ids | {
-        "reference": column("SELECT reference FROM letter_issue ORDER BY id"),
+        "reference": query_column("SELECT reference FROM letter_issue ORDER BY id"),
         "edition": ["public"],
     }
 
 
-def address(operation: Operation) -> str:
+def operation_path(operation: Operation) -> str:
     return API_PREFIX + operation.path.format(
         **{part: values[0] for part, values in list_path_values().items()}
     )
 
 
-def colleague(*roles: Role, member_id: str | None = None) -> Actor:
+def create_user(*roles: Role, member_id: str | None = None) -> Actor:
     """Create another staff user, or a user of *member_id*, and return their actor."""
     person = db.run(
         identity.create_person, now(), email=f"{new_id()}@alliance.example", name="霧島 光", language="en"
@@ -92,8 +92,8 @@ def colleague(*roles: Role, member_id: str | None = None) -> Actor:
 
 def token(act: Actor | None = None, **kw) -> tokens.CreatedToken:
     """Create an API token, by default with every scope and for a new case manager."""
-    given = {"name": "Statistics", "valid_for": timedelta(days=9), "scopes": list(Scope)} | kw
-    return db.run(tokens.create_token, act or colleague(), **given)
+    arguments = {"name": "Statistics", "valid_for": timedelta(days=9), "scopes": list(Scope)} | kw
+    return db.run(tokens.create_token, act or create_user(), **arguments)
 
 
 def create_api_client(app: Flask, secret: str = ""):
@@ -102,13 +102,13 @@ def create_api_client(app: Flask, secret: str = ""):
     return client
 
 
-class _Quiet(WSGIRequestHandler):
+class _QuietHandler(WSGIRequestHandler):
     def log_message(self, *_: object) -> None:
         pass
 
 
 @contextmanager
-def running(server) -> Iterator[str]:
+def run_server(server) -> Iterator[str]:
     """Run *server* in a thread and yield its URL."""
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
     thread.start()
@@ -120,5 +120,5 @@ def running(server) -> Iterator[str]:
         server.server_close()
 
 
-def served(application):
-    return running(make_server("127.0.0.1", 0, application, handler_class=_Quiet))
+def serve_app(application):
+    return run_server(make_server("127.0.0.1", 0, application, handler_class=_QuietHandler))

@@ -1,4 +1,4 @@
-"""``portal api``, against a portal on loopback."""
+"""The ``portal api`` command, run against a server on loopback."""
 
 import io
 import json
@@ -12,18 +12,18 @@ from tests.api import scenario
 
 @pytest.fixture
 def run(portal):
-    with scenario.served(portal) as url:
-        usual = {"PORTAL_URL": url, "PORTAL_TOKEN": scenario.token().secret, "LC_ALL": "C"}
-        yield lambda *words, **env: portal.test_cli_runner().invoke(
-            args=["portal", "api", *words], env=usual | env, catch_exceptions=False
+    with scenario.serve_app(portal) as url:
+        default_env = {"PORTAL_URL": url, "PORTAL_TOKEN": scenario.token().secret, "LC_ALL": "C"}
+        yield lambda *args, **env: portal.test_cli_runner().invoke(
+            args=["portal", "api", *args], env=default_env | env, catch_exceptions=False
         )
 
 
-def test_a_list_is_whole_in_every_format(run, monkeypatch):
+def test_cli_fetches_all_pages_in_every_output_format(run, monkeypatch):
     monkeypatch.setattr(client, "MAX_PAGE_SIZE", 5)
     ids = scenario.list_path_values()["member_id"]
     assert run("list-members", "-Hc", "id").stdout.split() == ids
-    assert [one["id"] for one in json.loads(run("list-members", "--format=json").stdout)] == ids
+    assert [member["id"] for member in json.loads(run("list-members", "--format=json").stdout)] == ids
     book = CalamineWorkbook.from_filelike(io.BytesIO(run("list-members", "--format=xlsx").stdout_bytes))
     assert [row[0] for row in book.get_sheet_by_index(0).to_python()] == ["id", *ids]
     assert (
@@ -38,7 +38,7 @@ def test_a_list_is_whole_in_every_format(run, monkeypatch):
     )
 
 
-def test_an_edit_keeps_the_rest_and_an_item_is_one_line(run):
+def test_cli_edit_preserves_other_fields_and_escapes_output(run):
     campaign = scenario.list_path_values()["campaign_id"][0]
     before = run("get-campaign", campaign, "-Hc", "addressee").stdout
     assert (
@@ -47,9 +47,9 @@ def test_an_edit_keeps_the_rest_and_an_item_is_one_line(run):
     )
 
 
-def test_a_file_goes_there_and_back_for_an_oauth_client(run, tmp_path):
-    made, clip = scenario.token(client=True), tmp_path / "動画.bin"
-    env = {"PORTAL_CLIENT_ID": made.id, "PORTAL_TOKEN": made.secret}
+def test_cli_uploads_and_downloads_file_as_oauth_client(run, tmp_path):
+    created, clip = scenario.token(client=True), tmp_path / "動画.bin"
+    env = {"PORTAL_CLIENT_ID": created.id, "PORTAL_TOKEN": created.secret}
     clip.write_bytes(bytes(range(256)))
     fields = "title.ja=動画", "captured_at=2025-10-01T09:00:00+09:00", f"file=@{clip}", "pictured:=false"
     exhibit, at = run(
@@ -59,23 +59,23 @@ def test_a_file_goes_there_and_back_for_an_oauth_client(run, tmp_path):
     assert run("download-exhibit", exhibit, **env).stdout_bytes == clip.read_bytes()
 
 
-def test_an_answer_that_is_lost_makes_nothing_twice(run, monkeypatch):
-    once, lost, before = client.ApiClient._once, [], scenario.list_path_values()["member_id"]
+def test_cli_retry_after_lost_response_creates_no_duplicate(run, monkeypatch):
+    once, responses, before = client.ApiClient._once, [], scenario.list_path_values()["member_id"]
 
-    def lose_the_first(*given):
-        lost.append(once(*given))
-        if len(lost) == 1:
+    def drop_first_response(*args):
+        responses.append(once(*args))
+        if len(responses) == 1:
             raise ConnectionResetError
-        return lost[-1]
+        return responses[-1]
 
-    monkeypatch.setattr(client.ApiClient, "_once", lose_the_first)
-    made = run("create-member", "names.en=Kumo", "category=games", "-Hc", "id").stdout.strip()
-    assert scenario.list_path_values()["member_id"] == [*before, made]
+    monkeypatch.setattr(client.ApiClient, "_once", drop_first_response)
+    created = run("create-member", "names.en=Kumo", "category=games", "-Hc", "id").stdout.strip()
+    assert scenario.list_path_values()["member_id"] == [*before, created]
 
 
-def test_refusals_are_sentences_and_a_status(run, monkeypatch):
+def test_cli_errors_print_message_to_stderr_and_exit_1(run, monkeypatch):
     monkeypatch.setattr(client, "RETRY_DELAYS", ())
-    for result, said in (
+    for result, message in (
         (run("create-member", "category=games"), "names: This field is required."),
         (run("create-member", "weight:=x"), "Invalid field"),
         (run("list-members", "-c", "nmae"), "names.ja"),
@@ -83,4 +83,4 @@ def test_refusals_are_sentences_and_a_status(run, monkeypatch):
         (run("list-members", PORTAL_URL="http://localhost:1"), "Could not connect to"),
         (run("list-members", PORTAL_URL="http://portal.example"), "https"),
     ):
-        assert (result.exit_code, result.stdout, said in result.stderr) == (1, "", True), result.stderr
+        assert (result.exit_code, result.stdout, message in result.stderr) == (1, "", True), result.stderr

@@ -1,4 +1,4 @@
-"""The API does what its description says, as Schemathesis sees it; with RENSHO_SOAK=yes in 20,000 cases."""
+"""The API conforms to its OpenAPI description under Schemathesis (20,000 cases with RENSHO_SOAK=yes)."""
 
 import pytest
 
@@ -9,12 +9,12 @@ from tests.support.tiers import SOAK
 pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(3600)]
 
 
-def test_no_check_fails(request, portal, database, tmp_path):
+def test_api_passes_all_schemathesis_checks(request, portal, database, tmp_path):
     if SOAK:
         assert conformance.main(url="" if database.is_sqlite else empty_postgres(request, "conformance")) == 0
         return
     counts = conformance.Counts()
-    done = conformance.run(portal, tmp_path, counts, "--seed=1", "--phases=fuzzing", "--max-examples=5")
-    assert done.returncode == 0, done.stdout
+    result = conformance.run(portal, tmp_path, counts, "--seed=1", "--phases=fuzzing", "--max-examples=5")
+    assert result.returncode == 0, result.stdout
     assert counts.cases > 250, counts
     assert len(counts.succeeded) > 25, counts

@@ -13,7 +13,7 @@ def create(api, **body):
     return api.post(f"/api/v1/campaigns/{campaign_id}/drafts", json=body)
 
 
-def test_markdown_and_word_give_the_same_text(api):
+def test_markdown_and_word_sources_create_the_same_draft_text(api):
     file = {
         "name": "fees.docx",
         "content": base64.b64encode(export_to_word(import_document(ENGLISH))).decode(),
@@ -33,12 +33,12 @@ def test_markdown_and_word_give_the_same_text(api):
 
 
 @pytest.mark.parametrize("body", [{}, {"markdown": "A", "brief": "B"}])
-def test_exactly_one_source_is_needed(api, body):
-    answer = create(api, **body)
-    assert (answer.status_code, "exactly one" in answer.text) == (422, True)
+def test_creating_draft_requires_exactly_one_source(api, body):
+    response = create(api, **body)
+    assert (response.status_code, "exactly one" in response.text) == (422, True)
 
 
-def test_a_clause_says_that_no_lawyer_reviewed_it(api):
+def test_clauses_are_marked_as_not_reviewed_by_a_lawyer(api):
     clauses = api.get("/api/v1/clauses").json["items"]
     assert clauses
     for clause in clauses:

@@ -1,4 +1,4 @@
-"""Tables as files, and deadlines as a calendar; both read back by libraries of others."""
+"""Table exports and the deadline calendar feed, both parsed with third-party libraries."""
 
 import csv
 import io
@@ -20,34 +20,34 @@ from tests.application.small_app import client_of, submit
 from tests.support.sessions import client_for
 
 
-def test_every_list_is_a_table(portal, api):
-    assert {name for name, one in OPERATIONS.items() if one.paging} == {
+def test_every_api_list_can_be_exported_as_a_table(portal, api):
+    assert {name for name, item in OPERATIONS.items() if item.paging} == {
         f"list_{name}" for name in (*exports.EXPORT_TABLES, "works")
     }
-    for submission in api.get(api_scenario.address(OPERATIONS["list_submissions"])).json["items"][:2]:
+    for submission in api.get(api_scenario.operation_path(OPERATIONS["list_submissions"])).json["items"][:2]:
         api.post(f"/api/v1/submissions/{submission['id']}/return", json={"reason": "One is missing."})
         member = next(
-            one for one in demo_after_issue._signatories() if one.member_id == submission["member_id"]
+            item for item in demo_after_issue._signatories() if item.member_id == submission["member_id"]
         )
         scenario.submit_works_file(
             member, submission["campaign_id"], b"title,kind,year\nHarbour Lights,film,2001\n", "works.csv"
         )
     api.post("/api/v1/members", json={"names": {"en": "=1+1"}, "category": "games"})
     auditor, worker = (
-        client_of(portal, api_scenario.colleague(Role.auditor)),
+        client_of(portal, api_scenario.create_user(Role.auditor)),
         portal.extensions["rensho-worker"](),
     )
 
-    def exported(table, kind):
-        errand = submit(auditor, "/exports", table=table, kind=kind).location
+    def export(table, kind):
+        task_url = submit(auditor, "/exports", table=table, kind=kind).location
         worker.drain()
-        return auditor.get(f"{errand}/file").data
+        return auditor.get(f"{task_url}/file").data
 
-    found = {
-        name: list(csv.DictReader(io.StringIO(exported(name, "csv").decode("utf-8-sig"))))
+    tables = {
+        name: list(csv.DictReader(io.StringIO(export(name, "csv").decode("utf-8-sig"))))
         for name in exports.EXPORT_TABLES
     }
-    assert [name for name, rows in found.items() if not rows] == []
+    assert [name for name, rows in tables.items() if not rows] == []
     for name, table in (
         ("signoffs", "roll_entry"),
         ("deliveries", "delivery"),
@@ -55,52 +55,52 @@ def test_every_list_is_a_table(portal, api):
         ("authorities", "authority"),
         ("proposals", "letter_proposal"),
     ):
-        assert [len(found[name])] == api_scenario.column(f"SELECT count(*) FROM {table}")
-    assert found["members"][-1]["names.en"] == "'=1+1"
-    head, *rows = (
-        CalamineWorkbook.from_filelike(io.BytesIO(exported("members", "xlsx")))
+        assert [len(tables[name])] == api_scenario.query_column(f"SELECT count(*) FROM {table}")
+    assert tables["members"][-1]["names.en"] == "'=1+1"
+    header, *rows = (
+        CalamineWorkbook.from_filelike(io.BytesIO(export("members", "xlsx")))
         .get_sheet_by_index(0)
         .to_python()
     )
-    assert [dict(zip(head, row, strict=True)) for row in rows] == [
-        *found["members"][:-1],
-        found["members"][-1] | {"names.en": "=1+1"},
+    assert [dict(zip(header, row, strict=True)) for row in rows] == [
+        *tables["members"][:-1],
+        tables["members"][-1] | {"names.en": "=1+1"},
     ]
 
 
-def test_a_sheet_cuts_nothing_silently():
+def test_xlsx_export_rejects_oversized_cell_instead_of_truncating():
     with pytest.raises(Conflict):
         tabular.write_export_file("xlsx", "log", ["content"], [["x" * 32_768]])
 
 
-def subscribed(browser) -> str:
+def create_feed_url(browser) -> str:
     return re.search(r"/calendar/[\w-]+\.ics", submit(browser, "/calendar").text)[0]
 
 
-def test_a_calendar_has_the_deadlines_of_its_seat(portal, api):
+def test_calendar_feed_contains_only_deadlines_visible_to_the_user(portal, api):
     def events(person_id):
-        feed = portal.test_client().get(subscribed(client_for(portal, person_id)))
-        return {one["UID"]: one for one in Calendar.from_ical(feed.data).events}
+        feed = portal.test_client().get(create_feed_url(client_for(portal, person_id)))
+        return {item["UID"]: item for item in Calendar.from_ical(feed.data).events}
 
     vote = api.get(f"/api/v1/rounds/{api_scenario.list_path_values()['round_id'][-1]}").json
     demands = api.get(f"/api/v1/campaigns/{vote['campaign_id']}/demands").json["items"]
-    found = events(next(demo_after_issue._signatories()).person_id)
-    assert found.pop(f"{vote['id']}@rensho").start.isoformat()[:19] == vote["deadline"][:19]
+    by_uid = events(next(demo_after_issue._signatories()).person_id)
+    assert by_uid.pop(f"{vote['id']}@rensho").start.isoformat()[:19] == vote["deadline"][:19]
     assert (
-        [str(one.start) for one in found.values()]
-        == [one["deadline"] for one in demands if one["deadline"]]
+        [str(item.start) for item in by_uid.values()]
+        == [item["deadline"] for item in demands if item["deadline"]]
         != []
     )
-    assert all("期限" in one["SUMMARY"] for one in found.values())
-    asked = api_scenario.column("SELECT member_id FROM participation WHERE state = 'invited'")[0]
-    assert events(api_scenario.colleague(Role.viewer, member_id=asked).person_id) == {}
+    assert all("期限" in item["SUMMARY"] for item in by_uid.values())
+    invited_id = api_scenario.query_column("SELECT member_id FROM participation WHERE state = 'invited'")[0]
+    assert events(api_scenario.create_user(Role.viewer, member_id=invited_id).person_id) == {}
 
 
-def test_a_calendars_address_opens_nothing_else_and_can_be_ended(portal):
-    browser, stranger = client_of(portal, api_scenario.colleague()), portal.test_client()
-    old, new = subscribed(browser), subscribed(browser)
+def test_calendar_url_is_revocable_and_is_not_an_api_token(portal):
+    browser, anonymous = client_of(portal, api_scenario.create_user()), portal.test_client()
+    old, new = create_feed_url(browser), create_feed_url(browser)
     assert [
-        stranger.get(one).status_code for one in (old, new, f"/calendar/{api_scenario.token().secret}.ics")
+        anonymous.get(path).status_code for path in (old, new, f"/calendar/{api_scenario.token().secret}.ics")
     ] == [404, 200, 404]
     assert (
         api_scenario.create_api_client(portal, new[len("/calendar/") : -len(".ics")])
@@ -109,4 +109,4 @@ def test_a_calendars_address_opens_nothing_else_and_can_be_ended(portal):
         == 401
     )
     submit(browser, "/calendar/end", on="/calendar")
-    assert stranger.get(new).status_code == 404
+    assert anonymous.get(new).status_code == 404

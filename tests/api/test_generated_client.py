@@ -1,6 +1,6 @@
-"""A client that openapi-python-client makes of our description runs the example campaign.
+"""Run the example campaign with a client that openapi-python-client generates from the OpenAPI description.
 
-What needs a person (joining, submitting, signing off, countersigning, issuing) is done beside it.
+Steps that need a person (joining, submitting, signing off, countersigning, issuing) bypass the API.
 """
 
 import base64
@@ -29,28 +29,28 @@ pytestmark = pytest.mark.integration
 
 @pytest.fixture
 def call(portal, tmp_path, monkeypatch):
-    """Calls ``tag.operation`` of the generated package, as an OAuth client; gives its typed answer."""
+    """Return a function that calls ``tag.operation`` as an OAuth client and returns the typed response."""
     (tmp_path / "openapi.json").write_bytes(portal.test_client().get("/api/v1/openapi.json").data)
     (tmp_path / "settings.json").write_text('{"post_hooks": []}')
     generator = Path(sys.executable).with_name("openapi-python-client")
     options = ["--path=openapi.json", "--config=settings.json", "--meta=none", "--fail-on-warning"]
     subprocess.run([generator, "generate", *options], cwd=tmp_path, check=True)
     monkeypatch.syspath_prepend(tmp_path)
-    made = api_scenario.token(client=True)
-    with api_scenario.served(portal) as url, OAuth2Session(made.id, made.secret) as oauth:
+    credentials = api_scenario.token(client=True)
+    with api_scenario.serve_app(portal) as url, OAuth2Session(credentials.id, credentials.secret) as oauth:
         token = oauth.fetch_token(f"{url}/api/oauth/token")["access_token"]
         with importlib.import_module("rensho_client").AuthenticatedClient(
             f"{url}/api/v1", token=token
         ) as client:
 
-            def call(name, *parts, **given):
+            def call(name, *parts, **kwargs):
                 function = importlib.import_module(f"rensho_client.api.{name}").sync_detailed
-                if "body" in given:
-                    given["body"] = get_type_hints(function)["body"].from_dict(given["body"])
-                answer = function(*parts, client=client, **given)
-                assert answer.status_code < 300, answer.content
-                call.etag = answer.headers.get("ETag")
-                return answer.parsed
+                if "body" in kwargs:
+                    kwargs["body"] = get_type_hints(function)["body"].from_dict(kwargs["body"])
+                response = function(*parts, client=client, **kwargs)
+                assert response.status_code < 300, response.content
+                call.etag = response.headers.get("ETag")
+                return response.parsed
 
             yield call
 
@@ -63,7 +63,7 @@ def in_days(days: int) -> str:
     return (api_scenario.now().at + timedelta(days=days)).isoformat()
 
 
-def test_from_the_registry_to_the_response(portal, call):
+def test_generated_client_runs_campaign_from_import_to_response(portal, call):
     table = {"file": file("members.csv", "code,name,category\nkumo-new,Kumo Lanterns,games\n")}
     difference = call("members.compare_registry", body=table)
     (new,) = call("members.import_registry", body=table | {"digest": difference.digest}).members
@@ -76,25 +76,27 @@ def test_from_the_registry_to_the_response(portal, call):
         call(
             "campaigns.ask_members",
             campaign.id,
-            body={"member_ids": [new.id, *(one.member_id for one in people)]},
+            body={"member_ids": [new.id, *(item.member_id for item in people)]},
         ).asked
         == 4
     )
     for number in range(4):
-        seen = {
+        exhibit_body = {
             "title": {"en": f"Clip {number}"},
             "captured_at": in_days(-1),
             "file": file("clip.txt", "clip"),
         }
-        exhibit = call("campaigns.add_exhibit", campaign.id, body=seen)
+        exhibit = call("campaigns.add_exhibit", campaign.id, body=exhibit_body)
     assert call("campaigns.download_exhibit", exhibit.id).payload.read() == b"clip"
 
-    for one, title in zip(people, ("Harbour", "Lantern", "Snowfield"), strict=True):
-        db.run(campaigns.answer_invitation, one, campaign_id=campaign.id, member_id=one.member_id, join=True)
-        scenario.submit_works_file(one, campaign.id, f"title,kind\n{title},film\n".encode(), "works.csv")
+    for item, title in zip(people, ("Harbour", "Lantern", "Snowfield"), strict=True):
+        db.run(
+            campaigns.answer_invitation, item, campaign_id=campaign.id, member_id=item.member_id, join=True
+        )
+        scenario.submit_works_file(item, campaign.id, f"title,kind\n{title},film\n".encode(), "works.csv")
     for submission in call("works.list_submissions", campaign.id).items:
         assert call("works.accept_submission", submission.id).state == "accepted"
-    assert [one.title for one in call("works.list_works", submission.id).items] == ["Snowfield"]
+    assert [item.title for item in call("works.list_works", submission.id).items] == ["Snowfield"]
 
     draft = call("letters.create_draft", campaign.id, body={"brief": api_scenario.brief()})
     text = call("letters.get_text", draft.id).texts["en"].replace("Yet in", "Yet, in")
@@ -113,9 +115,9 @@ def test_from_the_registry_to_the_response(portal, call):
     assert later.deadline > vote.deadline
     assert not call("rounds.get_quorum", vote.id).reached
 
-    for one in islice(demo_after_issue._signatories(), 2):
-        scenario.approve_round(one, vote.id)
-    assert [one.decision for one in call("rounds.list_signoffs", vote.id).items] == [
+    for item in islice(demo_after_issue._signatories(), 2):
+        scenario.approve_round(item, vote.id)
+    assert [item.decision for item in call("rounds.list_signoffs", vote.id).items] == [
         "approve",
         "approve",
         None,
@@ -132,7 +134,7 @@ def test_from_the_registry_to_the_response(portal, call):
         frame_digest=frame,
     )
     scenario.issue_letter(
-        api_scenario.colleague(),
+        api_scenario.create_user(),
         draft.id,
         portal.extensions["rensho-house"],
         portal.extensions["rensho-worker"](),
@@ -141,7 +143,7 @@ def test_from_the_registry_to_the_response(portal, call):
     (issue,) = call("letters.list_issues", campaign.id).items
     pdf = call("letters.download_edition", issue.id, "addressee").payload.read()
     assert call("public.verify", body={"sha256": sha256(pdf).hexdigest()}).reference == issue.reference
-    for channel, end, said in (
+    for channel, end, details in (
         ("courier", "confirm", {"proof": file("受領書.txt", "ok")}),
         ("email", "fail", {"note": "Back."}),
     ):
@@ -153,19 +155,24 @@ def test_from_the_registry_to_the_response(portal, call):
             delivery.id,
             body={"at": in_days(0), "slip": file("slip.txt", "out")},
         )
-        call(f"deliveries.{end}_delivery", delivery.id, body={"at": in_days(0), **said})
-    assert [one.state for one in call("deliveries.list_deliveries", campaign.id).items] == [
+        call(f"deliveries.{end}_delivery", delivery.id, body={"at": in_days(0), **details})
+    assert [item.state for item in call("deliveries.list_deliveries", campaign.id).items] == [
         "confirmed",
         "failed",
     ]
     assessed = [
-        {"demand": one.number, "assessment": "partly"}
-        for one in call("deliveries.list_demands", campaign.id).items
+        {"demand": item.number, "assessment": "partly"}
+        for item in call("deliveries.list_demands", campaign.id).items
     ]
-    answer = {"received_at": in_days(0), "from_text": "Counsel", "summary": "In part.", "assessed": assessed}
-    call("deliveries.record_response", issue.id, body=answer)
-    assert {one.assessment for one in call("deliveries.list_demands", campaign.id).items} == {"partly"}
+    response = {
+        "received_at": in_days(0),
+        "from_text": "Counsel",
+        "summary": "In part.",
+        "assessed": assessed,
+    }
+    call("deliveries.record_response", issue.id, body=response)
+    assert {item.assessment for item in call("deliveries.list_demands", campaign.id).items} == {"partly"}
     call("letters.publish_issue", issue.id)
     assert call("public.get_letter", issue.reference).record["signatories"]["total"] == 2
-    since = call("log.list_log", cursor=str(call("log.get_checkpoint").size - 1)).items
-    assert ("letters:letter:published", issue.id) in [(one.kind, one.subject) for one in since]
+    entries = call("log.list_log", cursor=str(call("log.get_checkpoint").size - 1)).items
+    assert ("letters:letter:published", issue.id) in [(item.kind, item.subject) for item in entries]

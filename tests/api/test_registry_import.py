@@ -7,7 +7,7 @@ TABLE = "Roster,,\nName,Country,Notes\nWren Books,Albion,Kestrel Films\n"
 FILE = {"name": "roster.csv", "content": base64.b64encode(TABLE.encode()).decode()}
 
 
-def test_the_report_and_the_options(api):
+def test_member_import_api_reports_warnings_and_applies_options(api):
     report = api.post(DIFFERENCE, json={"file": FILE}).json["report"]
     assert (report["total"], report["imported"], len(report["skipped"])) == (3, 1, 2)
     assert [(warning["line"], warning["column"]) for warning in report["warnings"]] == [(3, "Country")]
