@@ -23,7 +23,7 @@ class Counts:
     prompts: int = 0
 
     def is_within(self, goal: "Counts") -> bool:
-        return all(getattr(self, name) <= most for name, most in vars(goal).items())
+        return all(getattr(self, name) <= limit for name, limit in vars(goal).items())
 
     def __str__(self) -> str:
         return f"{self.pages} / {self.submissions} / {self.prompts}"

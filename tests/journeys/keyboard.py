@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from playwright.sync_api import ElementHandle, Page
-from playwright.sync_api import TimeoutError as TookTooLong
+from playwright.sync_api import TimeoutError as PlaywrightTimeoutError
 
 from tests.browser import pages
 
@@ -83,7 +83,7 @@ class KeyboardUser:
         rounds = 0
         while rounds < 2:
             self.page.keyboard.press(key)
-            stop = self.looks(wanted, backwards=before == "back")
+            stop = self.check_focus(wanted, backwards=before == "back")
             if stop is None or stop["ends"]:
                 rounds += 1  # End of the page: wrap around.
             if stop is None:
@@ -91,18 +91,20 @@ class KeyboardUser:
             if stop["at"]:
                 return
             if radio and stop["radio"] == radio:
-                self._along_the_choices(wanted)
+                self._select_radio_with_arrows(wanted)
                 return
         raise AssertionError(f"{what} cannot be reached with Tab on {self.page.url}")
 
-    def _along_the_choices(self, wanted: ElementHandle) -> None:
+    def _select_radio_with_arrows(self, wanted: ElementHandle) -> None:
         for _ in range(20):
             self.page.keyboard.press("ArrowDown")
             if self.page.evaluate("(wanted) => document.activeElement === wanted", wanted):
                 return
-        raise AssertionError(f"the arrows do not lead to a choice on {self.page.url}")
+        raise AssertionError(f"the arrow keys do not reach the radio button on {self.page.url}")
 
-    def looks(self, wanted: ElementHandle | None = None, *, backwards: bool = False) -> dict[str, Any] | None:
+    def check_focus(
+        self, wanted: ElementHandle | None = None, *, backwards: bool = False
+    ) -> dict[str, Any] | None:
         """Assert that the focus is visible and in page order. Return its details, or None at the end."""
         stop: dict[str, Any] | None = self.page.evaluate(_FOCUS, wanted)
         if stop is None:
@@ -132,9 +134,9 @@ class KeyboardUser:
         """
         until = time.monotonic() + TIMEOUT
         while time.monotonic() < until:
-            wanted = self._pressable(label)
+            wanted = self._find_control(label)
             if wanted is not None:
-                self._unfold(wanted)
+                self._expand_details(wanted)
                 self.goes_to(wanted, f"“{self.said(label)}”")
                 if stays:
                     with self.page.expect_response("**"):
@@ -147,11 +149,11 @@ class KeyboardUser:
             time.sleep(0.05)
         raise AssertionError(f"there is no “{self.said(label)}” on {self.page.url}:\n{self.reads()}")
 
-    def _pressable(self, label: str) -> ElementHandle | None:
-        for place in ("main", "body"):
+    def _find_control(self, label: str) -> ElementHandle | None:
+        for region in ("main", "body"):
             # With include_hidden, a name also contains the hidden parts of a label, so try both ways.
             for role, hidden in (("button", True), ("button", False), ("link", True)):
-                candidates = self.page.locator(place).get_by_role(
+                candidates = self.page.locator(region).get_by_role(
                     role, name=self.said(label), exact=True, include_hidden=hidden
                 )
                 for candidate in candidates.all():
@@ -161,7 +163,7 @@ class KeyboardUser:
                         return candidate.element_handle()
         return None
 
-    def _unfold(self, wanted: ElementHandle) -> None:
+    def _expand_details(self, wanted: ElementHandle) -> None:
         """Open each ``details`` element that contains *wanted*, using the keyboard."""
         folds = wanted.evaluate_handle(
             "(one) => { const found = []; for (let up = one.closest('details'); up; up = up.parentElement.closest('details'))"
@@ -170,10 +172,10 @@ class KeyboardUser:
         for summary in folds.get_properties().values():
             element = summary.as_element()
             assert element is not None
-            self.goes_to(element, "what unfolds")
+            self.goes_to(element, "the summary element")
             self.page.keyboard.press("Enter")
             assert element.evaluate("(one) => one.parentElement.open"), (
-                f"Enter does not unfold it on {self.page.url}"
+                f"Enter does not expand the details on {self.page.url}"
             )
 
     def types(self, label: str, text: str) -> None:
@@ -197,24 +199,24 @@ class KeyboardUser:
             True,
         ):  # The first file chooser may open before Playwright listens for it.
             try:
-                with self.page.expect_file_chooser(timeout=4_000) as coming:
+                with self.page.expect_file_chooser(timeout=4_000) as event:
                     self.page.keyboard.press("Space")
-            except TookTooLong:
+            except PlaywrightTimeoutError:
                 if last:
                     raise
             else:
-                coming.value.set_files(file)
+                event.value.set_files(file)
                 return
 
     def downloads(self, label: str, file: Path) -> Path:
         """Follow a download link and save the result as *file*."""
-        wanted = self._pressable(label)
+        wanted = self._find_control(label)
         assert wanted is not None, f"there is no “{self.said(label)}” on {self.page.url}:\n{self.reads()}"
-        self._unfold(wanted)
+        self._expand_details(wanted)
         self.goes_to(wanted, f"“{self.said(label)}”")
-        with self.page.expect_download() as coming:
+        with self.page.expect_download() as event:
             self.page.keyboard.press("Enter")
-        coming.value.save_as(file)
+        event.value.save_as(file)
         return file
 
     def _field(self, label: str, *, begins: bool = False) -> ElementHandle:
@@ -222,7 +224,7 @@ class KeyboardUser:
         name = re.compile(f"^{re.escape(words)}") if begins else words
         element = self.page.locator("main").get_by_label(name, exact=not begins).first.element_handle()
         assert element is not None
-        self._unfold(element)
+        self._expand_details(element)
         return element
 
     # --- Reading ---
@@ -232,10 +234,10 @@ class KeyboardUser:
 
     def sees(self, *words: str) -> None:
         text = self.reads()
-        for phrase in words:
-            assert self.said(phrase) in text, f"“{self.said(phrase)}” is not on {self.page.url}:\n{text}"
+        for expected in words:
+            assert self.said(expected) in text, f"“{self.said(expected)}” is not on {self.page.url}:\n{text}"
 
-    def is_told_first_what_is_wrong(self) -> None:
+    def assert_error_summary_is_first(self) -> None:
         """Assert that a rejected form's error summary has the focus or precedes all other tab stops."""
         before = self.page.evaluate(
             "() => { const alert = document.querySelector('main [role=alert]'); if (!alert) return 'there is none';"
@@ -244,14 +246,14 @@ class KeyboardUser:
             " .find((one) => one.checkVisibility() && one.tabIndex >= 0 && !one.closest('nav'));"
             " return !first || alert.contains(first) || (alert.compareDocumentPosition(first) & 4) ? '' : first.outerHTML.slice(0, 200) }"
         )
-        assert before == "", f"what is wrong does not come first on {self.page.url}: {before}"
+        assert before == "", f"the error summary does not come first on {self.page.url}: {before}"
 
-    def skips_to_the_content(self) -> None:
+    def assert_skip_link_works(self) -> None:
         """Assert that the first tab stop is a working skip link."""
         self.page.evaluate(pages._measures())
         self.page.evaluate("() => { window.renshoLast = null }")
         self.page.keyboard.press("Tab")
-        stop = self.looks()
+        stop = self.check_focus()
         assert stop is not None
         assert "skip" in stop["name"], f"the first stop is {stop['name']}"
         self.page.keyboard.press("Enter")

@@ -25,7 +25,7 @@ class Person:
     password: str = ""
     code: Callable[[], str] | None = None
     said: Callable[[str], str] = str
-    complaints: list[str] = field(default_factory=list)
+    browser_errors: list[str] = field(default_factory=list)
 
     # --- Navigation ---
 
@@ -72,14 +72,14 @@ class Person:
     def gives_the_file(self, label: str, file: Path) -> None:
         self.page.get_by_label(self.said(label), exact=True).set_input_files(file)
 
-    def gives_the_captured_files(self, folder: Path, number: int) -> None:
+    def uploads_exhibit_files(self, folder: Path, number: int) -> None:
         """Upload a file for each exhibit, asserting that the page has *number* file fields."""
         fields = self.page.locator("main input[type=file][name$=file]")
         expect(fields).to_have_count(number)
-        for place, chosen in enumerate(fields.all(), start=1):
+        for place, file_field in enumerate(fields.all(), start=1):
             capture = folder / f"capture-{place}.txt"
             capture.write_text(f"What the product put out, {place}", encoding="utf-8")
-            chosen.set_input_files(capture)
+            file_field.set_input_files(capture)
 
     def proves_who_it_is(self) -> None:
         """Enter the password for step-up authentication."""
@@ -110,7 +110,7 @@ class Person:
 
     # --- Mail ---
 
-    def opens_the_mail(self, subject: str, *, of: int = 1) -> None:
+    def opens_email(self, subject: str, *, of: int = 1) -> None:
         """Wait for *of* inbox messages to this user with *subject* in the subject, and open the newest."""
         self.opens("/inbox")
         until = time.monotonic() + TIMEOUT
@@ -124,7 +124,7 @@ class Person:
             time.sleep(0.2)
             self.page.reload()
 
-    def follows_the_link(self, begins: str) -> None:
+    def follows_email_link(self, begins: str) -> None:
         """Click the link in the open message whose path starts with *begins*."""
         with self.page.expect_navigation():
             self.page.locator(f'main a[href^="{self.home}{begins}"]').click()
@@ -136,9 +136,9 @@ class Person:
         self.fills("Email address", self.email)
         self.fills("Password", self.password)
         self.clicks("Sign in")
-        self.gives_the_second_factor()
+        self.enters_totp_code()
 
-    def gives_the_second_factor(self) -> None:
+    def enters_totp_code(self) -> None:
         """Enter a TOTP code, taken from `code` or from the demo's authenticator page."""
         self.fills("Code from your authenticator app", (self.code or self._shown_code)())
         self.clicks("Continue")
@@ -153,19 +153,19 @@ class Person:
             assert time.monotonic() < until, f"the authenticator shows no code of {self.email}"
             time.sleep(0.5)
 
-    def sets_up_an_app(self) -> None:
+    def enrols_authenticator(self) -> None:
         """Enrol an authenticator app on the open setup page."""
         secret = self.page.locator("code.secret").inner_text().replace("-", "")
         code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
         self.fills("6-digit verification code", code)
         self.clicks("Verify and continue")
 
-    def accepts_the_invitation(self) -> None:
+    def accepts_invitation(self) -> None:
         self.fills("Your name", self.name)
         self.fills("Choose a password", self.password)
         self.clicks("Accept invitation")
         self.sees("Invitation accepted.", "Set up two-step verification")
-        self.sets_up_an_app()
+        self.enrols_authenticator()
 
     def downloads(self, label: str, panel: str, folder: Path) -> Path:
         """Download the link in *panel* whose label starts with *label*, and return the file's path."""
@@ -173,10 +173,10 @@ class Person:
             has=self.page.get_by_role("heading", name=self.said(panel))
         )
         link = place.get_by_role("link", name=re.compile(f"^{re.escape(self.said(label))}"))
-        with self.page.expect_download() as coming:
+        with self.page.expect_download() as download:
             link.click()
-        path = folder / coming.value.suggested_filename
-        coming.value.save_as(path)
+        path = folder / download.value.suggested_filename
+        download.value.save_as(path)
         return path
 
 
@@ -208,14 +208,16 @@ def open_user_browser(
     def _console(message) -> None:
         # Browsers also log 4xx responses, such as the 422 of a rejected form.
         if message.type == "error" and "status of 4" not in message.text:
-            person.complaints.append(message.text)
+            person.browser_errors.append(message.text)
 
     person.page.on("console", _console)
-    person.page.on("pageerror", lambda error: person.complaints.append(str(error)))
+    person.page.on("pageerror", lambda error: person.browser_errors.append(str(error)))
     person.page.on(
         "response",
-        lambda answer: (
-            person.complaints.append(f"{answer.status} {answer.url}") if answer.status >= 500 else None
+        lambda response: (
+            person.browser_errors.append(f"{response.status} {response.url}")
+            if response.status >= 500
+            else None
         ),
     )
     return person

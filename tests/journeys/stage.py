@@ -28,34 +28,38 @@ COLLEAGUE_EMAIL = "kaede@alliance.example"
 
 
 def create_association() -> None:
-    given = load_example_association()["association"]
+    example = load_example_association()["association"]
     db.run(
-        members.set_association, system_actor(datetime.now(UTC)), names=given["names"], code=given["code"],
-        address=given["address"], contact=given["contact"],
-    )  # fmt: skip
+        members.set_association,
+        system_actor(datetime.now(UTC)),
+        names=example["names"],
+        code=example["code"],
+        address=example["address"],
+        contact=example["contact"],
+    )
 
 
 def create_staff() -> Actor:
     """Create a staff user who may do everything except countersign."""
-    return _seated(
+    return _create_user(
         STAFF_EMAIL, "雲野 さくら", "事務局長", [Role.case_manager, Role.counsel, Role.administrator]
     )
 
 
 def create_colleague() -> Actor:
     """Create a second staff user, with the counsel role."""
-    return _seated(COLLEAGUE_EMAIL, "月岡 楓", "法務担当", [Role.counsel])
+    return _create_user(COLLEAGUE_EMAIL, "月岡 楓", "法務担当", [Role.counsel])
 
 
 def create_officer() -> Actor:
-    return _seated(OFFICER_EMAIL, "星川 誠", "代表理事", [Role.officer])
+    return _create_user(OFFICER_EMAIL, "星川 誠", "代表理事", [Role.officer])
 
 
 def create_signatory(member_id: str) -> Actor:
-    return _seated(EMAIL, NAME, "法務部長", list(LEGAL), member_id)
+    return _create_user(EMAIL, NAME, "法務部長", list(LEGAL), member_id)
 
 
-def _seated(email: str, name: str, title: str, roles: list[Role], member_id: str | None = None) -> Actor:
+def _create_user(email: str, name: str, title: str, roles: list[Role], member_id: str | None = None) -> Actor:
     act = system_actor(datetime.now(UTC))
     person = db.run(identity.create_person, act, email=email, name=name, language="en", password=PASSWORD)
     ensure_authenticator(person.id)
@@ -88,15 +92,26 @@ def load_brief_without_exhibits() -> briefs.Brief:
 def invite_member_to_campaign(staff: Actor) -> str:
     """Create a member, add it to a new campaign and invite its signatory. Return the campaign's ID."""
     row = members.MemberRow(
-        names={"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"}, reading="タカハシエイゾウ", category="animation",
-        country="JP", slug="takahashi", contact_email=EMAIL,
-    )  # fmt: skip
+        names={"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"},
+        reading="タカハシエイゾウ",
+        category="animation",
+        country="JP",
+        slug="takahashi",
+        contact_email=EMAIL,
+    )
     member = db.run(members.create_member, staff, row=row)
     campaign = scenario.set_up_campaign(staff, load_brief_without_exhibits(), [member.id], "gojuon")
     db.run(
-        members.invite_person, staff, email=EMAIL, name=NAME, roles=LEGAL, member_id=member.id, language="en",
-        title={"ja": "法務部長"}, authority="法務部長",
-    )  # fmt: skip
+        members.invite_person,
+        staff,
+        email=EMAIL,
+        name=NAME,
+        roles=LEGAL,
+        member_id=member.id,
+        language="en",
+        title={"ja": "法務部長"},
+        authority="法務部長",
+    )
     return campaign.id
 
 
@@ -110,9 +125,12 @@ def open_vote(staff: Actor, revision: drafting.RevisionView) -> signoffs.RoundVi
     """Open a round that needs two thirds of the members and ends in eight days."""
     rule = {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"}
     return db.run(
-        signoffs.open_round, _now(staff), letter_id=revision.letter_id, rule=evaluation.parse_rule(rule),
+        signoffs.open_round,
+        _now(staff),
+        letter_id=revision.letter_id,
+        rule=evaluation.parse_rule(rule),
         deadline=datetime.now(UTC) + timedelta(days=8),
-    )  # fmt: skip
+    )
 
 
 def _now(act: Actor) -> Actor:

@@ -1,4 +1,4 @@
-"""From issuing to a withdrawal, in browsers; then pages, PDFs, check, press kit and log say the same."""
+"""From issuing to a withdrawal in browsers, after which pages, PDFs, press kit and log must agree."""
 
 import io
 import json
@@ -30,33 +30,35 @@ pytestmark = [pytest.mark.soak, pytest.mark.browser]
 
 
 class Coalition:
-    """The demonstration with its letter countersigned: eight members have signed it, three have not."""
+    """The demo with its letter countersigned: eight members have signed, and three have not."""
 
     def __init__(self, browser: Browser, portal: Site, folder: Path) -> None:
         self.browser, self.portal, self.folder = browser, portal, folder
         _letter_id, voters = approve_and_countersign()
         self.vote = portal.path("/rounds/*")
-        stand = db.read(
+        answers = db.read(
             lambda s, act: signoffs.current_signoffs(s, self.vote.rpartition("/")[2], act.at), voters[0]
         )
-        self.early = [one for one in voters if one.member_id in stand and stand[one.member_id].approves]
-        self.late = [one for one in voters if one not in self.early]
-        self.leaver = next(one for one in self.early if stand[one.member_id].is_public)
-        self.staff, self.officer, self.stranger = (
-            self._at_a_browser(portal.visitors[name]) for name in ("sakura", "makoto", "anonymous")
+        self.early = [
+            item for item in voters if item.member_id in answers and answers[item.member_id].approves
+        ]
+        self.late = [item for item in voters if item not in self.early]
+        self.leaver = next(item for item in self.early if answers[item.member_id].is_public)
+        self.staff, self.officer, self.anonymous = (
+            self._open_browser(portal.visitors[name]) for name in ("sakura", "makoto", "anonymous")
         )
 
-    def _at_a_browser(self, visitor: Visitor) -> Person:
+    def _open_browser(self, visitor: Visitor) -> Person:
         page = self.portal.context(self.browser, visitor, "en").new_page()
         return Person(page, self.portal.url, password=PASSWORD)
 
     def signatory(self, act: Actor) -> Person:
         seat = db.read(lambda s, _a: members.list_active_seats(s, act.member_id, Role.signatory), act)[0]
-        person = self._at_a_browser(Visitor("member", seat.person_id, seat.id))
+        person = self._open_browser(Visitor("member", seat.person_id, seat.id))
         person.name = seat.member_names["en"]
         return person
 
-    def staff_at_the_correspondence(self) -> Person:
+    def open_correspondence(self) -> Person:
         self.staff.opens(self.portal.path("/campaigns/*/correspondence"))
         return self.staff
 
@@ -65,43 +67,43 @@ def now() -> str:
     return f"{datetime.now(ZoneInfo('Asia/Tokyo')):%Y-%m-%dT%H:%M}"
 
 
-def staff_issue_separately(all_: Coalition) -> None:
+def staff_issue_separately(coalition: Coalition) -> None:
     """Issue a letter that was only countersigned, as in earlier releases."""
-    all_.staff.opens(all_.vote)
-    all_.staff.clicks("Issue letter")
-    all_.staff.proves_who_it_is()
-    all_.staff.clicks("Issue letter")
-    all_.staff.opens(all_.vote)
+    coalition.staff.opens(coalition.vote)
+    coalition.staff.clicks("Issue letter")
+    coalition.staff.proves_who_it_is()
+    coalition.staff.clicks("Issue letter")
+    coalition.staff.opens(coalition.vote)
 
 
-def publishes(all_: Coalition) -> tuple[str, str, Path]:
-    """The letter's page, its reference, its public edition."""
-    staff = all_.staff
+def publish_letter(coalition: Coalition) -> tuple[str, str, Path]:
+    """Publish the letter, and return its page URL, reference and public PDF."""
+    staff = coalition.staff
     staff.page.reload()  # The status page of the vote.
     staff.clicks("View issued letter")
     staff.waits_for("Schedule of works (CSV)")
     staff.clicks("Publish letter")
-    pdf = staff.downloads("Letter (PDF", "Public edition", all_.folder)
+    pdf = staff.downloads("Letter (PDF", "Public edition", coalition.folder)
     return staff.page.url, pdf.name.removesuffix(".public.pdf"), pdf
 
 
-def delivers(all_: Coalition, channel: str) -> None:
-    staff, slip = all_.staff_at_the_correspondence(), all_.folder / "slip.txt"
-    slip.write_text(channel, "utf-8")
+def record_delivery(coalition: Coalition, channel: str) -> None:
+    staff, receipt = coalition.open_correspondence(), coalition.folder / "slip.txt"
+    receipt.write_text(channel, "utf-8")
     staff.clicks("Prepare delivery")
     staff.picks("Delivery method", channel)
     staff.fills("Destination", "Example Motion Labs, Legal")
     staff.clicks("Prepare delivery")
     staff.fills("Dispatch date", now())
-    staff.gives_the_file("Proof of dispatch (postal receipt, sent email or screenshot)", slip)
+    staff.gives_the_file("Proof of dispatch (postal receipt, sent email or screenshot)", receipt)
     staff.clicks("Record dispatch")
     staff.fills("Delivery date", now())
     staff.clicks("Record delivery")
     staff.sees("Delivery confirmed", "slip.txt", "雲野")
 
 
-def a_partial_response_leads_to_a_follow_up(all_: Coalition) -> None:
-    staff = all_.staff_at_the_correspondence()
+def record_partial_response_and_draft_follow_up(coalition: Coalition) -> None:
+    staff = coalition.open_correspondence()
     staff.clicks("Record response")
     staff.fills("Time received", now())
     staff.fills("Response from", "General Counsel")
@@ -120,50 +122,52 @@ def a_partial_response_leads_to_a_follow_up(all_: Coalition) -> None:
     staff.sees("Follow-up to our letter", "Demand 1 has been only partly met.")
 
 
-def three_join(all_: Coalition, letter: str) -> list[str]:
-    """Their names."""
-    staff = all_.staff
+def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[str]:
+    """Return the names of the members that joined."""
+    staff = coalition.staff
     staff.opens(letter)
     staff.clicks("Supplements")
     staff.clicks("Create supplement for these members")
     staff.sees("4 companies", "least 1 member approves")  # One was invited and never answered.
     staff.clicks("Send for signature")
-    vote, joiners = staff.page.url, [all_.signatory(act) for act in all_.late]
-    for one in joiners:
-        one.opens(f"{vote}/sign")
-        one.page.get_by_text("About this vote").click()
-        one.sees("Original letter")
-        one.proves_who_it_is()
-        one.clicks("Approve and sign")
-        one.sees("This is your receipt.")
-    carries(all_, vote)
-    return [one.name for one in joiners]
+    vote, joiners = staff.page.url, [coalition.signatory(act) for act in coalition.late]
+    for joiner in joiners:
+        joiner.opens(f"{vote}/sign")
+        joiner.page.get_by_text("About this vote").click()
+        joiner.sees("Original letter")
+        joiner.proves_who_it_is()
+        joiner.clicks("Approve and sign")
+        joiner.sees("This is your receipt.")
+    close_and_countersign(coalition, vote)
+    return [joiner.name for joiner in joiners]
 
 
-def carries(all_: Coalition, vote: str) -> None:
-    all_.staff.opens(vote)
-    all_.staff.clicks("Close vote now")
-    all_.officer.opens(f"{vote}/countersign")
-    all_.officer.page.get_by_label("Your password", exact=True).first.fill(PASSWORD)
-    all_.officer.clicks("Countersign and issue")
+def close_and_countersign(coalition: Coalition, vote: str) -> None:
+    coalition.staff.opens(vote)
+    coalition.staff.clicks("Close vote now")
+    coalition.officer.opens(f"{vote}/countersign")
+    coalition.officer.page.get_by_label("Your password", exact=True).first.fill(PASSWORD)
+    coalition.officer.clicks("Countersign and issue")
 
 
-def the_follow_up_goes_out(all_: Coalition, draft: str) -> Path:
-    """Its public edition. Members approve as in any vote; three did so by clicking a moment ago."""
-    all_.staff.opens(f"{draft}/rounds/new")
-    all_.staff.clicks("Open vote")
-    vote = all_.staff.page.url
+def issue_follow_up(coalition: Coalition, draft: str) -> Path:
+    """Return the public PDF. Approvals skip the browser, which the supplement has already covered."""
+    coalition.staff.opens(f"{draft}/rounds/new")
+    coalition.staff.clicks("Open vote")
+    vote = coalition.staff.page.url
     for act in _signatories():
-        if act.member_id in {one.member_id for one in (*all_.early, *all_.late)} - {all_.leaver.member_id}:
+        if act.member_id in {item.member_id for item in (*coalition.early, *coalition.late)} - {
+            coalition.leaver.member_id
+        }:
             approve_round(act, vote.rpartition("/")[2])
-    carries(all_, vote)
-    return publishes(all_)[2]
+    close_and_countersign(coalition, vote)
+    return publish_letter(coalition)[2]
 
 
-def one_withdraws(all_: Coalition, letter: str) -> str:
-    """Its name."""
-    member, staff = all_.signatory(all_.leaver), all_.staff
-    member.opens(f"{all_.vote}/withdraw")
+def withdraw_one_member(coalition: Coalition, letter: str) -> str:
+    """Return the name of the member that withdrew."""
+    member, staff = coalition.signatory(coalition.leaver), coalition.staff
+    member.opens(f"{coalition.vote}/withdraw")
     member.proves_who_it_is()
     member.clicks("Withdraw")
     staff.opens(letter)
@@ -174,49 +178,51 @@ def one_withdraws(all_: Coalition, letter: str) -> str:
     return member.name
 
 
-def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
+def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
+    browser: Browser, tmp_path: Path
+) -> None:
     (tmp_path / "portal").mkdir()
     with site("in the vote", tmp_path / "portal") as portal:
-        all_ = Coalition(browser, portal, tmp_path)
-        staff_issue_separately(all_)
-        letter, first, first_pdf = publishes(all_)
-        delivers(all_, "Email")
-        delivers(all_, "Registered post")
-        a_partial_response_leads_to_a_follow_up(all_)
+        coalition = Coalition(browser, portal, tmp_path)
+        staff_issue_separately(coalition)
+        letter, first, first_pdf = publish_letter(coalition)
+        record_delivery(coalition, "Email")
+        record_delivery(coalition, "Registered post")
+        record_partial_response_and_draft_follow_up(coalition)
         follow_up = portal.path("/drafts/*")
-        gone = one_withdraws(all_, letter)
-        joined = three_join(all_, letter)
-        _page, second, second_pdf = publishes(all_)
+        withdrawn = withdraw_one_member(coalition, letter)
+        joined = add_three_members_by_supplement(coalition, letter)
+        _page, second, second_pdf = publish_letter(coalition)
 
-        said = (
+        statements = (
             f"Supplement {second} added 3 members.",
             "1 member has withdrawn",
             "no longer speaks for 1 member",
             "The letter now has the support of 10 members.",
         )
-        stranger = all_.stranger
-        for pdf, words in ((first_pdf, said), (second_pdf, [f"adds members to letter {first}"])):
-            stranger.opens("/verify")
-            stranger.gives_the_file("Letter PDF", pdf)
-            stranger.clicks("Verify file")
-            stranger.sees("This file is genuine", *words)
-        for address in (f"/verify/{first}", f"/letters/{first}/press", f"/letters/{first}"):
-            stranger.opens(address)
-            stranger.sees(*said)
-        stranger.sees("8 members approved", gone, *joined)
+        anonymous = coalition.anonymous
+        for pdf, expected in ((first_pdf, statements), (second_pdf, [f"adds members to letter {first}"])):
+            anonymous.opens("/verify")
+            anonymous.gives_the_file("Letter PDF", pdf)
+            anonymous.clicks("Verify file")
+            anonymous.sees("This file is genuine", *expected)
+        for path in (f"/verify/{first}", f"/letters/{first}/press", f"/letters/{first}"):
+            anonymous.opens(path)
+            anonymous.sees(*statements)
+        anonymous.sees("8 members approved", withdrawn, *joined)
         axe = (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
-        assert pages.axe(stranger.page, axe, first) + pages.check_overflow(stranger.page, first) == []
+        assert pages.axe(anonymous.page, axe, first) + pages.check_overflow(anonymous.page, first) == []
 
         printed = strip_whitespace(extract_pdf_text(second_pdf.read_bytes()))
         count = "Members joining: 3. Withdrawn so far: 1. Total as of this supplement: 10."
-        assert [one for one in (first, count, *joined) if strip_whitespace(one) not in printed] == []
+        assert [item for item in (first, count, *joined) if strip_whitespace(item) not in printed] == []
 
-        fetched = stranger.page.request.get(f"{portal.url}/letters/{first}/press-kit.zip")
+        fetched = anonymous.page.request.get(f"{portal.url}/letters/{first}/press-kit.zip")
         kit = zipfile.ZipFile(io.BytesIO(fetched.body()))
         assert [kit.read(pdf.name) == pdf.read_bytes() for pdf in (first_pdf, second_pdf)] == [True, True]
-        records = [json.loads(kit.read(f"{one}.record.public.json")) for one in (first, second)]
-        named = [one["names"]["en"] for record in records for one in record["signatories"]["named"]]
-        named.remove(gone)
+        records = [json.loads(kit.read(f"{item}.record.public.json")) for item in (first, second)]
+        named = [item["names"]["en"] for record in records for item in record["signatories"]["named"]]
+        named.remove(withdrawn)
         assert kit.read("signatories.en.txt").decode().splitlines() == named
 
         logged = defaultdict(list)
@@ -225,17 +231,19 @@ def test_everything_says_the_same(browser: Browser, tmp_path: Path) -> None:
         later, earlier = logged["letters:letter:issued"]
         assert (later["supplements"], later["revision"]) == (first, earlier["revision"])
         assert later["editions"]["public"]["file"] == digest_bytes(second_pdf.read_bytes())
-        assert [one["members"] for one in logged["letters:withdrawal:entered"]] == [[all_.leaver.member_id]]
-        assert {one["channel"] for one in logged["correspondence:delivery:confirmed"]} == {
+        assert [item["members"] for item in logged["letters:withdrawal:entered"]] == [
+            [coalition.leaver.member_id]
+        ]
+        assert {item["channel"] for item in logged["correspondence:delivery:confirmed"]} == {
             "email",
             "registered_post",
         }
 
-        third_pdf = the_follow_up_goes_out(all_, follow_up)
+        third_pdf = issue_follow_up(coalition, follow_up)
         assert strip_whitespace("Demand 1 has been only partly met.") in strip_whitespace(
             extract_pdf_text(third_pdf.read_bytes())
         )
-        stranger.opens("/verify")
-        stranger.gives_the_file("Letter PDF", third_pdf)
-        stranger.clicks("Verify file")
-        stranger.sees("This file is genuine", f"Follow-up to our letter {first}")
+        anonymous.opens("/verify")
+        anonymous.gives_the_file("Letter PDF", third_pdf)
+        anonymous.clicks("Verify file")
+        anonymous.sees("This file is genuine", f"Follow-up to our letter {first}")

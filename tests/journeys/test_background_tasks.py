@@ -1,4 +1,4 @@
-"""Long work in a browser: it is seen to advance, goes on without its page, and is told when it ends."""
+"""Background tasks in a browser: showing progress, continuing after the page closes, and notifying the user."""
 
 import re
 import sqlite3
@@ -15,13 +15,13 @@ from tests.support.servers import RunningPortal, running_portal
 
 pytestmark = pytest.mark.browser
 
-ROWS = 100_000  # long enough on a fast machine that more than one count is seen
+ROWS = 100_000  # enough to show more than one percentage on a fast machine
 SECONDS = 120.0
 
 
 @pytest.fixture(scope="module")
 def portal(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningPortal]:
-    """The demonstration; the list of the member who comes is a draft again."""
+    """Yield the demo, with the works lists reset to draft."""
     with running_portal(tmp_path_factory.mktemp("long") / "portal", demo=True) as running:
         with sqlite3.connect(running.data / "rensho.db", timeout=20) as database:
             database.execute("UPDATE works_list SET state = 'draft'")
@@ -38,16 +38,16 @@ def works(tmp_path: Path) -> Path:
     return path
 
 
-def shota(browser: Browser, portal: RunningPortal, **more) -> Person:
+def sign_in_member(browser: Browser, portal: RunningPortal, **options) -> Person:
     person = open_user_browser(
-        browser, portal.url, email="shota@ginga-doga.example", password=scenario.PASSWORD, **more
+        browser, portal.url, email="shota@ginga-doga.example", password=scenario.PASSWORD, **options
     )
     person.signs_in()
     return person
 
 
-def begins_to_upload(person: Person, works: Path) -> str:
-    """The address of the page that shows how the reading goes."""
+def start_upload(person: Person, works: Path) -> str:
+    """Start the upload and return the URL of its progress page."""
     person.opens("/campaigns")
     at = person.page.locator("main a[href^='/campaigns/']").first.get_attribute("href") or ""
     person.opens(f"/campaigns/{at.split('/')[2]}/works")
@@ -57,41 +57,45 @@ def begins_to_upload(person: Person, works: Path) -> str:
     return person.page.url
 
 
-def counts_until_the_end(person: Person) -> list[int]:
-    """The percentages that were on the screen, each once, in the order they came; nothing is clicked."""
-    seen: list[int] = []
+def watch_progress(person: Person) -> list[int]:
+    """Wait for the task without clicking, and return the distinct percentages shown, in order."""
+    percentages: list[int] = []
     until = time.monotonic() + SECONDS
     while person.page.locator("[data-progress]").count():
         assert time.monotonic() < until, person.reads()
-        found = re.search(r"(\d+) %", person.reads())
-        if found and (not seen or seen[-1] != int(found[1])):
-            seen.append(int(found[1]))
+        match = re.search(r"(\d+) %", person.reads())
+        if match and (not percentages or percentages[-1] != int(match[1])):
+            percentages.append(int(match[1]))
         time.sleep(0.05)
-    return seen
+    return percentages
 
 
-def test_it_advances_by_itself_and_leads_on(browser: Browser, portal: RunningPortal, works: Path):
-    person = shota(browser, portal)
-    begins_to_upload(person, works)
+def test_upload_progress_updates_without_reload_and_links_to_preview(
+    browser: Browser, portal: RunningPortal, works: Path
+):
+    person = sign_in_member(browser, portal)
+    start_upload(person, works)
     loads: list[str] = []
     person.page.on("framenavigated", lambda frame: loads.append(frame.url))
-    seen = counts_until_the_end(person)
-    assert len(seen) >= 2, seen
-    assert seen == sorted(seen)
-    assert loads == []  # the page stayed where it was
+    percentages = watch_progress(person)
+    assert len(percentages) >= 2, percentages
+    assert percentages == sorted(percentages)
+    assert loads == []  # no navigation occurred
     main = person.page.locator("main")
     expect(main).to_contain_text(f"{ROWS:,}")
     expect(person.page.locator(".work-link")).to_have_count(0)
     with person.page.expect_navigation():
         main.locator(".actions a.btn").first.click()
     assert person.page.url.endswith("/works/preview")
-    assert person.complaints == []
+    assert person.browser_errors == []
 
 
 @pytest.mark.soak
-def test_the_page_is_closed_and_the_work_goes_on(browser: Browser, portal: RunningPortal, works: Path):
-    person = shota(browser, portal)
-    address = begins_to_upload(person, works)
+def test_background_task_continues_after_page_closes_and_notifies_once(
+    browser: Browser, portal: RunningPortal, works: Path
+):
+    person = sign_in_member(browser, portal)
+    task_url = start_upload(person, works)
     person.page.close()
     person.page = person.page.context.new_page()
     person.opens("/account")
@@ -104,35 +108,37 @@ def test_the_page_is_closed_and_the_work_goes_on(browser: Browser, portal: Runni
     person.sees(f"{ROWS:,}")  # the notice, on the next page that was opened
     person.opens("/account")
     assert f"{ROWS:,}" not in person.reads()
-    person.opens(address)
+    person.opens(task_url)
     with person.page.expect_navigation():
         person.page.locator("main .actions a.btn").first.click()
     person.page.locator("main form button[value=replace]").click()
     person.page.wait_for_url("**/work/*")
-    counts_until_the_end(person)
+    watch_progress(person)
     person.sees(f"{ROWS:,}")
     with person.page.expect_navigation():
         person.page.locator("main .actions a.btn").first.click()
     person.sees("霧の灯台守 第1話")
-    assert person.complaints == []
+    assert person.browser_errors == []
 
 
 @pytest.mark.soak
-def test_without_script_one_looks_again(browser: Browser, portal: RunningPortal, works: Path):
+def test_task_progress_can_be_refreshed_without_javascript(
+    browser: Browser, portal: RunningPortal, works: Path
+):
     context = browser.new_context(java_script_enabled=False, locale="en")
     person = Person(
         context.new_page(), portal.url, email="shota@ginga-doga.example", password=scenario.PASSWORD
     )
     person.signs_in()
-    begins_to_upload(person, works)
-    seen, until = set(), time.monotonic() + SECONDS
+    start_upload(person, works)
+    percentages, until = set(), time.monotonic() + SECONDS
     while person.page.locator("[data-progress]").count():
         assert time.monotonic() < until, person.reads()
-        seen.add(re.search(r"(\d+) %", person.reads())[1])  # type: ignore[index]
+        percentages.add(re.search(r"(\d+) %", person.reads())[1])  # type: ignore[index]
         with person.page.expect_navigation():
             person.page.locator("main .actions a.btn").first.click()
         time.sleep(0.7)
-    assert len(seen) >= 2
+    assert len(percentages) >= 2
     with person.page.expect_navigation():
         person.page.locator("main .actions a.btn").first.click()
     assert person.page.url.endswith("/works/preview")

@@ -1,4 +1,4 @@
-"""The whole job by clicking, in a portal that was just set up: from the first administrator to a stranger's check."""
+"""A whole campaign in a browser, from the first administrator to anonymous verification of the letter."""
 
 import os
 import re
@@ -35,68 +35,87 @@ def empty_portal(tmp_path: Path) -> Iterator[RunningPortal]:
         yield running
 
 
-def test_the_whole_job_by_clicking(browser: Browser, empty_portal: RunningPortal, tmp_path: Path):
-    def somebody(name: str, email: str) -> Person:
+def test_campaign_runs_in_browser_from_setup_to_verified_letter(
+    browser: Browser, empty_portal: RunningPortal, tmp_path: Path
+):
+    def open_browser(name: str, email: str) -> Person:
         return open_user_browser(browser, empty_portal.url, name=name, email=email, password=PASSWORD)
 
-    sakura = somebody("雲野 さくら", "sakura@alliance.example")
-    makoto = somebody("星川 誠", "makoto@alliance.example")
-    naoko = somebody("髙橋 直子", "naoko@takahashi-eizo.example")
-    stranger = open_user_browser(browser, empty_portal.url)
+    sakura = open_browser("雲野 さくら", "sakura@alliance.example")
+    makoto = open_browser("星川 誠", "makoto@alliance.example")
+    naoko = open_browser("髙橋 直子", "naoko@takahashi-eizo.example")
+    anonymous = open_user_browser(browser, empty_portal.url)
 
-    the_first_administrator_comes_in(sakura, empty_portal)
-    she_enters_the_association(sakura)
-    she_invites_an_officer(sakura, makoto)
-    the_officer_accepts_from_the_mail(makoto)
+    create_first_administrator(sakura, empty_portal)
+    set_up_association(sakura)
+    invite_officer(sakura, makoto)
+    accept_officer_invitation(makoto)
 
-    staff_enters_a_new_member(sakura)
-    staff_invites_its_signatory(sakura, naoko)
-    the_member_accepts_from_the_mail(naoko)
+    add_member(sakura)
+    invite_signatory(sakura, naoko)
+    accept_member_invitation(naoko)
 
-    staff_sets_up_a_campaign_and_asks_the_member(sakura)
-    the_member_joins_from_the_mail(naoko)
-    the_member_uploads_its_works_and_sees_what_is_wrong(naoko, tmp_path)
-    the_member_confirms_and_submits(naoko)
+    create_campaign_and_invite_member(sakura)
+    join_campaign(naoko)
+    upload_works_with_error(naoko, tmp_path)
+    import_and_submit_works(naoko)
 
-    staff_composes_the_letter_and_publishes_a_revision(sakura, tmp_path)
-    staff_opens_the_vote(sakura)
-    the_member_reads_the_text(naoko)
-    the_member_signs_off(naoko)
+    write_letter_and_publish_revision(sakura, tmp_path)
+    open_vote(sakura)
+    mark_revision_as_read(naoko)
+    sign_letter(naoko)
 
-    staff_declares_the_letter_carried(sakura)
-    the_officer_countersigns_from_the_mail(makoto)
-    staff_opens_the_issued_letter(sakura)
-    letter = the_member_downloads_the_public_letter(naoko, tmp_path)
-    it_says_who_signed_and_for_which_works(letter)
-    a_stranger_finds_it_genuine(stranger, letter)
-    a_copy_with_one_byte_more_is_refused(stranger, letter)
+    close_vote(sakura)
+    countersign(makoto)
+    open_issued_letter(sakura)
+    letter = download_public_letter(naoko, tmp_path)
+    assert_letter_lists_signers_and_works(letter)
+    assert_letter_verifies(anonymous, letter)
+    assert_modified_copy_is_rejected(anonymous, letter)
 
-    for person in (sakura, makoto, naoko, stranger):
-        assert person.complaints == []
+    for person in (sakura, makoto, naoko, anonymous):
+        assert person.browser_errors == []
 
 
 # --- the secretariat ------------------------------------------------------------------------------
 
 
-def as_the_operator(portal: RunningPortal) -> dict[str, str]:
-    """The environment of a terminal beside the running portal."""
-    own = {key: value for key, value in os.environ.items() if not key.startswith("RENSHO_")}
-    return {**own, "RENSHO_DATA": str(portal.data), "RENSHO_BASE_URL": portal.url, "LANG": "C.UTF-8"}
+def operator_environment(portal: RunningPortal) -> dict[str, str]:
+    """Return the environment for running commands against *portal*."""
+    inherited = {key: value for key, value in os.environ.items() if not key.startswith("RENSHO_")}
+    return {**inherited, "RENSHO_DATA": str(portal.data), "RENSHO_BASE_URL": portal.url, "LANG": "C.UTF-8"}
 
 
-def the_first_administrator_comes_in(sakura: Person, portal: RunningPortal) -> None:
-    said = subprocess.run(
-        [sys.executable, "-m", "flask", "--app", "wsgi", "portal", "init", "--admin", sakura.email, "--name", sakura.name],
-        cwd=ROOT, env=as_the_operator(portal), capture_output=True, text=True, check=True, timeout=60,
-    ).stdout  # fmt: skip
-    link = re.search(rf"{re.escape(portal.url)}/invitation/\S+", said)
-    assert link, said
+def create_first_administrator(sakura: Person, portal: RunningPortal) -> None:
+    output = subprocess.run(
+        [
+            sys.executable,
+            "-m",
+            "flask",
+            "--app",
+            "wsgi",
+            "portal",
+            "init",
+            "--admin",
+            sakura.email,
+            "--name",
+            sakura.name,
+        ],
+        cwd=ROOT,
+        env=operator_environment(portal),
+        capture_output=True,
+        text=True,
+        check=True,
+        timeout=60,
+    ).stdout
+    link = re.search(rf"{re.escape(portal.url)}/invitation/\S+", output)
+    assert link, output
     sakura.opens(link.group())
     sakura.sees("Set up your portal", "Administrator", sakura.email)
-    sakura.accepts_the_invitation()
+    sakura.accepts_invitation()
 
 
-def she_enters_the_association(sakura: Person) -> None:
+def set_up_association(sakura: Person) -> None:
     sakura.clicks("Enter your association’s name")
     sakura.fills("Name (Latin script)", "Fictional Content Alliance")
     sakura.fills("Name (Japanese)", "架空コンテンツ連合会")
@@ -108,7 +127,7 @@ def she_enters_the_association(sakura: Person) -> None:
     sakura.sees("Settings saved.")
 
 
-def she_invites_an_officer(sakura: Person, makoto: Person) -> None:
+def invite_officer(sakura: Person, makoto: Person) -> None:
     sakura.clicks("Users")
     sakura.clicks("Invite user")
     sakura.fills("Email address", makoto.email)
@@ -122,14 +141,14 @@ def she_invites_an_officer(sakura: Person, makoto: Person) -> None:
     sakura.sees(f"Invitation sent to {makoto.email}.", "Awaiting reply")
 
 
-def the_officer_accepts_from_the_mail(makoto: Person) -> None:
-    makoto.opens_the_mail("You are invited to work with Fictional Content Alliance")
-    makoto.follows_the_link("/invitation/")
+def accept_officer_invitation(makoto: Person) -> None:
+    makoto.opens_email("You are invited to work with Fictional Content Alliance")
+    makoto.follows_email_link("/invitation/")
     makoto.sees("Officer")
-    makoto.accepts_the_invitation()
+    makoto.accepts_invitation()
 
 
-def staff_enters_a_new_member(sakura: Person) -> None:
+def add_member(sakura: Person) -> None:
     sakura.clicks("Members")
     sakura.clicks("Add member")
     sakura.fills("Legal name (Latin script)", "Takahashi Eizo Inc.")
@@ -140,7 +159,7 @@ def staff_enters_a_new_member(sakura: Person) -> None:
     sakura.sees("Member added.", "髙橋映像株式会社")
 
 
-def staff_invites_its_signatory(sakura: Person, naoko: Person) -> None:
+def invite_signatory(sakura: Person, naoko: Person) -> None:
     sakura.clicks("Invite user")
     sakura.fills("Email address", naoko.email)
     sakura.fills("Name", naoko.name)
@@ -153,7 +172,7 @@ def staff_invites_its_signatory(sakura: Person, naoko: Person) -> None:
     sakura.sees(f"Invitation sent to {naoko.email}.")
 
 
-def staff_sets_up_a_campaign_and_asks_the_member(sakura: Person) -> None:
+def create_campaign_and_invite_member(sakura: Person) -> None:
     sakura.clicks("Campaigns")
     sakura.clicks("New campaign")
     sakura.fills("Title (English)", "Fable Video 2: use of members' works")
@@ -169,7 +188,7 @@ def staff_sets_up_a_campaign_and_asks_the_member(sakura: Person) -> None:
     sakura.sees("Participants", "Invited")
 
 
-def staff_composes_the_letter_and_publishes_a_revision(sakura: Person, folder: Path) -> None:
+def write_letter_and_publish_revision(sakura: Person, folder: Path) -> None:
     sakura.clicks("Home")
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
@@ -178,7 +197,7 @@ def staff_composes_the_letter_and_publishes_a_revision(sakura: Person, folder: P
     sakura.clicks("Continue")
     sakura.sees("Letter created.")
     sakura.clicks("Upload exhibit files")
-    sakura.gives_the_captured_files(folder, 4)
+    sakura.uploads_exhibit_files(folder, 4)
     sakura.clicks("Add exhibits")
     sakura.sees("4 exhibits added.")
     sakura.clicks("Publish revision")
@@ -187,7 +206,7 @@ def staff_composes_the_letter_and_publishes_a_revision(sakura: Person, folder: P
     sakura.sees("Revision published.", "Example Motion Labs")
 
 
-def staff_opens_the_vote(sakura: Person) -> None:
+def open_vote(sakura: Person) -> None:
     sakura.clicks("Home")
     sakura.clicks("Review and send")
     sakura.sees("Signers", "Takahashi Eizo Inc.")
@@ -195,7 +214,7 @@ def staff_opens_the_vote(sakura: Person) -> None:
     sakura.sees("Letter sent for signature.")
 
 
-def staff_declares_the_letter_carried(sakura: Person) -> None:
+def close_vote(sakura: Person) -> None:
     sakura.clicks("Home")
     sakura.sees("Enough members have signed")
     sakura.clicks("View status")
@@ -206,18 +225,18 @@ def staff_declares_the_letter_carried(sakura: Person) -> None:
     sakura.sees("The vote passed. Officers have been asked to countersign.")
 
 
-def staff_opens_the_issued_letter(sakura: Person) -> None:
-    sakura.opens_the_mail("Issued:")
-    sakura.follows_the_link("/issues/")
+def open_issued_letter(sakura: Person) -> None:
+    sakura.opens_email("Issued:")
+    sakura.follows_email_link("/issues/")
     sakura.waits_for("Schedule of works (CSV)")
 
 
 # --- the officer ----------------------------------------------------------------------------------
 
 
-def the_officer_countersigns_from_the_mail(makoto: Person) -> None:
-    makoto.opens_the_mail("Please countersign")
-    makoto.follows_the_link("/rounds/")
+def countersign(makoto: Person) -> None:
+    makoto.opens_email("Please countersign")
+    makoto.follows_email_link("/rounds/")
     makoto.sees("Takahashi Eizo Inc.", "Preview letter (PDF)")
     makoto.page.get_by_label("Your password", exact=True).first.fill(makoto.password)
     makoto.clicks("Countersign and issue")
@@ -227,23 +246,23 @@ def the_officer_countersigns_from_the_mail(makoto: Person) -> None:
 # --- the member -----------------------------------------------------------------------------------
 
 
-def the_member_accepts_from_the_mail(naoko: Person) -> None:
-    naoko.opens_the_mail("invites you to act for Takahashi Eizo Inc.")
-    naoko.follows_the_link("/invitation/")
+def accept_member_invitation(naoko: Person) -> None:
+    naoko.opens_email("invites you to act for Takahashi Eizo Inc.")
+    naoko.follows_email_link("/invitation/")
     naoko.sees("Takahashi Eizo Inc.", "Signer")
-    naoko.accepts_the_invitation()
+    naoko.accepts_invitation()
     naoko.sees("No campaigns yet. We will email you")
 
 
-def the_member_joins_from_the_mail(naoko: Person) -> None:
-    naoko.opens_the_mail("Takahashi Eizo Inc. is invited to take part")
-    naoko.follows_the_link("/campaigns/")
+def join_campaign(naoko: Person) -> None:
+    naoko.opens_email("Takahashi Eizo Inc. is invited to take part")
+    naoko.follows_email_link("/campaigns/")
     naoko.sees("A service returns clips that show our members' characters.")
     naoko.clicks("Take part")
     naoko.sees("Your company is taking part.")
 
 
-def the_member_uploads_its_works_and_sees_what_is_wrong(naoko: Person, folder: Path) -> None:
+def upload_works_with_error(naoko: Person, folder: Path) -> None:
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.clicks("Open works list")
@@ -258,7 +277,7 @@ def the_member_uploads_its_works_and_sees_what_is_wrong(naoko: Person, folder: P
     )
 
 
-def the_member_confirms_and_submits(naoko: Person) -> None:
+def import_and_submit_works(naoko: Person) -> None:
     naoko.clicks("Import works")
     naoko.sees("Your list now has 3 works.", "髙橋さんの灯台")
     naoko.clicks("Fix errors")
@@ -273,7 +292,7 @@ def the_member_confirms_and_submits(naoko: Person) -> None:
     naoko.sees("3 works submitted.")
 
 
-def the_member_reads_the_text(naoko: Person) -> None:
+def mark_revision_as_read(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Letter")
     naoko.sees("Example Motion Labs", "Fable Video 2")
@@ -281,9 +300,9 @@ def the_member_reads_the_text(naoko: Person) -> None:
     naoko.sees("Revision marked as read.")
 
 
-def the_member_signs_off(naoko: Person) -> None:
-    naoko.opens_the_mail("Please review and sign")
-    naoko.follows_the_link("/rounds/")
+def sign_letter(naoko: Person) -> None:
+    naoko.opens_email("Please review and sign")
+    naoko.follows_email_link("/rounds/")
     naoko.page.get_by_text(naoko.said("About this vote")).click()
     naoko.sees(
         "Takahashi Eizo Inc.", "髙橋映像株式会社", "General Counsel, power of attorney of 1 April 2026"
@@ -291,56 +310,56 @@ def the_member_signs_off(naoko: Person) -> None:
     naoko.fills("Your password", "not her password")
     naoko.clicks("Approve and sign")
     naoko.sees("Your answer was not sent.")
-    naoko.proves_who_it_is()  # what she chose is still there
+    naoko.proves_who_it_is()  # the other fields are preserved
     naoko.clicks("Approve and sign")
     naoko.sees("This is your receipt.", "髙橋映像株式会社", "Approved")
 
 
-def the_member_downloads_the_public_letter(naoko: Person, folder: Path) -> Path:
-    naoko.opens_the_mail("Issued:")
-    naoko.follows_the_link("/issues/")
+def download_public_letter(naoko: Person, folder: Path) -> Path:
+    naoko.opens_email("Issued:")
+    naoko.follows_email_link("/issues/")
     naoko.sees("Public edition")
     letter = naoko.downloads("Letter (PDF", "Public edition", folder)
     assert letter.name.endswith(".public.pdf")
     return letter
 
 
-# --- the letter, and a stranger -------------------------------------------------------------------
+# --- verifying the letter ------ -------------------------------------------------------------------
 
 
-def it_says_who_signed_and_for_which_works(letter: Path) -> None:
+def assert_letter_lists_signers_and_works(letter: Path) -> None:
     text = subprocess.run(
         [require_program("pdftotext"), "-layout", letter, "-"], capture_output=True, text=True, check=True
     ).stdout
-    for words in (
+    for expected in (
         "髙橋映像株式会社",
         "Takahashi Eizo Inc.",
         "架空コンテンツ連合会",
         "Representative Director",
     ):
-        assert words in text
+        assert expected in text
     for title in ("髙橋さんの灯台", "𠮷田屋の猫", "Le Phare aux étoiles"):
         assert title in text
     assert "Café" not in text  # the row that was left out
 
 
-def a_stranger_finds_it_genuine(stranger: Person, letter: Path) -> None:
-    stranger.opens("/")
-    stranger.clicks("Verify a letter")
-    stranger.gives_the_file("Letter PDF", letter)
-    stranger.clicks("Verify file")
-    stranger.sees(
+def assert_letter_verifies(anonymous: Person, letter: Path) -> None:
+    anonymous.opens("/")
+    anonymous.clicks("Verify a letter")
+    anonymous.gives_the_file("Letter PDF", letter)
+    anonymous.clicks("Verify file")
+    anonymous.sees(
         "This file is genuine", letter.name.removesuffix(".public.pdf"), "Example Motion Labs, Inc."
     )
 
 
-def a_copy_with_one_byte_more_is_refused(stranger: Person, letter: Path) -> None:
+def assert_modified_copy_is_rejected(anonymous: Person, letter: Path) -> None:
     copy = letter.with_name("copy.pdf")
     copy.write_bytes(letter.read_bytes() + b"\n")
-    stranger.gives_the_file("Letter PDF", copy)
-    stranger.clicks("Verify file")
-    stranger.sees("This file is not genuine.")
-    assert "This file is genuine" not in stranger.reads()
+    anonymous.gives_the_file("Letter PDF", copy)
+    anonymous.clicks("Verify file")
+    anonymous.sees("This file is not genuine.")
+    assert "This file is genuine" not in anonymous.reads()
 
 
 # --- the member's part, in Japanese ---------------------------------------------------------------
@@ -360,25 +379,25 @@ def test_a_member_signs_off_in_japanese(browser: Browser, tmp_path: Path):
         shota.clicks("日本語")
         shota.said = in_japanese
         assert shota.page.locator("html").get_attribute("lang") == "ja"
-        he_signs_in(shota)
-        he_finds_his_works(shota)
-        he_reads_and_signs_off(shota)
-        assert shota.complaints == []
+        sign_in_in_japanese(shota)
+        view_works_in_japanese(shota)
+        sign_letter_in_japanese(shota)
+        assert shota.browser_errors == []
 
 
-def he_signs_in(shota: Person) -> None:
+def sign_in_in_japanese(shota: Person) -> None:
     shota.signs_in()
     shota.sees("Your company’s tasks")
     assert "銀河ほたる動画株式会社" in shota.page.locator("header").inner_text()
 
 
-def he_finds_his_works(shota: Person) -> None:
+def view_works_in_japanese(shota: Person) -> None:
     shota.clicks("Open works list")
     shota.sees("夜汽車のリンゴ", "空飛ぶ図書館")
     shota.clicks("Your tasks")
 
 
-def he_reads_and_signs_off(shota: Person) -> None:
+def sign_letter_in_japanese(shota: Person) -> None:
     shota.clicks("Letter")
     shota.clicks("Mark as read")
     shota.clicks("Home")
@@ -388,5 +407,5 @@ def he_reads_and_signs_off(shota: Person) -> None:
     shota.proves_who_it_is()
     shota.clicks("Approve and sign")
     shota.sees("Your answer has been recorded. This is your receipt.", "recipients only")
-    shota.opens_the_mail("【回答控え】")
+    shota.opens_email("【回答控え】")
     shota.sees("銀河ほたる動画株式会社")

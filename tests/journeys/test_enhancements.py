@@ -1,4 +1,4 @@
-"""What the pages' script adds, in a real browser: a live board, a draft that is kept, keys, files that are dropped."""
+"""JavaScript enhancements in a real browser: live updates, shortcuts, menus, file drops and inline editing."""
 
 from collections.abc import Iterator
 from contextlib import closing
@@ -19,7 +19,7 @@ def portal(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningPortal]:
         yield running
 
 
-def sitting(browser: Browser, portal: RunningPortal, email: str) -> Person:
+def sign_in(browser: Browser, portal: RunningPortal, email: str) -> Person:
     person = open_user_browser(browser, portal.url, email=email, password=scenario.PASSWORD)
     person.signs_in()
     if person.page.locator("html").get_attribute("lang") != "en":
@@ -28,30 +28,30 @@ def sitting(browser: Browser, portal: RunningPortal, email: str) -> Person:
 
 
 @pytest.fixture(scope="module")
-def signed_in(browser: Browser, portal: RunningPortal) -> list:
-    """The cookies of staff. A code of the app is good once: to sign in for each test would be to wait for the next."""
-    with closing(sitting(browser, portal, demo.STAFF_EMAIL).page.context) as context:
+def staff_cookies(browser: Browser, portal: RunningPortal) -> list:
+    """Return a staff session's cookies. TOTP codes are single-use, so each sign-in would have to wait."""
+    with closing(sign_in(browser, portal, demo.STAFF_EMAIL).page.context) as context:
         return context.cookies()
 
 
 @pytest.fixture
-def staff(browser: Browser, portal: RunningPortal, signed_in: list) -> Iterator[Person]:
+def staff(browser: Browser, portal: RunningPortal, staff_cookies: list) -> Iterator[Person]:
     person = open_user_browser(browser, portal.url, email=demo.STAFF_EMAIL, password=scenario.PASSWORD)
-    person.page.context.add_cookies(signed_in)
+    person.page.context.add_cookies(staff_cookies)
     person.opens("/")
     yield person
-    assert person.complaints == []
+    assert person.browser_errors == []
     person.page.context.close()
 
 
-def look(person: Person) -> None:
-    """What the clock does after a while: the live parts are fetched again."""
+def trigger_refresh(person: Person) -> None:
+    """Refresh the page's live regions, as the polling timer does."""
     person.page.evaluate(
         "document.querySelectorAll('[data-live]').forEach((one) => one.dispatchEvent(new Event('look')))"
     )
 
 
-def test_the_board_follows_without_being_loaded_again(
+def test_board_updates_live_and_preserves_selection(
     browser: Browser, portal: RunningPortal, staff: Person
 ) -> None:
     staff.clicks("View status")
@@ -62,18 +62,18 @@ def test_the_board_follows_without_being_loaded_again(
     staff.page.get_by_text("View as table").click()
     boxes = staff.page.get_by_role("checkbox", name="Select", exact=False)
     boxes.last.check()
-    member = sitting(browser, portal, demo.FEATURED_EMAILS[1])
+    member = sign_in(browser, portal, demo.FEATURED_EMAILS[1])
     member.opens(member.page.locator("main a", has_text="Review and sign").first.get_attribute("href") or "")
     member.proves_who_it_is()
     member.clicks("Approve and sign")
-    look(staff)
+    trigger_refresh(staff)
     expect(figure).to_have_text(str(before + 1))
-    assert staff.page.evaluate("window.untouched"), "the page was loaded again"
-    assert staff.page.locator("td input:checked").count() == 1, "who was chosen is forgotten"
+    assert staff.page.evaluate("window.untouched"), "the page was reloaded"
+    assert staff.page.locator("td input:checked").count() == 1, "the selection was lost"
     assert staff.page.locator("details").filter(has_text="View as table").get_attribute("open") is not None
 
 
-def test_keys_lead_and_can_be_turned_off(staff: Person) -> None:
+def test_keyboard_shortcuts_navigate_and_can_be_disabled(staff: Person) -> None:
     page = staff.page
     page.keyboard.press("g")
     with page.expect_navigation():
@@ -82,7 +82,7 @@ def test_keys_lead_and_can_be_turned_off(staff: Person) -> None:
     page.keyboard.press("/")
     expect(page.locator("#find")).to_be_focused()
     page.keyboard.type("gh?")
-    assert page.url.endswith("/members"), "keys that are typed do nothing else"
+    assert page.url.endswith("/members"), "typing in a field must not trigger shortcuts"
     expect(page.locator("#find")).to_have_value("gh?")
     page.locator("h1").click()
     page.keyboard.press("j")
@@ -103,7 +103,7 @@ def test_keys_lead_and_can_be_turned_off(staff: Person) -> None:
     dialog.get_by_label("Enable keyboard shortcuts in this browser").check()
 
 
-def test_menus_close_with_escape_and_give_the_focus_back(staff: Person) -> None:
+def test_menu_closes_on_escape_and_restores_focus(staff: Person) -> None:
     menu = staff.page.locator("details.account")
     menu.locator("summary").focus()
     staff.page.keyboard.press("Enter")
@@ -117,24 +117,24 @@ def test_menus_close_with_escape_and_give_the_focus_back(staff: Person) -> None:
     expect(menu.get_by_role("link", name="Your account")).not_to_be_visible()
 
 
-def test_a_file_is_dropped_where_it_is_asked_for(browser: Browser, portal: RunningPortal) -> None:
-    stranger = open_user_browser(browser, portal.url)
-    stranger.opens("/verify")
-    place = stranger.page.locator("[data-drop]")
-    expect(place).to_contain_text("Drag and drop a file here")
-    transfer = stranger.page.evaluate_handle(
+def test_file_can_be_dropped_on_upload_field(browser: Browser, portal: RunningPortal) -> None:
+    anonymous = open_user_browser(browser, portal.url)
+    anonymous.opens("/verify")
+    drop_zone = anonymous.page.locator("[data-drop]")
+    expect(drop_zone).to_contain_text("Drag and drop a file here")
+    transfer = anonymous.page.evaluate_handle(
         "() => { const data = new DataTransfer(); data.items.add(new File(['%PDF-1.7'], '書簡.pdf', {type: 'application/pdf'})); return data; }"
     )
-    place.dispatch_event("dragover", {"dataTransfer": transfer})
-    expect(place).to_contain_text("Drop to select")
-    place.dispatch_event("drop", {"dataTransfer": transfer})
-    expect(place.locator("output")).to_have_text("書簡.pdf (8 B)")
-    stranger.clicks("Verify file")
-    stranger.sees("Result")
-    assert stranger.complaints == []
+    drop_zone.dispatch_event("dragover", {"dataTransfer": transfer})
+    expect(drop_zone).to_contain_text("Drop to select")
+    drop_zone.dispatch_event("drop", {"dataTransfer": transfer})
+    expect(drop_zone.locator("output")).to_have_text("書簡.pdf (8 B)")
+    anonymous.clicks("Verify file")
+    anonymous.sees("Result")
+    assert anonymous.browser_errors == []
 
 
-def test_the_search_suggests_in_any_script(staff: Person) -> None:
+def test_search_box_suggests_member_for_kana_query(staff: Person) -> None:
     page = staff.page
     page.keyboard.press("/")
     page.keyboard.type("たかはし", delay=20)
@@ -153,10 +153,8 @@ def test_the_search_suggests_in_any_script(staff: Person) -> None:
     staff.sees("Takahashi")
 
 
-def test_a_work_is_changed_where_it_stands_and_the_change_undone(
-    browser: Browser, portal: RunningPortal
-) -> None:
-    member = sitting(browser, portal, "taku@hoshizora.example")  # takes part and has given no works yet
+def test_work_can_be_edited_inline_and_the_edit_undone(browser: Browser, portal: RunningPortal) -> None:
+    member = sign_in(browser, portal, "taku@hoshizora.example")  # takes part and has no works yet
     member.clicks("Works")
     for title in ("First Light", "Second Light"):
         member.clicks("Add work manually")
@@ -181,9 +179,9 @@ def test_a_work_is_changed_where_it_stands_and_the_change_undone(
     expect(first.get_by_role("link", name="Edit First Light, again")).to_be_focused()
     page.locator("#work-2").get_by_role("link", name="Cancel").click()
     expect(page.locator("#work-2")).to_contain_text("Second Light")
-    assert page.evaluate("window.untouched"), "the page was loaded again"
+    assert page.evaluate("window.untouched"), "the page was reloaded"
     with page.expect_navigation():
         first.get_by_role("button", name="Undo").click()
     member.sees("Last change undone.")
     assert "again" not in member.reads()
-    assert member.complaints == []
+    assert member.browser_errors == []

@@ -1,6 +1,6 @@
-"""Every task of a member, and the opening of a vote, with the keyboard alone: at a desk, on 320 px, at 200 % zoom.
+"""Every member task, and opening a vote, by keyboard only: on desktop, at 320 px and at 200 % zoom.
 
-Each on one of these screens; the soak tries all three.
+Each test uses one of these screens, and the soak uses all three.
 """
 
 from datetime import UTC, datetime
@@ -33,58 +33,58 @@ from tests.support.sessions import next_code
 pytestmark = pytest.mark.browser
 
 WORKS = "作品名,英題,種別,発表年,持分\n星空の灯台,The Starlit Lighthouse,テレビ,2014\n川辺の猫,The Riverside Cat,映画,2018\n雲の便り,,漫画,20x1,150%\n"
-SCREENS = {"desk": pages.DESKTOP, "320 px": pages.NARROW, "200 %": pages.ZOOMED}
+SCREENS = {"desktop": pages.DESKTOP, "320 px": pages.NARROW, "200 %": pages.ZOOMED}
 
 
-def hands(browser: Browser, portal: Site, screen: str) -> KeyboardUser:
+def open_keyboard_user(browser: Browser, portal: Site, screen: str) -> KeyboardUser:
     context = browser.new_context(
         locale="en", viewport={"width": SCREENS[screen], "height": 800}, reduced_motion="reduce"
     )
     context.set_default_timeout(8_000)
     page = context.new_page()
-    page.mouse.move(0, 0)  # and there it stays
+    page.mouse.move(0, 0)  # the mouse is not used again
     return KeyboardUser(page, portal.url)
 
 
 @pytest.mark.parametrize("screen", SCREENS if SOAK else ["320 px"])
-def test_a_member_from_the_invitation_to_the_receipt(
+def test_member_can_go_from_invitation_to_receipt_by_keyboard(
     browser: Browser, portal: Site, tmp_path: Path, screen: str
 ) -> None:
     staff = create_staff()
     create_officer()
     campaign_id = invite_member_to_campaign(staff)
-    naoko = hands(browser, portal, screen)
-    she_accepts(naoko, mailed_link(portal, EMAIL))
-    she_takes_part_and_gives_her_works(naoko, tmp_path)
-    she_corrects_a_row_and_submits(naoko)
+    naoko = open_keyboard_user(browser, portal, screen)
+    accept_invitation(naoko, mailed_link(portal, EMAIL))
+    join_and_upload_works(naoko, tmp_path)
+    edit_row_and_submit(naoko)
     revision = publish_first_draft(staff, campaign_id)
-    she_reads_the_draft(naoko, tmp_path)
+    review_draft(naoko, tmp_path)
     open_vote(staff, revision)
-    she_signs_off(naoko)
-    she_reads_japanese_and_leaves(naoko)
-    she_checks_a_letter(naoko, tmp_path)
+    sign_letter(naoko)
+    switch_language_and_sign_out(naoko)
+    verify_unknown_file(naoko, tmp_path)
 
 
-def she_accepts(naoko: KeyboardUser, link: str) -> None:
+def accept_invitation(naoko: KeyboardUser, link: str) -> None:
     naoko.opens(link)
-    naoko.skips_to_the_content()
+    naoko.assert_skip_link_works()
     naoko.types("Your name", NAME)
     naoko.types("Choose a password", "short")
     naoko.presses("Accept invitation")
-    naoko.is_told_first_what_is_wrong()
+    naoko.assert_error_summary_is_first()
     naoko.types("Choose a password", PASSWORD)
     naoko.presses("Accept invitation")
     naoko.sees("Invitation accepted.", "Set up two-step verification")
     secret = naoko.page.locator("code.secret").inner_text().replace("-", "")
     naoko.types("6-digit verification code", "000 000")
     naoko.presses("Verify and continue")
-    naoko.is_told_first_what_is_wrong()
+    naoko.assert_error_summary_is_first()
     code = totp.generate_code(secret, totp.get_time_step(datetime.now(UTC)))
     naoko.types("6-digit verification code", code)
     naoko.presses("Verify and continue")
 
 
-def she_takes_part_and_gives_her_works(naoko: KeyboardUser, folder: Path) -> None:
+def join_and_upload_works(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Take part")
     naoko.sees("Your company is taking part.")
     naoko.presses("Works")
@@ -100,11 +100,11 @@ def she_takes_part_and_gives_her_works(naoko: KeyboardUser, folder: Path) -> Non
     naoko.sees("1 row removed.")
 
 
-def she_corrects_a_row_and_submits(naoko: KeyboardUser) -> None:
-    naoko.presses("Edit 川辺の猫", stays=True)  # the row is changed where it stands
+def edit_row_and_submit(naoko: KeyboardUser) -> None:
+    naoko.presses("Edit 川辺の猫", stays=True)  # inline editing
     naoko.types("First published", "in spring")
     naoko.presses("Save", stays=True)
-    naoko.is_told_first_what_is_wrong()
+    naoko.assert_error_summary_is_first()
     naoko.types("First published", "2019")
     naoko.types("Work title", "川辺の白い猫")
     naoko.presses("Save", stays=True)
@@ -115,11 +115,11 @@ def she_corrects_a_row_and_submits(naoko: KeyboardUser) -> None:
     naoko.sees("2 works submitted")
 
 
-def she_reads_the_draft(naoko: KeyboardUser, folder: Path) -> None:
+def review_draft(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Home")
     naoko.presses("Read draft")
     naoko.sees("Example Motion Labs")
-    she_has_her_say(naoko)
+    add_comment(naoko)
     propose_wording(naoko)
     propose_through_word(naoko, folder)
     naoko.presses("Home")
@@ -128,7 +128,7 @@ def she_reads_the_draft(naoko: KeyboardUser, folder: Path) -> None:
     naoko.sees("Revision marked as read.")
 
 
-def she_has_her_say(naoko: KeyboardUser) -> None:
+def add_comment(naoko: KeyboardUser) -> None:
     naoko.presses("Add comment")
     naoko.types("Your comment", "Please say when.")
     naoko.presses("Add comment")
@@ -136,20 +136,20 @@ def she_has_her_say(naoko: KeyboardUser) -> None:
     naoko.presses("Back to revision 1")
 
 
-def she_signs_off(naoko: KeyboardUser) -> None:
+def sign_letter(naoko: KeyboardUser) -> None:
     naoko.presses("Home")
     naoko.presses("Review and sign")
     naoko.ticks("Name us publicly")
     naoko.types("Your password", "not her password")
     naoko.presses("Approve and sign")
     naoko.sees("Your answer was not sent.")
-    naoko.is_told_first_what_is_wrong()
+    naoko.assert_error_summary_is_first()
     naoko.types("Your password", PASSWORD)
     naoko.presses("Approve and sign")
     naoko.sees("This is your receipt.", "髙橋映像株式会社", "Approved")
 
 
-def she_reads_japanese_and_leaves(naoko: KeyboardUser) -> None:
+def switch_language_and_sign_out(naoko: KeyboardUser) -> None:
     naoko.presses("日本語")
     assert naoko.page.locator("html").get_attribute("lang") == "ja"
     naoko.said = lambda english: msg(english).render("ja")
@@ -159,7 +159,7 @@ def she_reads_japanese_and_leaves(naoko: KeyboardUser) -> None:
     naoko.presses("English")
 
 
-def she_checks_a_letter(naoko: KeyboardUser, folder: Path) -> None:
+def verify_unknown_file(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Verify a letter")
     file = folder / "letter.pdf"
     file.write_bytes(b"%PDF-1.7 not one of ours")
@@ -169,16 +169,16 @@ def she_checks_a_letter(naoko: KeyboardUser, folder: Path) -> None:
 
 
 @pytest.mark.soak
-@pytest.mark.parametrize("screen", SCREENS if SOAK else ["desk"])
-def test_staff_opens_a_vote(browser: Browser, portal: Site, screen: str) -> None:
+@pytest.mark.parametrize("screen", SCREENS if SOAK else ["desktop"])
+def test_staff_can_open_vote_by_keyboard(browser: Browser, portal: Site, screen: str) -> None:
     staff = create_staff()
     create_officer()
     campaign_id = invite_member_to_campaign(staff)
-    naoko = hands(browser, portal, screen)
-    she_accepts(naoko, mailed_link(portal, EMAIL))
+    naoko = open_keyboard_user(browser, portal, screen)
+    accept_invitation(naoko, mailed_link(portal, EMAIL))
     naoko.presses("Take part")
     publish_first_draft(staff, campaign_id)
-    sakura = hands(browser, portal, screen)
+    sakura = open_keyboard_user(browser, portal, screen)
     sakura.opens("/sign-in")
     sakura.types("Email address", STAFF_EMAIL)
     sakura.types("Password", PASSWORD)

@@ -160,7 +160,7 @@ def start(browser, tmp_path):
     assert [problem for journey in journeys for user in journey.users for problem in user.problems] == []
 
 
-def test_every_role_stays_within_its_budget(start):
+def test_every_role_stays_within_its_page_and_prompt_budget(start):
     journey = start()
     officer = journey.add_user("makoto@printers.example")
     secretary = journey.set_up(officer=officer.email)
@@ -194,7 +194,7 @@ def test_every_role_stays_within_its_budget(start):
     [("ja", False), ("en", True)],
     ids=["in Japanese", "by keyboard without JavaScript"],
 )
-def test_a_secretariat_of_one_adds_a_late_signer(start, language, plain):
+def test_single_staff_user_can_add_late_signer_and_issue_letter(start, language, plain):
     journey = start(language, plain=plain)
     secretary = journey.set_up()
     journey.send_letter(secretary, ["aiko@harbour.example"], works=True)

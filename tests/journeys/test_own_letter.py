@@ -119,7 +119,9 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path)
     ) in text
     assert "By March." in text
     assert "Annex" not in text
-    assert sakura.complaints == naoko.complaints == makoto.complaints == [], "including CSP violations"
+    assert sakura.browser_errors == naoko.browser_errors == makoto.browser_errors == [], (
+        "including CSP violations"
+    )
 
 
 def edit_with_the_toolbar(sakura):
@@ -154,9 +156,9 @@ def edit_with_the_toolbar(sakura):
     keyboard.type("By March.")
     sakura.page.get_by_role("button", name="Apply").click()
     # Leaving at once must not lose the last edit.
-    address = sakura.page.url
+    url = sakura.page.url
     sakura.clicks("Home")
-    sakura.opens(address)
+    sakura.opens(url)
     expect(sakura.page.locator(".editor-notes")).to_contain_text("By March.")
     assert not {"*", "{", "|"} & set(editor.inner_text())
 
@@ -191,13 +193,13 @@ def check_lists_and_replacing_everything(sakura):
     sakura.clicks("Save")
 
 
-def test_the_editor_loses_nothing_and_saves_when_its_tab_closes(browser, portal):
+def test_editor_round_trips_text_and_saves_when_leaving_page(browser, portal):
     staff = stage.create_staff()
     imported = import_text(ENGLISH, markdown=True)
     letter = db.run(create_imported_letter, staff, campaign_id=start_campaign(staff), imported=imported)
     sakura = sign_in(browser, portal, stage.STAFF_EMAIL)
-    page, address = sakura.page, f"{portal.url}/drafts/{letter.id}/edit"
-    page.goto(address)
+    page, url = sakura.page, f"{portal.url}/drafts/{letter.id}/edit"
+    page.goto(url)
     place_cursor(page.locator(".editor-subject"))
     page.keyboard.type(" and 2028")
     with page.expect_navigation():
@@ -209,11 +211,11 @@ def test_the_editor_loses_nothing_and_saves_when_its_tab_closes(browser, portal)
     else:
         pytest.fail("the edit was not saved")
 
-    page.goto(address)
+    page.goto(url)
     check_lists_and_replacing_everything(sakura)
 
     script = (
-        page.request.get(address)
+        page.request.get(url)
         .text()
         .partition('<link rel="stylesheet" href="/assets/editor')[2]
         .partition("</script>")[0]
@@ -225,8 +227,8 @@ def test_the_editor_loses_nothing_and_saves_when_its_tab_closes(browser, portal)
         document = json.dumps(source_to_json(text_to_source(text, "en"), EditorMode.letter))
         area = f'<label for="t">Text</label><textarea id="t" name="t" data-document="{escape(document)}"></textarea>'
         body = f'<meta charset="utf-8"><link rel="stylesheet" href="/assets/editor{script}</script><form>{area}</form>'
-        with page.route(address, lambda route: route.fulfill(body=body, content_type="text/html")):
-            page.goto(address)
+        with page.route(url, lambda route: route.fulfill(body=body, content_type="text/html")):
+            page.goto(url)
         place_cursor(page.locator(".editor-subject"))
         page.keyboard.type("x")
         page.keyboard.press("Backspace")
@@ -234,4 +236,4 @@ def test_the_editor_loses_nothing_and_saves_when_its_tab_closes(browser, portal)
         assert without_ids(parse_source(json_to_source(edited, EditorMode.letter, "en"))) == without_ids(text)
 
     round_trip()
-    assert sakura.complaints == []
+    assert sakura.browser_errors == []

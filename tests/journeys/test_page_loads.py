@@ -1,6 +1,6 @@
-"""How many pages a job takes: counted in the browser, for those who have nothing but a mail or a table.
+"""Page loads needed for a whole task, starting from an invitation email or a spreadsheet.
 
-A page that is opened, and a form with the page that answers it, are one load each.
+Opening a page counts as one load, and so does submitting a form and receiving the next page.
 """
 
 import csv
@@ -39,8 +39,8 @@ from tests.support.sessions import next_code
 
 pytestmark = [pytest.mark.soak, pytest.mark.browser]
 
-FOR_A_MEMBER = 12
-FOR_STAFF = 25
+MAX_MEMBER_LOADS = 12
+MAX_STAFF_LOADS = 25
 WORKS = "作品名,英題,種別,発表年\n星空の灯台,The Starlit Lighthouse,テレビ,2014\n川辺の猫,The Riverside Cat,映画,2018\n"
 
 
@@ -48,7 +48,7 @@ class Loads:
     """The pages that a browser window has loaded, in order."""
 
     def __init__(self, page: Page) -> None:
-        self.addresses: list[str] = []
+        self.requests: list[str] = []
         page.on("request", self._request)
 
     def _request(self, request: Request) -> None:
@@ -57,36 +57,36 @@ class Loads:
             and request.redirected_from is None
             and request.frame.parent_frame is None
         ):
-            self.addresses.append(f"{request.method} {request.url}")
+            self.requests.append(f"{request.method} {request.url}")
 
     def __str__(self) -> str:
-        return "\n".join(f"{number:3} {address}" for number, address in enumerate(self.addresses, 1))
+        return "\n".join(f"{number:3} {load}" for number, load in enumerate(self.requests, 1))
 
 
 # --- a member -------------------------------------------------------------------------------------
 
 
-def test_a_member_with_nothing_but_the_invitations_mail(
+def test_member_goes_from_invitation_to_signature_in_12_page_loads(
     browser: Browser, portal: Site, tmp_path: Path
 ) -> None:
-    """Accept, take part, give works, read the draft, sign off: at most 12 loads."""
+    """Accept, take part, submit works, read the draft and sign."""
     staff = create_staff()
     create_officer()
     campaign_id = invite_member_to_campaign(staff)
     naoko = open_user_browser(browser, portal.url, name=NAME, email=EMAIL, password=PASSWORD)
     link = mailed_link(portal, EMAIL)
     loads = Loads(naoko.page)
-    she_accepts_and_gives_her_works(naoko, link, tmp_path)
+    accept_and_submit_works(naoko, link, tmp_path)
     open_vote(staff, publish_first_draft(staff, campaign_id))
-    she_reads_and_signs_off(naoko)
+    sign_letter(naoko)
     print(loads)
-    assert naoko.complaints == []
-    assert len(loads.addresses) <= FOR_A_MEMBER, str(loads)
+    assert naoko.browser_errors == []
+    assert len(loads.requests) <= MAX_MEMBER_LOADS, str(loads)
 
 
-def she_accepts_and_gives_her_works(naoko: Person, link: str, folder: Path) -> None:
+def accept_and_submit_works(naoko: Person, link: str, folder: Path) -> None:
     naoko.opens(link)
-    naoko.accepts_the_invitation()
+    naoko.accepts_invitation()
     naoko.clicks("Take part")
     naoko.clicks("Works")
     table = folder / "works.csv"
@@ -100,7 +100,7 @@ def she_accepts_and_gives_her_works(naoko: Person, link: str, folder: Path) -> N
     naoko.sees("2 works submitted")
 
 
-def she_reads_and_signs_off(naoko: Person) -> None:
+def sign_letter(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Review and sign")
     naoko.sees("Example Motion Labs", "髙橋映像株式会社")
@@ -151,13 +151,17 @@ def invented_members() -> list[dict[str, str]]:
     """36 companies in both scripts, none of which exists."""
     return [
         {
-            "slug": f"{latin}-{trade}".lower(), "name_en": f"{latin} {trade} Inc.", "name_ja": f"{kanji}{work}株式会社",
-            "name_kana": kana + reading, "category": category, "country": "JP",
+            "slug": f"{latin}-{trade}".lower(),
+            "name_en": f"{latin} {trade} Inc.",
+            "name_ja": f"{kanji}{work}株式会社",
+            "name_kana": kana + reading,
+            "category": category,
+            "country": "JP",
             "contact_email": f"legal@{latin}-{trade}.example".lower(),
         }
         for kanji, kana, latin in zip(KANJI, KANA, LATIN, strict=True)
         for work, reading, trade, category in TRADES
-    ]  # fmt: skip
+    ]
 
 
 def as_csv(rows: list[dict[str, str]]) -> bytes:
@@ -168,10 +172,10 @@ def as_csv(rows: list[dict[str, str]]) -> bytes:
     return text.getvalue().encode("utf-8-sig")
 
 
-def test_staff_from_a_table_of_36_members_to_an_open_vote(
+def test_staff_go_from_member_import_to_open_vote_in_25_page_loads(
     browser: Browser, portal: Site, tmp_path: Path
 ) -> None:
-    """Sign in, enter the members, invite their people, set up the campaign, write, publish, open: at most 25 loads."""
+    """Sign in, import 36 members, invite their users, create the campaign, write, publish and send."""
     staff = create_staff()
     create_officer()
     rows = invented_members()
@@ -181,17 +185,17 @@ def test_staff_from_a_table_of_36_members_to_an_open_vote(
     )
     loads = Loads(sakura.page)
     sakura.signs_in()
-    she_enters_and_invites(sakura, rows, tmp_path)
-    she_sets_up_a_campaign_and_asks_all(sakura)
-    their_people_come_in_and_take_part(portal, staff, rows)
-    she_writes_publishes_and_opens(sakura, tmp_path)
+    import_members_and_invite_users(sakura, rows, tmp_path)
+    create_campaign_and_invite_all(sakura)
+    accept_invitations_and_join(portal, staff, rows)
+    write_and_send_letter(sakura, tmp_path)
     print(loads)
-    assert sakura.complaints == []
+    assert sakura.browser_errors == []
     assert get_only_id(portal, "round")
-    assert len(loads.addresses) <= FOR_STAFF, str(loads)
+    assert len(loads.requests) <= MAX_STAFF_LOADS, str(loads)
 
 
-def she_enters_and_invites(sakura: Person, rows: list[dict[str, str]], folder: Path) -> None:
+def import_members_and_invite_users(sakura: Person, rows: list[dict[str, str]], folder: Path) -> None:
     table = folder / "members.csv"
     table.write_bytes(as_csv(rows))
     sakura.clicks("Members")
@@ -213,7 +217,7 @@ def she_enters_and_invites(sakura: Person, rows: list[dict[str, str]], folder: P
     sakura.sees("36 invitations sent.")
 
 
-def she_sets_up_a_campaign_and_asks_all(sakura: Person) -> None:
+def create_campaign_and_invite_all(sakura: Person) -> None:
     sakura.clicks("Campaigns")
     sakura.clicks("New campaign")
     sakura.fills("Title (English)", "Fable Video 2: use of members' works")
@@ -229,28 +233,38 @@ def she_sets_up_a_campaign_and_asks_all(sakura: Person) -> None:
     sakura.clicks("Invite selected members")
 
 
-def their_people_come_in_and_take_part(portal: Site, staff: Actor, rows: list[dict[str, str]]) -> None:
-    """The members' own doing, each at its own desk: accept what came by mail, and join."""
+def accept_invitations_and_join(portal: Site, staff: Actor, rows: list[dict[str, str]]) -> None:
+    """Act as each member's user, outside the counted browser: accept the emailed invitation and join."""
     links = {row["contact_email"]: mailed_link(portal, row["contact_email"]) for row in rows}
     campaign_id = get_only_id(portal, "campaign")
     for row in rows:
-        stranger = Actor(
-            at=datetime.now(UTC), person_id=None, person_name="", member_id=None, roles=frozenset(),
-            language="ja", address=None, user_agent="test", request_id=new_id(), authority="",
-        )  # fmt: skip
+        anonymous = Actor(
+            at=datetime.now(UTC),
+            person_id=None,
+            person_name="",
+            member_id=None,
+            roles=frozenset(),
+            language="ja",
+            address=None,
+            user_agent="test",
+            request_id=new_id(),
+            authority="",
+        )
         accepted = db.run(
             members.accept_invitation,
-            stranger,
+            anonymous,
             token=links[row["contact_email"]].rsplit("/")[-1],
             name="法務 担当",
             password=PASSWORD,
         )
-        seat = db.read(lambda session, _act, one=accepted.seat_id: members.load_seat(session, one), staff)
+        seat = db.read(
+            lambda session, _act, seat_id=accepted.seat_id: members.load_seat(session, seat_id), staff
+        )
         act = scenario.actor_for_seat(seat, datetime.now(UTC))
         db.run(campaigns.answer_invitation, act, campaign_id=campaign_id, member_id=seat.member_id, join=True)
 
 
-def she_writes_publishes_and_opens(sakura: Person, folder: Path) -> None:
+def write_and_send_letter(sakura: Person, folder: Path) -> None:
     sakura.clicks("Home")
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
@@ -259,7 +273,7 @@ def she_writes_publishes_and_opens(sakura: Person, folder: Path) -> None:
     sakura.clicks("Continue")
     sakura.sees("Letter created.")
     sakura.clicks("Upload exhibit files")
-    sakura.gives_the_captured_files(folder, 4)
+    sakura.uploads_exhibit_files(folder, 4)
     sakura.clicks("Add exhibits")
     sakura.sees("4 exhibits added.")
     sakura.clicks("Publish revision")

@@ -1,4 +1,4 @@
-"""A passkey in a real browser with Chromium's virtual authenticator: made, used, lost, recovered; and refused."""
+"""Passkeys with Chromium's virtual authenticator: creation, use, loss, recovery and rejection."""
 
 from __future__ import annotations
 
@@ -28,97 +28,103 @@ from tests.journeys.stage import (
 pytestmark = pytest.mark.browser
 
 _OPTIONS = {
-    "protocol": "ctap2", "transport": "internal", "hasResidentKey": True, "hasUserVerification": True,
-    "isUserVerified": True, "automaticPresenceSimulation": True,
-}  # fmt: skip
+    "protocol": "ctap2",
+    "transport": "internal",
+    "hasResidentKey": True,
+    "hasUserVerification": True,
+    "isUserVerified": True,
+    "automaticPresenceSimulation": True,
+}
 
 
-class Phone:
+class VirtualAuthenticator:
     """The virtual authenticator of one browser."""
 
     def __init__(self, person: Person) -> None:
         self.cdp: CDPSession = person.page.context.new_cdp_session(person.page)
         self.cdp.send("WebAuthn.enable")
         self.id = ""
-        self.another()
+        self.replace_device()
 
-    def another(self) -> None:
-        """A new device, on which nothing is."""
+    def replace_device(self) -> None:
+        """Replace the device with a new, empty one."""
         if self.id:
             self.cdp.send("WebAuthn.removeVirtualAuthenticator", {"authenticatorId": self.id})
-        made = self.cdp.send("WebAuthn.addVirtualAuthenticator", {"options": _OPTIONS})
-        self.id = made["authenticatorId"]
+        result = self.cdp.send("WebAuthn.addVirtualAuthenticator", {"options": _OPTIONS})
+        self.id = result["authenticatorId"]
 
-    def verifies(self, does: bool) -> None:
-        self.cdp.send("WebAuthn.setUserVerified", {"authenticatorId": self.id, "isUserVerified": does})
+    def set_user_verified(self, verified: bool) -> None:
+        self.cdp.send("WebAuthn.setUserVerified", {"authenticatorId": self.id, "isUserVerified": verified})
 
     @property
     def passkeys(self) -> list[dict[str, Any]]:
-        found = self.cdp.send("WebAuthn.getCredentials", {"authenticatorId": self.id})
-        return list(found["credentials"])
+        result = self.cdp.send("WebAuthn.getCredentials", {"authenticatorId": self.id})
+        return list(result["credentials"])
 
-    def is_copied_from_an_old_backup(self) -> None:
-        """The passkey as it was before it was ever used."""
-        (one,) = self.passkeys
+    def reset_sign_count(self) -> None:
+        """Simulate a cloned passkey by resetting its signature counter."""
+        (passkey,) = self.passkeys
         self.cdp.send(
             "WebAuthn.removeCredential",
-            {"authenticatorId": self.id, "credentialId": one["credentialId"]},
+            {"authenticatorId": self.id, "credentialId": passkey["credentialId"]},
         )
         known = ("credentialId", "isResidentCredential", "rpId", "privateKey", "userHandle")
-        copy = {key: one[key] for key in known} | {"signCount": 0}
+        copy = {key: passkey[key] for key in known} | {"signCount": 0}
         self.cdp.send("WebAuthn.addCredential", {"authenticatorId": self.id, "credential": copy})
 
 
-def naoko_with_a_passkey(browser: Browser, portal: Site) -> tuple[Person, Phone, list[str]]:
-    """She accepts her invitation and makes a passkey on the page to which she is led; her recovery codes."""
+def create_user_with_passkey(
+    browser: Browser, portal: Site
+) -> tuple[Person, VirtualAuthenticator, list[str]]:
+    """Accept the invitation and create a passkey. Return the user, the device and the recovery codes."""
     naoko = open_user_browser(browser, portal.url, name=NAME, email=EMAIL, password=PASSWORD)
-    phone = Phone(naoko)
+    phone = VirtualAuthenticator(naoko)
     naoko.opens(mailed_link(portal, EMAIL))
     naoko.fills("Your name", NAME)
     naoko.fills("Choose a password", PASSWORD)
     naoko.clicks("Accept invitation")
     naoko.sees("Set up two-step verification")
-    kept = naoko.page.locator("ol.codes code").all_inner_texts()
-    assert len(kept) == 10
+    recovery_codes = naoko.page.locator("ol.codes code").all_inner_texts()
+    assert len(recovery_codes) == 10
     naoko.clicks("Create passkey")
     expect(naoko.page).to_have_url(re.compile(r"/campaigns/|/$"))
     assert len(phone.passkeys) == 1
-    return naoko, phone, kept
+    return naoko, phone, recovery_codes
 
 
-def signs_out(naoko: Person) -> None:
+def sign_out(naoko: Person) -> None:
     naoko.page.locator("details.account summary").click()
     naoko.clicks("Sign out")
     naoko.sees("You have signed out.")
 
 
-def signs_in_with_it(naoko: Person) -> None:
-    signs_out(naoko)
+def sign_in_with_passkey(naoko: Person) -> None:
+    sign_out(naoko)
     naoko.clicks("Sign in with a passkey")
     expect(naoko.page.locator("header")).to_contain_text(NAME)
 
 
 @pytest.mark.asvs("6.3.3")
-def test_a_passkey_from_the_first_to_the_next(browser: Browser, portal: Site) -> None:
+def test_passkey_can_sign_in_sign_letter_and_be_replaced_after_loss(browser: Browser, portal: Site) -> None:
     staff = create_staff()
     create_officer()
     campaign_id = invite_member_to_campaign(staff)
-    naoko, phone, kept = naoko_with_a_passkey(browser, portal)
-    signs_in_with_it(naoko)
+    naoko, phone, recovery_codes = create_user_with_passkey(browser, portal)
+    sign_in_with_passkey(naoko)
     naoko.clicks("Take part")
     naoko.sees("Your company is taking part.")
-    she_invites_a_colleague_with_it(naoko, get_only_id(portal, "member"))
+    invite_colleague_with_passkey(naoko, get_only_id(portal, "member"))
     open_vote(staff, publish_first_draft(staff, campaign_id))
-    she_signs_off_with_it(naoko)
-    assert factors_of_the_signoff(portal) == ["passkey"]
-    she_loses_it_and_recovers(naoko, phone, kept[0])
-    she_removes_the_lost_one(naoko)
-    signs_in_with_it(naoko)
-    assert naoko.complaints == []
+    sign_letter_with_passkey(naoko)
+    assert get_signoff_factors(portal) == ["passkey"]
+    lose_passkey_and_recover(naoko, phone, recovery_codes[0])
+    remove_lost_passkey(naoko)
+    sign_in_with_passkey(naoko)
+    assert naoko.browser_errors == []
 
 
-def she_invites_a_colleague_with_it(naoko: Person, member_id: str) -> None:
-    """The passkey signs what is in the form; what is typed differently after that is not invited."""
+def invite_colleague_with_passkey(naoko: Person, member_id: str) -> None:
+    """The passkey signs the form's content, so later changes to the form are not authorized."""
     naoko.opens(f"/members/{member_id}/invite")
     naoko.fills("Email address", "haru@takahashi.example")
     naoko.chooses("Contributor", begins=True)
@@ -126,23 +132,23 @@ def she_invites_a_colleague_with_it(naoko: Person, member_id: str) -> None:
     naoko.sees("Invitation sent to haru@takahashi.example.")
 
 
-def she_signs_off_with_it(naoko: Person) -> None:
+def sign_letter_with_passkey(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Review and sign")
-    # She is her company's only signatory: with one thing left to do, the form goes off by itself.
+    # She is her company's only signatory, so confirming with the passkey also submits the form.
     naoko.clicks("Confirm with passkey")
     naoko.sees("This is your receipt.", "Approved")
 
 
-def factors_of_the_signoff(portal: Site) -> list[str]:
+def get_signoff_factors(portal: Site) -> list[str]:
     with sqlite3.connect(portal.folder / "rensho.db", timeout=10) as database:
         ((evidence,),) = database.execute("SELECT act FROM signoff").fetchall()
-    return [one["kind"] for one in json.loads(evidence)["evidence"]["proof"]["factors"]]
+    return [factor["kind"] for factor in json.loads(evidence)["evidence"]["proof"]["factors"]]
 
 
-def she_loses_it_and_recovers(naoko: Person, phone: Phone, code: str) -> None:
-    phone.another()
-    signs_out(naoko)
+def lose_passkey_and_recover(naoko: Person, phone: VirtualAuthenticator, code: str) -> None:
+    phone.replace_device()
+    sign_out(naoko)
     naoko.page.get_by_role("button", name="Sign in with a passkey").click()
     naoko.sees("Passkey verification was not completed.")
     naoko.fills("Email address", EMAIL)
@@ -154,11 +160,11 @@ def she_loses_it_and_recovers(naoko: Person, phone: Phone, code: str) -> None:
     naoko.clicks("Continue")
     naoko.sees("Set up two-step verification")
     naoko.clicks("Create passkey")
-    naoko.opens_the_mail("One of your recovery codes has been used")
+    naoko.opens_email("One of your recovery codes has been used")
     naoko.sees("You have 9 codes left")
 
 
-def she_removes_the_lost_one(naoko: Person) -> None:
+def remove_lost_passkey(naoko: Person) -> None:
     naoko.opens("/account")
     rows = naoko.page.get_by_role("row").filter(has=naoko.page.get_by_text("Remove this passkey?"))
     assert rows.count() == 2
@@ -169,31 +175,33 @@ def she_removes_the_lost_one(naoko: Person) -> None:
     assert rows.count() == 1
 
 
-def test_what_is_refused(browser: Browser, portal: Site) -> None:
+def test_replayed_unverified_or_cloned_passkey_is_rejected(browser: Browser, portal: Site) -> None:
     invite_member_to_campaign(create_staff())
-    naoko, phone, _kept = naoko_with_a_passkey(browser, portal)
+    naoko, phone, _recovery_codes = create_user_with_passkey(browser, portal)
     sent: list[dict[str, str]] = []
     naoko.page.on(
         "request",
-        lambda one: sent.append(one.post_data_json) if one.url.endswith("/sign-in/passkey") else None,
+        lambda request: (
+            sent.append(request.post_data_json) if request.url.endswith("/sign-in/passkey") else None
+        ),
     )
-    signs_in_with_it(naoko)
-    an_answer_is_sent_again(naoko, sent[0])
+    sign_in_with_passkey(naoko)
+    assert_replay_is_rejected(naoko, sent[0])
     naoko.opens("/sign-in")
-    phone.verifies(False)
+    phone.set_user_verified(False)
     naoko.page.get_by_role("button", name="Sign in with a passkey").click()
     naoko.sees("Passkey verification was not completed.")
-    phone.verifies(True)
-    phone.is_copied_from_an_old_backup()
+    phone.set_user_verified(True)
+    phone.reset_sign_count()
     naoko.clicks("Sign in with a passkey")
     naoko.sees("The passkey could not be verified.")
-    naoko.opens_the_mail("One of your passkeys has been rejected")
+    naoko.opens_email("One of your passkeys has been rejected")
     naoko.sees("it may have been copied")
 
 
-def an_answer_is_sent_again(naoko: Person, sent: dict[str, str]) -> None:
-    """By somebody who has heard it all: it was good once."""
-    signs_out(naoko)
+def assert_replay_is_rejected(naoko: Person, sent: dict[str, str]) -> None:
+    """Replay a captured assertion, which was valid only once."""
+    sign_out(naoko)
     token = naoko.page.locator("main [name=csrf_token]").first.get_attribute("value") or ""
     again = naoko.page.request.post(
         naoko.home + "/sign-in/passkey", form={"csrf_token": token, "passkey": sent["passkey"]}
@@ -202,10 +210,10 @@ def an_answer_is_sent_again(naoko: Person, sent: dict[str, str]) -> None:
     assert "The passkey could not be verified." in again.text()
 
 
-def test_a_browser_without_passkeys_says_so(browser: Browser, portal: Site) -> None:
-    somebody = open_user_browser(browser, portal.url)
-    somebody.page.add_init_script("delete window.PublicKeyCredential")
-    somebody.opens("/sign-in")
-    somebody.sees("This browser does not support passkeys.")
-    expect(somebody.page.get_by_role("button", name="Sign in with a passkey")).to_be_hidden()
-    assert somebody.complaints == []
+def test_sign_in_page_explains_missing_passkey_support(browser: Browser, portal: Site) -> None:
+    user = open_user_browser(browser, portal.url)
+    user.page.add_init_script("delete window.PublicKeyCredential")
+    user.opens("/sign-in")
+    user.sees("This browser does not support passkeys.")
+    expect(user.page.get_by_role("button", name="Sign in with a passkey")).to_be_hidden()
+    assert user.browser_errors == []

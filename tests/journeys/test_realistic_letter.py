@@ -244,17 +244,17 @@ def decline(journey, company):
 
 
 def check_edition(journey, secretary, edition, companies, named):
-    """Verify the sealed PDF as a stranger, and compare its companies and works with those of *named*."""
+    """Verify the sealed PDF anonymously, and compare its companies and works with those of *named*."""
     files = {
         kind: secretary.page.request.get(f"{secretary.page.url}/{edition}/{kind}").body()
         for kind in ("letter.pdf", "schedule.csv")
     }
-    stranger = journey.add_user("", checked=False)
-    stranger.open(f"{journey.portal.url}/verify")
+    anonymous = journey.add_user("", checked=False)
+    anonymous.open(f"{journey.portal.url}/verify")
     upload = {"name": "letter.pdf", "mimeType": "application/pdf", "buffer": files["letter.pdf"]}
-    stranger.find_field("Letter PDF").set_input_files(upload)
-    stranger.press("Verify file")
-    stranger.see("This file is genuine. It is identical to a letter issued by the association.")
+    anonymous.find_field("Letter PDF").set_input_files(upload)
+    anonymous.press("Verify file")
+    anonymous.see("This file is genuine. It is identical to a letter issued by the association.")
 
     text = strip_whitespace(extract_pdf_text(files["letter.pdf"]))
     assert [company for company in companies if strip_whitespace(company.name) in text] == named
@@ -317,5 +317,5 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start, shared_
     user.press("Remove name")
     user.press("Public page")
     user.see("5 members approved this letter.")
-    shown = user.page.locator("main").inner_text()
-    assert [company for company in companies if company.name in shown] == [aoba, phare]
+    page_text = user.page.locator("main").inner_text()
+    assert [company for company in companies if company.name in page_text] == [aoba, phare]

@@ -1,4 +1,4 @@
-"""A member says what it thinks of a draft, staff decide, and the member reads in the next revision what became of it."""
+"""A member comments on a draft and proposes changes, staff decide, and the next revision shows the outcome."""
 
 from functools import partial
 
@@ -26,7 +26,9 @@ REASON = "The exhibits already say so."
 FIRST, SECOND = "publish this letter with the names", "Nothing in it is a licence"
 
 
-def test_a_member_has_its_say(browser: Browser, portal: Site) -> None:
+def test_member_comments_and_proposals_are_decided_and_shown_in_next_revision(
+    browser: Browser, portal: Site
+) -> None:
     staff = create_staff()
     campaign_id = invite_member_to_campaign(staff)
     naoko = open_user_browser(
@@ -36,45 +38,45 @@ def test_a_member_has_its_say(browser: Browser, portal: Site) -> None:
         browser, portal.url, email=STAFF_EMAIL, password=PASSWORD, code=partial(next_code, STAFF_EMAIL)
     )
     naoko.opens(mailed_link(portal, EMAIL))
-    naoko.accepts_the_invitation()
+    naoko.accepts_invitation()
     naoko.clicks("Take part")
     revision = publish_first_draft(staff, campaign_id)
 
     naoko.opens(f"/revisions/{revision.id}")
-    she_comments(naoko)
-    she_proposes(naoko, FIRST, "intend to", "will")
-    she_proposes(naoko, SECOND, "a complete", "a full")
+    add_comment(naoko)
+    propose_change(naoko, FIRST, "intend to", "will")
+    propose_change(naoko, SECOND, "a complete", "a full")
 
     sakura.signs_in()
-    staff_accepts_one_and_declines_the_other(sakura, f"/drafts/{revision.letter_id}/comments")
-    staff_publishes_the_next_revision(sakura)
+    accept_one_proposal_and_reject_other(sakura, f"/drafts/{revision.letter_id}/comments")
+    publish_next_revision(sakura)
 
-    naoko.opens_the_mail("Proposal accepted")
-    naoko.opens_the_mail("Proposal rejected")
-    she_reads_what_became_of_it(naoko, f"/drafts/{revision.letter_id}/comments")
-    assert naoko.complaints == sakura.complaints == []
+    naoko.opens_email("Proposal accepted")
+    naoko.opens_email("Proposal rejected")
+    check_outcome(naoko, f"/drafts/{revision.letter_id}/comments")
+    assert naoko.browser_errors == sakura.browser_errors == []
 
 
-def goes_to_the_passage(person: Person, words: str, link: str = "Add comment") -> None:
+def open_passage(person: Person, passage: str, link: str = "Add comment") -> None:
     with person.page.expect_navigation():
-        person.page.locator(".paper p").filter(has_text=words).get_by_role("link", name=link).click()
+        person.page.locator(".paper p").filter(has_text=passage).get_by_role("link", name=link).click()
 
 
-def goes_back(person: Person, words: str) -> None:
-    """To the passage in the text from which one came, not to the beginning of the letter."""
+def return_to_passage(person: Person, passage: str) -> None:
+    """Go back to the revision, and check that it is scrolled to the passage."""
     person.clicks("Back to revision 1")
-    expect(person.page.locator(".paper p").filter(has_text=words)).to_be_in_viewport()
+    expect(person.page.locator(".paper p").filter(has_text=passage)).to_be_in_viewport()
 
 
-def she_comments(naoko: Person) -> None:
-    goes_to_the_passage(naoko, SECOND)
+def add_comment(naoko: Person) -> None:
+    open_passage(naoko, SECOND)
     naoko.fills("Your comment", CAPTURED)
     naoko.clicks("Add comment")
     naoko.sees("Submitted.", CAPTURED)
-    goes_back(naoko, SECOND)
+    return_to_passage(naoko, SECOND)
 
 
-def she_proposes(naoko: Person, passage: str, old: str, new: str) -> None:
+def propose_change(naoko: Person, passage: str, old: str, new: str) -> None:
     with naoko.page.expect_navigation():
         naoko.page.locator(".paper p").filter(has_text=passage).locator("a").last.click()
     naoko.page.get_by_text("Propose a change (English)").click()
@@ -82,11 +84,11 @@ def she_proposes(naoko: Person, passage: str, old: str, new: str) -> None:
     wording.fill(wording.inner_text().strip().replace(old, new, 1))
     naoko.clicks("Submit proposal")
     naoko.sees("Submitted.", "Under consideration")
-    goes_back(naoko, passage)
+    return_to_passage(naoko, passage)
 
 
-def staff_accepts_one_and_declines_the_other(sakura: Person, address: str) -> None:
-    sakura.opens(address)
+def accept_one_proposal_and_reject_other(sakura: Person, path: str) -> None:
+    sakura.opens(path)
     sakura.clicks("Accept proposal")
     sakura.sees("Draft updated.")
     sakura.page.locator("summary").filter(has_text="Reject proposal").click()
@@ -95,7 +97,7 @@ def staff_accepts_one_and_declines_the_other(sakura: Person, address: str) -> No
     sakura.sees("Proposal rejected.", "Accepted as proposed", "Proposal rejected")
 
 
-def staff_publishes_the_next_revision(sakura: Person) -> None:
+def publish_next_revision(sakura: Person) -> None:
     sakura.clicks("Edit draft")
     sakura.clicks("Publish revision")
     sakura.fills("Changes and reasons", "The letter will be public.")
@@ -103,12 +105,12 @@ def staff_publishes_the_next_revision(sakura: Person) -> None:
     sakura.sees("Revision published.", "We will publish this letter")
 
 
-def she_reads_what_became_of_it(naoko: Person, address: str) -> None:
-    naoko.opens(address)
+def check_outcome(naoko: Person, path: str) -> None:
+    naoko.opens(path)
     naoko.sees("Accepted as proposed", "Proposal rejected", REASON)
     naoko.clicks("View revision 2")
     naoko.sees("We will publish this letter")
-    goes_to_the_passage(naoko, SECOND, "1 comment")
+    open_passage(naoko, SECOND, "1 comment")
     naoko.sees(CAPTURED)
     naoko.clicks("Back to revision 2")
     naoko.clicks("Changes since revision 1")

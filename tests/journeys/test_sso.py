@@ -1,4 +1,4 @@
-"""In a browser, by way of a real certified provider: come in by an invitation, come again, link, unlink, be refused."""
+"""Single sign-on in a browser with a certified provider: invitation, sign-in, linking, unlinking and errors."""
 
 from __future__ import annotations
 
@@ -22,117 +22,115 @@ PASSWORD = "four ginkgo leaves on my desk"
 
 
 @pytest.fixture
-def somebody(browser: Browser, company: SsoWorld) -> Iterator[Person]:
-    """At a browser in which nobody is signed in, neither here nor at the company."""
-    one = open_user_browser(browser, company.url, email="aya@mizuki.example", password=PASSWORD)
-    yield one
-    # The provider's own pages want a typeface from elsewhere, which this browser cannot reach.
-    assert [said for said in one.complaints if "ERR_NAME_NOT_RESOLVED" not in said] == []
-    one.page.context.close()
+def user(browser: Browser, company: SsoWorld) -> Iterator[Person]:
+    """Yield a browser user who is signed in neither to the portal nor to the provider."""
+    person = open_user_browser(browser, company.url, email="aya@mizuki.example", password=PASSWORD)
+    yield person
+    # The provider's own pages load an external font, which this browser cannot reach.
+    assert [message for message in person.browser_errors if "ERR_NAME_NOT_RESOLVED" not in message] == []
+    person.page.context.close()
 
 
-def signs_in_there(one: Person, who: str) -> None:
-    """On the provider's pages: name, password, agreed."""
-    with one.page.expect_navigation():
-        one.page.fill("input[name=login]", who)
-        one.page.fill("input[name=password]", "x")
-        one.page.click("button[type=submit]")
-    one.page.click("button[type=submit]")
+def sign_in_at_provider(person: Person, login: str) -> None:
+    """Enter the name and password on the provider's pages, and give consent."""
+    with person.page.expect_navigation():
+        person.page.fill("input[name=login]", login)
+        person.page.fill("input[name=password]", "x")
+        person.page.click("button[type=submit]")
+    person.page.click("button[type=submit]")
 
 
-def goes_to_the_company(one: Person, address: str = "aya@mizuki.example") -> None:
-    one.opens("/sign-in")
-    one.clicks("Sign in with your company account")
-    one.fills("Work email address", address)
-    one.clicks("Continue")
-    one.page.locator("main").get_by_role("link", name=re.compile("^Continue to")).click()
+def start_company_sign_in(person: Person, email: str = "aya@mizuki.example") -> None:
+    person.opens("/sign-in")
+    person.clicks("Sign in with your company account")
+    person.fills("Work email address", email)
+    person.clicks("Continue")
+    person.page.locator("main").get_by_role("link", name=re.compile("^Continue to")).click()
 
 
-def is_in_as(one: Person, email: str) -> None:
-    expect(one.page).to_have_url(re.compile(re.escape(one.home)))
-    one.opens("/account")
-    one.sees(email)
+def assert_signed_in_as(person: Person, email: str) -> None:
+    expect(person.page).to_have_url(re.compile(re.escape(person.home)))
+    person.opens("/account")
+    person.sees(email)
 
 
-def signs_out(one: Person) -> None:
-    one.page.locator("details.account summary").click()
-    one.clicks("Sign out")
-    one.sees("You have signed out.")
+def sign_out(person: Person) -> None:
+    person.page.locator("details.account summary").click()
+    person.clicks("Sign out")
+    person.sees("You have signed out.")
 
 
-def test_the_invited_comes_in_and_comes_again(company: SsoWorld, somebody: Person) -> None:
+def test_invitation_is_accepted_with_sso_and_user_can_sign_in_again(company: SsoWorld, user: Person) -> None:
     company.update("DELETE FROM seat WHERE person_id = :id", id=company.aya)
     company.update("DELETE FROM person WHERE id = :id", id=company.aya)
     company.invite("aya@mizuki.example")
-    somebody.opens(f"/invitation/{TOKEN}")
-    somebody.clicks("Accept with your Mizuki account")
-    signs_in_there(somebody, "aya")
-    somebody.sees("Invitation accepted.")
-    is_in_as(somebody, "aya@mizuki.example")
-    signs_out(somebody)
-    somebody.page.context.clear_cookies(domain="localhost", name=re.compile("^_(session|interaction)"))
-    goes_to_the_company(somebody)
-    signs_in_there(somebody, "aya")
-    is_in_as(somebody, "aya@mizuki.example")
+    user.opens(f"/invitation/{TOKEN}")
+    user.clicks("Accept with your Mizuki account")
+    sign_in_at_provider(user, "aya")
+    user.sees("Invitation accepted.")
+    assert_signed_in_as(user, "aya@mizuki.example")
+    sign_out(user)
+    user.page.context.clear_cookies(domain="localhost", name=re.compile("^_(session|interaction)"))
+    start_company_sign_in(user)
+    sign_in_at_provider(user, "aya")
+    assert_signed_in_as(user, "aya@mizuki.example")
     assert (count_sign_in_rows()["accepted"], count_sign_in_rows()["oidc_identity"]) == (1, 1)
 
 
-def with_a_password(person_id: str) -> None:
-    def give(session, _act) -> None:
+def set_password(person_id: str) -> None:
+    def update(session, _act) -> None:
         session.get_one(Account, person_id).password_hash = passwords.hash_password(PASSWORD)
 
-    db.run(give, make_anonymous_actor())
+    db.run(update, make_anonymous_actor())
 
 
-def test_an_account_is_linked_and_unlinked_each_with_a_proof(company: SsoWorld, somebody: Person) -> None:
-    with_a_password(company.aya)
-    somebody.opens("/sign-in")
-    somebody.fills("Email address", somebody.email)
-    somebody.fills("Password", PASSWORD)
-    somebody.clicks("Sign in")
-    somebody.opens("/account/company")
-    somebody.clicks("Link account")
-    somebody.sees("Confirm your identity to continue.")
+def test_sso_account_is_linked_and_unlinked_with_step_up(company: SsoWorld, user: Person) -> None:
+    set_password(company.aya)
+    user.opens("/sign-in")
+    user.fills("Email address", user.email)
+    user.fills("Password", PASSWORD)
+    user.clicks("Sign in")
+    user.opens("/account/company")
+    user.clicks("Link account")
+    user.sees("Confirm your identity to continue.")
     assert count_sign_in_rows()["oidc_identity"] == 0
-    somebody.proves_who_it_is()
-    somebody.clicks("Link account")
-    somebody.page.locator("main").get_by_role("link", name=re.compile("^Continue to")).click()
-    signs_in_there(somebody, "aya")
-    somebody.sees("Company account linked.")
-    signs_out(somebody)
-    goes_to_the_company(somebody)  # the company still knows her: nothing is typed there
-    is_in_as(somebody, somebody.email)
-    somebody.opens("/account/company")
-    somebody.page.locator("summary", has_text="Unlink").click()
-    somebody.proves_who_it_is()
-    somebody.clicks("Unlink")
-    expect(somebody.page).to_have_url(re.compile("/sign-in"))  # the session had come by that account
-    goes_to_the_company(somebody)
-    somebody.sees(
-        "Sign-in failed", "is not linked to a portal account", "Sign in with your password, then link"
-    )
+    user.proves_who_it_is()
+    user.clicks("Link account")
+    user.page.locator("main").get_by_role("link", name=re.compile("^Continue to")).click()
+    sign_in_at_provider(user, "aya")
+    user.sees("Company account linked.")
+    sign_out(user)
+    start_company_sign_in(user)  # the provider's session is still active
+    assert_signed_in_as(user, user.email)
+    user.opens("/account/company")
+    user.page.locator("summary", has_text="Unlink").click()
+    user.proves_who_it_is()
+    user.clicks("Unlink")
+    expect(user.page).to_have_url(re.compile("/sign-in"))  # the session came from that account
+    start_company_sign_in(user)
+    user.sees("Sign-in failed", "is not linked to a portal account", "Sign in with your password, then link")
 
 
 @pytest.mark.parametrize(
-    ("who", "invited", "words"),
+    ("login", "invited", "message"),
     [
         ("una", "una@mizuki.example", "has not verified the email address"),
         ("mallory", "mina2@mizuki.example", "email domain is not allowed"),
         ("aya", "mina2@mizuki.example", "does not match the invitation"),
     ],
 )
-def test_a_refusal_is_a_page_that_says_why_and_what_to_do(
+def test_rejected_sso_sign_in_shows_reason_and_creates_no_session(
     company: SsoWorld,
-    somebody: Person,
-    who: str,
+    user: Person,
+    login: str,
     invited: str,
-    words: str,
+    message: str,
 ) -> None:
     company.invite(invited)
-    somebody.opens(f"/invitation/{TOKEN}")
-    somebody.clicks("Accept with your Mizuki account")
-    signs_in_there(somebody, who)
-    somebody.sees("Sign-in failed", words, "Details for your IT department", "Back to sign-in")
+    user.opens(f"/invitation/{TOKEN}")
+    user.clicks("Accept with your Mizuki account")
+    sign_in_at_provider(user, login)
+    user.sees("Sign-in failed", message, "Details for your IT department", "Back to sign-in")
     assert count_sign_in_rows() == company.before
-    somebody.opens("/account")
-    expect(somebody.page).to_have_url(re.compile("/sign-in"))
+    user.opens("/account")
+    expect(user.page).to_have_url(re.compile("/sign-in"))

@@ -1,4 +1,4 @@
-"""The job of a member, and the main pages of the association, in a browser that runs no scripts."""
+"""A member's tasks and the main staff pages, in a browser with JavaScript disabled."""
 
 from functools import partial
 from pathlib import Path
@@ -26,7 +26,7 @@ pytestmark = pytest.mark.browser
 WORKS = "作品名,英題,種別,発表年\n星空の灯台,The Starlit Lighthouse,テレビ,2014\n"
 
 
-def somebody(browser: Browser, portal: Site, name: str, email: str) -> Person:
+def open_browser(browser: Browser, portal: Site, name: str, email: str) -> Person:
     context = browser.new_context(
         locale="en", viewport={"width": 1280, "height": 900}, java_script_enabled=False
     )
@@ -41,25 +41,27 @@ def somebody(browser: Browser, portal: Site, name: str, email: str) -> Person:
     )
 
 
-def test_the_job_without_scripts(browser: Browser, portal: Site, tmp_path: Path) -> None:
+def test_member_and_staff_reach_quorum_without_javascript(
+    browser: Browser, portal: Site, tmp_path: Path
+) -> None:
     staff = create_staff()
     create_officer()
     campaign_id = invite_member_to_campaign(staff)
-    naoko = somebody(browser, portal, NAME, EMAIL)
-    sakura = somebody(browser, portal, "雲野 さくら", STAFF_EMAIL)
-    she_comes_in_and_gives_her_works(naoko, mailed_link(portal, EMAIL), tmp_path)
+    naoko = open_browser(browser, portal, NAME, EMAIL)
+    sakura = open_browser(browser, portal, "雲野 さくら", STAFF_EMAIL)
+    accept_and_submit_works(naoko, mailed_link(portal, EMAIL), tmp_path)
     revision = publish_first_draft(staff, campaign_id)
-    staff_looks_around_and_opens_the_vote(sakura)
-    she_reads_and_signs_off(naoko)
-    staff_sees_the_quorum(sakura)
+    visit_main_pages_and_open_vote(sakura)
+    read_and_sign_letter(naoko)
+    assert_quorum_is_shown(sakura)
     naoko.clicks("日本語")
     assert naoko.page.locator("html").get_attribute("lang") == "ja"
     assert revision.number == 1
 
 
-def she_comes_in_and_gives_her_works(naoko: Person, link: str, folder: Path) -> None:
+def accept_and_submit_works(naoko: Person, link: str, folder: Path) -> None:
     naoko.opens(link)
-    naoko.accepts_the_invitation()
+    naoko.accepts_invitation()
     naoko.clicks("Take part")
     naoko.clicks("Works")
     table = folder / "works.csv"
@@ -76,7 +78,7 @@ def she_comes_in_and_gives_her_works(naoko: Person, link: str, folder: Path) -> 
     naoko.sees("1 work submitted")
 
 
-def staff_looks_around_and_opens_the_vote(sakura: Person) -> None:
+def visit_main_pages_and_open_vote(sakura: Person) -> None:
     sakura.signs_in()
     for label in ("Members", "Settings", "Email log", "Campaigns"):
         sakura.clicks(label)
@@ -87,7 +89,7 @@ def staff_looks_around_and_opens_the_vote(sakura: Person) -> None:
     sakura.sees("Letter sent for signature.")
 
 
-def she_reads_and_signs_off(naoko: Person) -> None:
+def read_and_sign_letter(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Letter")
     naoko.clicks("Mark as read")
@@ -99,7 +101,7 @@ def she_reads_and_signs_off(naoko: Person) -> None:
     naoko.sees("This is your receipt.", "Approved")
 
 
-def staff_sees_the_quorum(sakura: Person) -> None:
+def assert_quorum_is_shown(sakura: Person) -> None:
     sakura.clicks("Home")
     sakura.sees("Enough members have signed")
     sakura.clicks("View status")
