@@ -13,7 +13,7 @@ from portal.signoffs.answers import service as answers
 
 
 @pytest.fixture(autouse=True)
-def forget_old_modules():
+def unload_old_modules():
     """An old path warns only when it is first imported."""
     yield
     for path in _compat.MODULES:
@@ -24,7 +24,7 @@ def forget_old_modules():
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_every_old_module_is_the_current_one():
+def test_every_deprecated_module_path_imports_the_current_module():
     packages = {path.rpartition(".")[0] for path in _compat.MODULES}
     assert len(_compat.MODULES) > 400
     for old, new in _compat.MODULES.items():
@@ -32,7 +32,7 @@ def test_every_old_module_is_the_current_one():
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_every_old_name_is_the_current_object():
+def test_every_deprecated_name_resolves_to_the_current_object():
     for path, names in _compat.NAMES.items():
         for name, target in names.items():
             module, _, attribute = target.partition(":")
@@ -41,13 +41,13 @@ def test_every_old_name_is_the_current_object():
             assert getattr(importlib.import_module(path), name) is expected, f"{path}.{name}"
 
 
-def test_every_origin_belongs_to_a_current_name():
+def test_every_origin_in_the_alias_table_is_keyed_by_an_existing_name():
     for current in _compat.ORIGINS:
         module, _, name = current.partition(":")
         assert name in vars(importlib.import_module(module)), current
 
 
-def test_the_warning_names_the_replacement_and_points_at_the_caller():
+def test_deprecation_warning_names_the_replacement_and_points_at_the_caller():
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
         from portal.kernel.act import Act
@@ -58,12 +58,12 @@ def test_the_warning_names_the_replacement_and_points_at_the_caller():
     assert {(warning.category, warning.filename) for warning in caught} == {(DeprecationWarning, __file__)}
 
 
-def test_an_old_name_is_an_error_inside_the_project():
+def test_importing_a_deprecated_module_is_an_error_in_the_test_suite():
     with pytest.raises(DeprecationWarning):
         importlib.import_module("portal.kernel.act")
 
 
-def test_an_unknown_name_is_still_an_error():
+def test_unknown_attribute_or_module_still_raises_despite_aliases():
     with pytest.raises(AttributeError, match="no_such_name"):
         _ = answers.no_such_name
     with pytest.raises(ModuleNotFoundError):
@@ -71,7 +71,7 @@ def test_an_unknown_name_is_still_an_error():
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_an_old_module_can_still_be_run(monkeypatch, capsys):
+def test_deprecated_module_path_can_still_be_run_as_a_script(monkeypatch, capsys):
     monkeypatch.setattr(sys, "argv", ["cli_api", "--help"])
     with pytest.raises(SystemExit, match="0"):
         runpy.run_module("portal.cli_api", run_name="__main__", alter_sys=True)

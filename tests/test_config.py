@@ -1,27 +1,27 @@
-"""Settings: read once, a bad one stops the start with a sentence that names it."""
+"""Settings are read once, and an invalid one stops start-up with an error that names it."""
 
 import pytest
 
 from portal.config import InvalidSettingError, from_environment
 
 
-def settings(tmp_path, **env):
+def load_settings(tmp_path, **env):
     return from_environment({"RENSHO_DATA": str(tmp_path), **env})
 
 
-def test_a_laptop_needs_nothing(tmp_path):
-    found = settings(tmp_path)
-    assert found.base_url == "http://localhost:8000"
-    assert found.database_url == f"sqlite:///{tmp_path / 'rensho.db'}"
-    assert not found.secure
-    assert len(found.secret_key) == 64
-    assert settings(tmp_path).secret_key == found.secret_key
+def test_default_settings_suit_local_development_and_the_secret_key_persists(tmp_path):
+    settings = load_settings(tmp_path)
+    assert settings.base_url == "http://localhost:8000"
+    assert settings.database_url == f"sqlite:///{tmp_path / 'rensho.db'}"
+    assert not settings.secure
+    assert len(settings.secret_key) == 64
+    assert load_settings(tmp_path).secret_key == settings.secret_key
 
 
-def test_secrets_are_not_printed(tmp_path):
-    found = settings(tmp_path, RENSHO_SEAL_PASSPHRASE="passphrase of the seal")
-    assert found.secret_key not in repr(found)
-    assert "passphrase of the seal" not in repr(found)
+def test_settings_repr_omits_secrets(tmp_path):
+    settings = load_settings(tmp_path, RENSHO_SEAL_PASSPHRASE="passphrase of the seal")
+    assert settings.secret_key not in repr(settings)
+    assert "passphrase of the seal" not in repr(settings)
 
 
 @pytest.mark.parametrize(
@@ -45,44 +45,47 @@ def test_secrets_are_not_printed(tmp_path):
         ("RENSHO_DEMO", "maybe"),
     ],
 )
-def test_a_bad_setting_stops_the_start(tmp_path, name, value):
+def test_invalid_setting_is_rejected_with_its_name(tmp_path, name, value):
     with pytest.raises(InvalidSettingError, match=name):
-        settings(tmp_path, **{name: value})
+        load_settings(tmp_path, **{name: value})
 
 
-def test_the_seal_has_one_key_and_its_passphrase_may_be_in_a_file(tmp_path):
+def test_seal_passphrase_may_be_in_a_file_and_conflicting_seal_settings_fail(tmp_path):
     secret = tmp_path / "secret"
     secret.write_text("2468\n")
-    assert settings(tmp_path, RENSHO_SEAL_PASSPHRASE_FILE=str(secret)).seal_passphrase == "2468"
+    assert load_settings(tmp_path, RENSHO_SEAL_PASSPHRASE_FILE=str(secret)).seal_passphrase == "2468"
     both = {"RENSHO_SEAL_PASSPHRASE_FILE": str(secret), "RENSHO_SEAL_PASSPHRASE": "1357"}
     with pytest.raises(InvalidSettingError, match="not both"):
-        settings(tmp_path, **both)
+        load_settings(tmp_path, **both)
     with pytest.raises(InvalidSettingError, match="not both"):
-        settings(tmp_path, RENSHO_SEAL_P12=str(secret), RENSHO_SEAL_MODULE=str(secret))
+        load_settings(tmp_path, RENSHO_SEAL_P12=str(secret), RENSHO_SEAL_MODULE=str(secret))
 
 
-def test_https_makes_it_secure_and_a_rehearsal_marks_the_origin(tmp_path):
-    found = settings(tmp_path, RENSHO_BASE_URL="https://portal.example/", RENSHO_REHEARSAL="yes")
-    assert found.secure
-    assert found.base_url == "https://portal.example"
-    assert found.origin == "portal.example/log/rehearsal"
+def test_https_base_url_enables_secure_mode_and_rehearsal_marks_the_log_origin(tmp_path):
+    settings = load_settings(tmp_path, RENSHO_BASE_URL="https://portal.example/", RENSHO_REHEARSAL="yes")
+    assert settings.secure
+    assert settings.base_url == "https://portal.example"
+    assert settings.origin == "portal.example/log/rehearsal"
 
 
-def test_files_may_be_in_a_bucket_whose_secret_is_in_a_file(tmp_path):
+def test_bucket_settings_are_validated_and_the_secret_may_be_in_a_file(tmp_path):
     secret = tmp_path / "secret"
     secret.write_text("the bucket's secret\n")
-    given = {
-        "RENSHO_FILES": "https://s3.example:9000/bucket/portal/", "RENSHO_FILES_KEY": "portal",
+    env = {
+        "RENSHO_FILES": "https://s3.example:9000/bucket/portal/",
+        "RENSHO_FILES_KEY": "portal",
         "RENSHO_FILES_SECRET_FILE": str(secret),
-    }  # fmt: skip
-    found = settings(tmp_path, **given)
-    assert (found.files_at, found.files_key, found.files_secret) == (
-        "https://s3.example:9000/bucket/portal", "portal", "the bucket's secret",
-    )  # fmt: skip
-    assert "the bucket's secret" not in repr(found)
-    assert settings(tmp_path).files_at == ""
-    for wrong in ("s3://bucket", "https://s3.example", "https://portal:secret@s3.example/bucket", "bucket"):
+    }
+    settings = load_settings(tmp_path, **env)
+    assert (settings.files_at, settings.files_key, settings.files_secret) == (
+        "https://s3.example:9000/bucket/portal",
+        "portal",
+        "the bucket's secret",
+    )
+    assert "the bucket's secret" not in repr(settings)
+    assert load_settings(tmp_path).files_at == ""
+    for invalid in ("s3://bucket", "https://s3.example", "https://portal:secret@s3.example/bucket", "bucket"):
         with pytest.raises(InvalidSettingError, match="RENSHO_FILES must"):
-            settings(tmp_path, **{**given, "RENSHO_FILES": wrong})
+            load_settings(tmp_path, **{**env, "RENSHO_FILES": invalid})
     with pytest.raises(InvalidSettingError, match="RENSHO_FILES_KEY"):
-        settings(tmp_path, RENSHO_FILES=given["RENSHO_FILES"])
+        load_settings(tmp_path, RENSHO_FILES=env["RENSHO_FILES"])

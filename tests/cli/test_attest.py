@@ -1,4 +1,4 @@
-"""From the settings to a stranger's check: the log before a witness and a time-stamp authority."""
+"""Log attestation by a witness and a time-stamp authority, from the settings to an independent check."""
 
 import io
 import subprocess
@@ -17,7 +17,7 @@ from tests.letters.authorities import FakeAuthorities
 
 @pytest.fixture
 def attested(tmp_path, sqlite_template, monkeypatch):
-    monkeypatch.setattr("portal.cli.keys.require_database", lambda: None)  # its tables are from the models
+    monkeypatch.setattr("portal.cli.keys.require_database", lambda: None)  # The schema is not migrated.
     (tmp_path / "keys").mkdir()
     key = log.load_or_make_signer(tmp_path / "keys" / "log.seed", "localhost:8000/log")
     with FakeWitness(key.vkey) as witness, FakeAuthorities() as authorities:
@@ -29,13 +29,13 @@ def attested(tmp_path, sqlite_template, monkeypatch):
 
 
 @pytest.mark.integration
-def test_the_worker_has_the_log_attested_and_openssl_agrees(attested, tmp_path):
+def test_worker_gets_the_log_attested_and_openssl_verifies_the_time_stamp(attested, tmp_path):
     app, witness = attested
     client = app.test_client()
     assert client.get("/log/attested/1").status_code == 404
     app.extensions["rensho-worker"]().run_once()
     page = client.get("/log").text
-    assert all(words in page for words in (witness.name, "Time-stamp authority", "/log/attested/2"))
+    assert all(text in page for text in (witness.name, "Time-stamp authority", "/log/attested/2"))
     with zipfile.ZipFile(io.BytesIO(client.get("/log/attested/1").data)) as archive:
         assert {entry.external_attr >> 16 & 0o777 for entry in archive.infolist()} == {0o644}
         archive.extractall(tmp_path)
@@ -53,12 +53,12 @@ def test_the_worker_has_the_log_attested_and_openssl_agrees(attested, tmp_path):
     assert openssl().returncode
 
 
-def test_the_command_says_who_has_attested_and_who_has_not(attested):
+def test_attest_command_reports_successful_and_failed_attestations(attested):
     app, witness = attested
     witness.instead = 404, ""
-    done = app.test_cli_runner().invoke(args=["portal", "attest"])
-    assert done.exit_code == 1
-    assert "attested by 127.0.0.1: 3" in done.output
-    assert f"Could not get an attestation from {witness.name}" in done.output
+    result = app.test_cli_runner().invoke(args=["portal", "attest"])
+    assert result.exit_code == 1
+    assert "attested by 127.0.0.1: 3" in result.output
+    assert f"Could not get an attestation from {witness.name}" in result.output
     witness.instead = None
     assert app.test_cli_runner().invoke(args=["portal", "attest"]).exit_code == 0

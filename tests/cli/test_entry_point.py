@@ -46,12 +46,12 @@ def test_help_neither_loads_the_application_nor_creates_files(tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
-def test_version(tmp_path):
+def test_version_option_prints_a_version_that_is_in_the_changelog(tmp_path):
     assert run_command(tmp_path, "--version").stdout == f"rensho {portal.__version__}\n"
     assert f"\n## {portal.__version__}" in (ROOT / "CHANGELOG.md").read_text("utf-8")
 
 
-def test_it_offers_every_flask_command_and_demo(app):
+def test_entry_point_offers_every_flask_command_and_demo(app):
     assert set(main.commands) == {*app.cli.commands["portal"].commands, "demo"}
 
 
@@ -73,7 +73,7 @@ def test_commands_that_need_no_installation_create_none(tmp_path, arguments):
 
 
 @pytest.mark.parametrize("command", ["init", "doctor"])
-def test_commands_name_the_data_folder_and_database(tmp_path, command):
+def test_commands_print_the_data_folder_and_database(tmp_path, command):
     lines = run_command(tmp_path, command).stdout.splitlines()
     assert lines[:2] == [f"Data folder: {tmp_path}", f"Database: {tmp_path / 'rensho.db'}"]
 

@@ -1,4 +1,4 @@
-"""What an operator does with companies' identity providers, on both databases; bad input included."""
+"""The ``oidc`` commands manage identity providers on both databases and reject invalid input."""
 
 from datetime import UTC, datetime
 
@@ -17,166 +17,194 @@ from tests.identity.sso.conftest import server
 from tests.identity.sso.mock_provider import ProviderFaults
 
 __all__ = ["server"]
-NOTHING = "0" * 32
+UNKNOWN_ID = "0" * 32
 
 
-def now():
+def system_now():
     return system_actor(datetime.now(UTC))
 
 
 @pytest.fixture
-def at_the_terminal(database, tmp_path, monkeypatch):
-    """``portal oidc …`` on the database in use: exit status and what is printed."""
+def run_oidc(database, tmp_path, monkeypatch):
+    """Return a function that runs ``portal oidc …`` and returns its exit status and output."""
     monkeypatch.setattr(
         db, "is_schema_at_head", lambda _database: True
-    )  # made from the models, without migrations
+    )  # The schema was created from the models.
     monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
     monkeypatch.setenv("LC_ALL", "C.UTF-8")
     runner = small_app(tmp_path, base_url="http://localhost:8000").test_cli_runner()
-    row = members.member_row({"name_en": "Mizuki Music Inc.", "slug": "mizuki", "category": "music", "country": "JP"})  # fmt: skip
-    db.run(members.create_member, now(), row=row)
+    row = members.member_row(
+        {"name_en": "Mizuki Music Inc.", "slug": "mizuki", "category": "music", "country": "JP"}
+    )
+    db.run(members.create_member, system_now(), row=row)
 
-    def types(*words: str, **more: str) -> tuple[int, str]:
-        done = runner.invoke(args=["portal", "oidc", *words], **more)
-        assert done.exception is None or isinstance(done.exception, SystemExit), done.exception
-        return done.exit_code, done.output
+    def run(*arguments: str, **options: str) -> tuple[int, str]:
+        result = runner.invoke(args=["portal", "oidc", *arguments], **options)
+        assert result.exception is None or isinstance(result.exception, SystemExit), result.exception
+        return result.exit_code, result.output
 
-    return types
+    return run
 
 
-def given(**changes: str | None) -> list[str]:
-    """The options of ``add``; None leaves one out."""
+def build_options(**changes: str | None) -> list[str]:
+    """Return the options of ``add``. A value of None omits the option."""
     options = {
-        "member": "mizuki", "name": "Mizuki accounts", "issuer": "https://login.mizuki.example", "client-id": "portal",
-        "domain": "mizuki.example", "secret": "the secret of the client", **changes,
-    }  # fmt: skip
+        "member": "mizuki",
+        "name": "Mizuki accounts",
+        "issuer": "https://login.mizuki.example",
+        "client-id": "portal",
+        "domain": "mizuki.example",
+        "secret": "the secret of the client",
+        **changes,
+    }
     return [word for name, value in options.items() if value is not None for word in (f"--{name}", value)]
 
 
-def added(at_the_terminal, **changes: str) -> str:
-    status, told = at_the_terminal("add", *given(**changes))
-    assert status == 0, told
-    return told.split()[0]
+def add_provider(run_oidc, **changes: str) -> str:
+    status, output = run_oidc("add", *build_options(**changes))
+    assert status == 0, output
+    return output.split()[0]
 
 
-def stored() -> list[dict]:
+def list_providers() -> list[dict]:
     with db.get_database().readers() as session:
         rows = session.execute(sa.text("SELECT * FROM oidc_provider ORDER BY id"))
         return [dict(row) for row in rows.mappings()]
 
 
-def test_added_listed_put_out_of_use(at_the_terminal) -> None:
-    status, told = at_the_terminal("add", *given(), "--domain", "Music.Mizuki.example", "--hours", "8")
+def test_oidc_provider_is_added_listed_and_disabled(run_oidc) -> None:
+    status, output = run_oidc("add", *build_options(), "--domain", "Music.Mizuki.example", "--hours", "8")
     assert status == 0
-    id_ = told.split()[0]
-    assert f"http://localhost:8000/oidc/{id_}/callback" in told
-    (row,) = stored()
+    id_ = output.split()[0]
+    assert f"http://localhost:8000/oidc/{id_}/callback" in output
+    (row,) = list_providers()
     assert (row["max_age"], row["created_by"]) == (8 * 3600, None)
     assert b"the secret" not in bytes(row["secret"])
     line = f"{id_}  enabled  mizuki  https://login.mizuki.example  mizuki.example music.mizuki.example\n"
-    assert at_the_terminal("list") == (0, line)
-    assert at_the_terminal("disable", id_)[0] == 0
-    assert at_the_terminal("list") == (0, line.replace("enabled", "disabled"))
-    status, told = at_the_terminal("disable", id_)
-    assert (status, "has been disabled" in told) == (1, True)
+    assert run_oidc("list") == (0, line)
+    assert run_oidc("disable", id_)[0] == 0
+    assert run_oidc("list") == (0, line.replace("enabled", "disabled"))
+    status, output = run_oidc("disable", id_)
+    assert (status, "has been disabled" in output) == (1, True)
 
 
-def test_the_associations_own_and_one_that_tells_no_time(at_the_terminal) -> None:
-    id_ = added(at_the_terminal, member=None)
-    status, told = at_the_terminal("add", *given(**{"client-id": "second"}), "--no-auth-time")
-    assert status == 0, told
-    assert [(row["member_id"] is None, row["max_age"]) for row in stored()] == [
+def test_oidc_provider_can_be_added_without_a_member_or_without_auth_time(run_oidc) -> None:
+    id_ = add_provider(run_oidc, member=None)
+    status, output = run_oidc("add", *build_options(**{"client-id": "second"}), "--no-auth-time")
+    assert status == 0, output
+    assert [(row["member_id"] is None, row["max_age"]) for row in list_providers()] == [
         (True, 12 * 3600),
         (False, None),
     ]
-    assert f"{id_}  enabled  -  " in at_the_terminal("list")[1]
+    assert f"{id_}  enabled  -  " in run_oidc("list")[1]
 
 
-def test_the_secret_is_asked_for_and_not_shown(at_the_terminal) -> None:
-    status, told = at_the_terminal("add", *given(secret=None), input="typed at the prompt\n")
-    assert (status, "typed at the prompt" in told) == (0, False)
-    assert len(stored()) == 1
+def test_oidc_add_prompts_for_the_client_secret_without_echoing(run_oidc) -> None:
+    status, output = run_oidc("add", *build_options(secret=None), input="typed at the prompt\n")
+    assert (status, "typed at the prompt" in output) == (0, False)
+    assert len(list_providers()) == 1
 
 
 @pytest.mark.parametrize(
-    ("changes", "status", "words"),
+    ("changes", "status", "expected"),
     [
         ({"member": "nobody"}, 1, "nobody"),
         ({"issuer": "http://login.mizuki.example"}, 1, "issuer"),
         ({"issuer": "https://login.mizuki.example/?a=b"}, 1, "issuer"),
         ({"domain": "mizuki"}, 1, "mizuki"),
         ({"domain": "a@mizuki.example"}, 1, "a@mizuki.example"),
-        ({"name": " "}, 1, "name"), ({"client-id": " "}, 1, "client_id"), ({"secret": ""}, 1, "secret"),
-        ({"hours": "0"}, 2, "--hours"), ({"hours": "721"}, 2, "--hours"), ({"hours": "x"}, 2, "--hours"),
-        ({"issuer": None}, 2, "--issuer"), ({"domain": None}, 2, "--domain"), ({"name": None}, 2, "--name"),
+        ({"name": " "}, 1, "name"),
+        ({"client-id": " "}, 1, "client_id"),
+        ({"secret": ""}, 1, "secret"),
+        ({"hours": "0"}, 2, "--hours"),
+        ({"hours": "721"}, 2, "--hours"),
+        ({"hours": "x"}, 2, "--hours"),
+        ({"issuer": None}, 2, "--issuer"),
+        ({"domain": None}, 2, "--domain"),
+        ({"name": None}, 2, "--name"),
     ],
-)  # fmt: skip
-def test_what_is_not_taken_is_said_and_nothing_is_kept(at_the_terminal, changes, status, words) -> None:
-    code, told = at_the_terminal("add", *given(**changes))
-    assert (code, words in told) == (status, True), told
-    assert stored() == []
+)
+def test_oidc_add_reports_an_invalid_option_and_stores_nothing(run_oidc, changes, status, expected) -> None:
+    code, output = run_oidc("add", *build_options(**changes))
+    assert (code, expected in output) == (status, True), output
+    assert list_providers() == []
 
 
-def test_the_same_twice_is_refused(at_the_terminal) -> None:
-    added(at_the_terminal)
-    status, told = at_the_terminal("add", *given())
-    assert (status, "already" in told) == (1, True)
-    assert len(stored()) == 1
+def test_duplicate_oidc_provider_is_rejected(run_oidc) -> None:
+    add_provider(run_oidc)
+    status, output = run_oidc("add", *build_options())
+    assert (status, "already" in output) == (1, True)
+    assert len(list_providers()) == 1
 
 
 @pytest.mark.parametrize("command", ["test", "disable"])
-@pytest.mark.parametrize("id_", [NOTHING, "x", "x" * 300, "水"])
-def test_one_that_is_not_there(at_the_terminal, command, id_) -> None:
-    assert at_the_terminal(command, id_)[0] == 1
+@pytest.mark.parametrize("id_", [UNKNOWN_ID, "x", "x" * 300, "水"])
+def test_oidc_commands_fail_for_an_unknown_provider(run_oidc, command, id_) -> None:
+    assert run_oidc(command, id_)[0] == 1
 
 
-def test_a_provider_that_fits_and_one_that_does_not(at_the_terminal, server) -> None:
+def test_oidc_test_command_passes_a_valid_provider_and_reports_faulty_ones(run_oidc, server) -> None:
     discovery.clear_discovery_cache()
     server.lies = ProviderFaults()
-    id_ = added(at_the_terminal, issuer=server.issuer)
-    status, told = at_the_terminal("test", id_)
-    assert (status, "found no problems" in told, "Only a real sign-in" in told) == (0, True, True)
-    server.lies = ProviderFaults(metadata=lambda said: {**said, "issuer": "https://evil.example", "response_types_supported": []})  # fmt: skip
-    status, told = at_the_terminal("test", id_)
-    assert (status, len(told.splitlines())) == (1, 2)
-    assert "https://evil.example" in told
-    discovery.clear_discovery_cache()  # each command is a process of its own, which keeps nothing
-    server.lies = ProviderFaults(jwks=lambda _said: {"keys": []})
-    assert at_the_terminal("test", id_)[0] == 1
-    nobody = added(at_the_terminal, issuer="https://127.0.0.1:1/nobody")
-    status, told = at_the_terminal("test", nobody)
-    assert (status, "could not be reached, or its URL is not allowed" in told) == (1, True)
+    id_ = add_provider(run_oidc, issuer=server.issuer)
+    status, output = run_oidc("test", id_)
+    assert (status, "found no problems" in output, "Only a real sign-in" in output) == (0, True, True)
+    server.lies = ProviderFaults(
+        metadata=lambda metadata: {
+            **metadata,
+            "issuer": "https://evil.example",
+            "response_types_supported": [],
+        }
+    )
+    status, output = run_oidc("test", id_)
+    assert (status, len(output.splitlines())) == (1, 2)
+    assert "https://evil.example" in output
+    discovery.clear_discovery_cache()  # In real use, each command is a new process with an empty cache.
+    server.lies = ProviderFaults(jwks=lambda _keys: {"keys": []})
+    assert run_oidc("test", id_)[0] == 1
+    unreachable = add_provider(run_oidc, issuer="https://127.0.0.1:1/nobody")
+    status, output = run_oidc("test", unreachable)
+    assert (status, "could not be reached, or its URL is not allowed" in output) == (1, True)
 
 
-def test_disabling_signs_out_and_tells_by_mail(at_the_terminal) -> None:
-    id_ = added(at_the_terminal)
+def test_disabling_an_oidc_provider_signs_out_and_emails_its_users(run_oidc) -> None:
+    id_ = add_provider(run_oidc)
 
-    def linked(session, act) -> tuple[str, str]:
+    def sign_in_with_provider(session, act) -> tuple[str, str]:
         person = identity.create_person(session, act, email="mina@mizuki.example", name="M", language="en")
-        insert(session, "oidc_identity", id=new_id(), provider_id=id_, issuer="https://login.mizuki.example",
-               subject="mina", person_id=person.id)  # fmt: skip
+        insert(
+            session,
+            "oidc_identity",
+            id=new_id(),
+            provider_id=id_,
+            issuer="https://login.mizuki.example",
+            subject="mina",
+            person_id=person.id,
+        )
         factor = Factor(FactorKind.oidc, act.at, {"provider": id_})
         return identity.open_session(session, act, person_id=person.id, factors=[factor]).token, person.id
 
-    token, _person = db.run(linked, now())
-    assert db.read(lambda session, act: identity.load_session(session, token, act.at), now()) is not None
-    assert at_the_terminal("disable", id_)[0] == 0
-    assert db.read(lambda session, act: identity.load_session(session, token, act.at), now()) is None
+    token, _person = db.run(sign_in_with_provider, system_now())
+    assert (
+        db.read(lambda session, act: identity.load_session(session, token, act.at), system_now()) is not None
+    )
+    assert run_oidc("disable", id_)[0] == 0
+    assert db.read(lambda session, act: identity.load_session(session, token, act.at), system_now()) is None
     with db.get_database().readers() as session:
         mails = session.execute(
             sa.text("SELECT recipient FROM message WHERE template = 'identity/company_disabled'")
         ).all()
-    assert [tuple(one) for one in mails] == [("mina@mizuki.example",)]
+    assert [tuple(mail) for mail in mails] == [("mina@mizuki.example",)]
 
 
-def test_without_a_database_it_says_what_to_do_first(database, tmp_path) -> None:
-    done = small_app(tmp_path).test_cli_runner().invoke(args=["portal", "oidc", "list"])
-    assert (done.exit_code, "rensho init" in done.output) == (2, True)
+def test_oidc_command_without_a_database_tells_the_operator_to_run_init(database, tmp_path) -> None:
+    result = small_app(tmp_path).test_cli_runner().invoke(args=["portal", "oidc", "list"])
+    assert (result.exit_code, "rensho init" in result.output) == (2, True)
 
 
-def test_presets_are_listed_and_applied(at_the_terminal) -> None:
-    status, output = at_the_terminal("presets")
+def test_oidc_presets_are_listed_and_applied(run_oidc) -> None:
+    status, output = run_oidc("presets")
     assert (status, all(preset.name in output for preset in identity.PRESETS)) == (0, True)
-    status, output = at_the_terminal("add", *given(issuer="https://accounts.google.com"))
+    status, output = run_oidc("add", *build_options(issuer="https://accounts.google.com"))
     assert (status, "Google Workspace" in output, "/callback" in output) == (0, True, True)
-    assert stored()[0]["max_age"] is None
+    assert list_providers()[0]["max_age"] is None

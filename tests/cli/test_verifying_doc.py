@@ -1,4 +1,4 @@
-"""docs/verifying.md: its program runs as it stands, says yes to a letter and no to anything else."""
+"""The script and commands in docs/verifying.md run as printed, accept a letter and reject forgeries."""
 
 import base64
 import re
@@ -20,55 +20,59 @@ DOC = (ROOT / "docs" / "verifying.md").read_text(encoding="utf-8")
 
 @pytest.fixture(scope="module")
 def letter(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    given = write_inputs(tmp_path_factory.mktemp("letter"))
-    assert rehearse(given)
+    inputs = write_inputs(tmp_path_factory.mktemp("letter"))
+    assert rehearse(inputs)
     (block,) = re.findall(r"^```python\n(.*?)^```$", DOC, re.MULTILINE | re.DOTALL)
-    (given.out / "check.py").write_text(block, encoding="utf-8")
-    return given.out
+    (inputs.out / "check.py").write_text(block, encoding="utf-8")
+    return inputs.out
 
 
 @pytest.fixture
 def files(letter: Path, tmp_path: Path) -> Path:
-    """A copy that may be spoiled."""
+    """Return a copy of the letter's files that a test may change."""
     shutil.copytree(letter, tmp_path / "files")
     return tmp_path / "files"
 
 
-def check(
+def run_script(
     folder: Path, pdf: str = "letter.public.pdf", proof: str = "letter.public.tlog-proof"
 ) -> subprocess.CompletedProcess:
-    # -I: neither this folder's modules nor the project's; the program must need nothing of ours.
+    # -I hides this folder's modules and the project's: the script must not depend on Rensho.
     return subprocess.run(
-        [sys.executable, "-I", "check.py", pdf, proof, "log.vkey"], cwd=folder, capture_output=True, text=True, check=False
-    )  # fmt: skip
-
-
-@pytest.mark.parametrize("edition", ["addressee", "public"])
-def test_it_says_yes_to_both_editions(letter, edition):
-    said = check(letter, f"letter.{edition}.pdf", f"letter.{edition}.tlog-proof")
-    assert said.returncode == 0, said.stderr
-    assert re.fullmatch(
-        rf"YES: entry \d+ of \S+/log/rehearsal is about this file: FCA-R-\d+-0001, {edition} edition, "
-        r"a rehearsal and no letter\.\n",
-        said.stdout,
+        [sys.executable, "-I", "check.py", pdf, proof, "log.vkey"],
+        cwd=folder,
+        capture_output=True,
+        text=True,
+        check=False,
     )
 
 
-def change(path: Path, old: bytes, new: bytes) -> None:
+@pytest.mark.parametrize("edition", ["addressee", "public"])
+def test_documented_verification_script_accepts_both_editions(letter, edition):
+    result = run_script(letter, f"letter.{edition}.pdf", f"letter.{edition}.tlog-proof")
+    assert result.returncode == 0, result.stderr
+    assert re.fullmatch(
+        rf"YES: entry \d+ of \S+/log/rehearsal is about this file: FCA-R-\d+-0001, {edition} edition, "
+        r"a rehearsal and no letter\.\n",
+        result.stdout,
+    )
+
+
+def replace_bytes(path: Path, old: bytes, new: bytes) -> None:
     data = path.read_bytes()
     assert data.count(old) >= 1
     path.write_bytes(data.replace(old, new, 1))
 
 
-def another_root(folder: Path) -> None:
+def replace_root_hash(folder: Path) -> None:
     lines = (folder / "letter.public.tlog-proof").read_text().split("\n\n")
-    head, text = lines[0], lines[1].split("\n")
+    header, text = lines[0], lines[1].split("\n")
     text[2] = base64.b64encode(b"\0" * 32).decode()
-    (folder / "letter.public.tlog-proof").write_text("\n\n".join([head, "\n".join(text), lines[2]]))
+    (folder / "letter.public.tlog-proof").write_text("\n\n".join([header, "\n".join(text), lines[2]]))
 
 
-def another_key(folder: Path) -> None:
-    """A key of the same name that did not sign, with its right identifier."""
+def replace_log_key(folder: Path) -> None:
+    """Substitute a key that did not sign, with the same name and a valid key ID."""
     from hashlib import sha256
 
     name = (folder / "log.vkey").read_text().split("+")[0]
@@ -79,8 +83,8 @@ def another_key(folder: Path) -> None:
     (folder / "log.vkey").write_text(f"{name}+{key_id}+{base64.b64encode(key).decode()}\n")
 
 
-def another_entry(folder: Path) -> None:
-    """The entry claims the digest of a file that was never issued."""
+def forge_log_entry(folder: Path) -> None:
+    """Make the log entry claim the digest of a file that was never issued."""
     from hashlib import sha256
 
     path = folder / "letter.public.tlog-proof"
@@ -93,86 +97,93 @@ def another_entry(folder: Path) -> None:
     path.write_text(text.replace(base64.b64encode(entry).decode(), base64.b64encode(forged).decode()))
 
 
-def another_sibling(folder: Path) -> None:
+def replace_sibling_hash(folder: Path) -> None:
     path = folder / "letter.public.tlog-proof"
     lines = path.read_text().split("\n")
     lines[3] = base64.b64encode(b"\1" * 32).decode()
     path.write_text("\n".join(lines))
 
 
-def a_byte_of_the_letter(folder: Path) -> None:
-    change(folder / "letter.public.pdf", b"%PDF-1.", b"%pDF-1.")
+def change_one_byte(folder: Path) -> None:
+    replace_bytes(folder / "letter.public.pdf", b"%PDF-1.", b"%pDF-1.")
 
 
-def a_byte_more(folder: Path) -> None:
+def append_one_byte(folder: Path) -> None:
     path = folder / "letter.public.pdf"
     path.write_bytes(path.read_bytes() + b"\n")
 
 
-def another_place(folder: Path) -> None:
+def change_entry_index(folder: Path) -> None:
     path = folder / "letter.public.tlog-proof"
     path.write_text(re.sub(r"^index \d+$", "index 3", path.read_text(), flags=re.MULTILINE))
 
 
-def a_shorter_path(folder: Path) -> None:
+def shorten_proof_path(folder: Path) -> None:
     path = folder / "letter.public.tlog-proof"
     lines = path.read_text().split("\n")
     del lines[3]
     path.write_text("\n".join(lines))
 
 
-SPOILERS = [
-    another_root, another_key, another_entry, another_sibling, a_byte_of_the_letter, a_byte_more, another_place, a_shorter_path,
-]  # fmt: skip
+FORGERIES = [
+    replace_root_hash,
+    replace_log_key,
+    forge_log_entry,
+    replace_sibling_hash,
+    change_one_byte,
+    append_one_byte,
+    change_entry_index,
+    shorten_proof_path,
+]
 
 
-@pytest.mark.parametrize("spoil", SPOILERS, ids=lambda one: one.__name__)
-def test_it_says_no_to_anything_else(files, spoil):
-    spoil(files)
-    said = check(files)
-    assert said.returncode != 0
-    assert "YES" not in said.stdout
+@pytest.mark.parametrize("forge", FORGERIES, ids=lambda function: function.__name__)
+def test_documented_verification_script_rejects_a_forged_letter_or_proof(files, forge):
+    forge(files)
+    result = run_script(files)
+    assert result.returncode != 0
+    assert "YES" not in result.stdout
 
 
-def shell(block: str, folder: Path) -> str:
-    done = subprocess.run(["sh", "-euc", block], cwd=folder, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, f"{block}\n{done.stdout}{done.stderr}"
-    return done.stdout + done.stderr
+def run_shell(block: str, folder: Path) -> str:
+    result = subprocess.run(["sh", "-euc", block], cwd=folder, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, f"{block}\n{result.stdout}{result.stderr}"
+    return result.stdout + result.stderr
 
 
-def test_its_openssl_lines_refuse_another_certificate_and_changed_bytes(files, tmp_path):
+def test_documented_openssl_commands_reject_another_certificate_or_changed_bytes(files, tmp_path):
     for name in ("pdfsig", "openssl"):
         require_program(name)
     (block,) = [
-        one
-        for one in re.findall(r"^```sh\n(.*?)^```$", DOC, re.MULTILINE | re.DOTALL)
-        if "openssl cms" in one
+        candidate
+        for candidate in re.findall(r"^```sh\n(.*?)^```$", DOC, re.MULTILINE | re.DOTALL)
+        if "openssl cms" in candidate
     ]
     other = write_inputs(tmp_path / "other")
     assert rehearse(other)
     (files / "mine.pem").write_text((files / "seal.pem").read_text())
-    for spoil in (
+    for forge in (
         lambda: shutil.copy(other.out / "seal.pem", files / "seal.pem"),
         lambda: (
             shutil.copy(files / "mine.pem", files / "seal.pem")
-            and change(files / "letter.public.pdf", b"%PDF-1.", b"%pDF-1.")
+            and replace_bytes(files / "letter.public.pdf", b"%PDF-1.", b"%pDF-1.")
         ),
-        lambda: change(files / "letter.public.pdf", b"%pDF-1.", b"%PDF-1.") or a_byte_more(files),
+        lambda: replace_bytes(files / "letter.public.pdf", b"%pDF-1.", b"%PDF-1.") or append_one_byte(files),
     ):
-        spoil()
-        done = subprocess.run(["sh", "-euc", block], cwd=files, capture_output=True, text=True, check=False)
-        assert done.returncode != 0
+        forge()
+        result = subprocess.run(["sh", "-euc", block], cwd=files, capture_output=True, text=True, check=False)
+        assert result.returncode != 0
 
 
-def test_its_commands_run_and_agree(files):
+def test_documented_shell_commands_verify_a_genuine_letter(files):
     for name in ("pdfsig", "qpdf", "openssl", "sha256sum"):
         require_program(name)
     blocks = re.findall(r"^```sh\n(.*?)^```$", DOC, re.MULTILINE | re.DOTALL)
     assert "rensho verify --offline" in blocks[0]
     others = [block for block in blocks if not block.startswith("rensho ")]
-    said = [shell(block, files) for block in others]
-    assert len(said) == 6
-    seal, fingerprints, checked, _attachments, schedule, entry = said
+    outputs = [run_shell(block, files) for block in others]
+    assert len(outputs) == 6
+    seal, fingerprints, checked, _attachments, schedule, entry = outputs
     assert "Signature is Valid" in seal
     assert "Total document signed" in seal
     digits = [

@@ -14,103 +14,103 @@ from tests.conftest import ON_POSTGRES, make_act
 
 
 @db.cached_query
-def names(session):
+def list_names(session):
     return sorted(session.scalars(sa.select(Person.name)))
 
 
-def ask(query=names, *given):
-    return db.read(lambda session, _act: query(session, *given), make_act())
+def read(query=list_names, *args):
+    return db.read(lambda session, _act: query(session, *args), make_act())
 
 
-def page(query=names):
+def read_as_page(query=list_names):
     with db.shared_read_transaction():
-        return ask(query)
+        return read(query)
 
 
-def add(name, **more):
-    db.run(lambda session, _act: insert(session, "person", name=name, **more), make_act())
+def add_person(name, **columns):
+    db.run(lambda session, _act: insert(session, "person", name=name, **columns), make_act())
 
 
 @pytest.fixture
-def elsewhere(database):
-    """A connection of another node, or of somebody with a terminal; there is one person, Aki."""
-    add("Aki")
+def other_connection(database):
+    """Yield a connection like that of another node or an SQL shell. The database has one person, Aki."""
+    add_person("Aki")
     other = db.Database(database.url)
     with other.write.connect() as connection:
         yield connection
     other.dispose()
 
 
-def test_results_are_cached_within_a_page_but_not_across_pages(elsewhere):
+def test_results_are_cached_within_a_page_but_not_across_pages(other_connection):
     with db.shared_read_transaction():
-        first = ask()
-        assert ask() is first
-    assert page() == first
-    assert page() is not first
-    assert ask() is not ask()
+        first = read()
+        assert read() is first
+    assert read_as_page() == first
+    assert read_as_page() is not first
+    assert read() is not read()
 
 
-def test_primed_rows_are_not_read_again_within_a_page(elsewhere):
+def test_primed_rows_are_not_read_again_within_a_page(other_connection):
     def list_people(session):
         rows = session.execute(Person.__table__.select()).all()
         db.prime_rows(session, Person, rows)
         return rows
 
     with db.shared_read_transaction():
-        [aki] = ask(list_people)
-        assert ask(db.get_row, Person, aki.id) is aki
-    assert ask(db.get_row, Person, aki.id) is not aki
+        [aki] = read(list_people)
+        assert read(db.get_row, Person, aki.id) is aki
+    assert read(db.get_row, Person, aki.id) is not aki
 
 
-def test_a_change_by_any_way_is_on_the_next_page(elsewhere):
-    assert page() == ["Aki"]
-    elsewhere.exec_driver_sql("UPDATE person SET name = 'Ben'")
-    assert page() == ["Aki"]
-    elsewhere.commit()
-    assert page() == ["Ben"]
-    add("Cho")
-    assert page() == ["Ben", "Cho"]
+def test_change_committed_by_any_connection_is_visible_on_the_next_page(other_connection):
+    assert read_as_page() == ["Aki"]
+    other_connection.exec_driver_sql("UPDATE person SET name = 'Ben'")
+    assert read_as_page() == ["Aki"]
+    other_connection.commit()
+    assert read_as_page() == ["Ben"]
+    add_person("Cho")
+    assert read_as_page() == ["Ben", "Cho"]
 
 
 @pytest.mark.postgres
 @ON_POSTGRES
-def test_a_transaction_that_began_earlier_and_commits_later(elsewhere):
-    elsewhere.exec_driver_sql("UPDATE person SET name = 'Ben'")
-    add("Cho")
-    assert page() == ["Aki", "Cho"]
-    elsewhere.commit()
-    assert page() == ["Ben", "Cho"]
+def test_transaction_that_commits_out_of_order_is_visible_on_the_next_page(other_connection):
+    other_connection.exec_driver_sql("UPDATE person SET name = 'Ben'")
+    add_person("Cho")
+    assert read_as_page() == ["Aki", "Cho"]
+    other_connection.commit()
+    assert read_as_page() == ["Ben", "Cho"]
 
 
-def test_a_commit_in_the_midst_of_a_page(elsewhere):
+def test_commit_during_a_page_is_invisible_until_the_next_page(other_connection):
     with db.shared_read_transaction():
-        ask()
-        elsewhere.exec_driver_sql("UPDATE person SET name = 'Ben'")
-        elsewhere.commit()
-        assert ask(names.__wrapped__) == ["Aki"], "what is asked for anew fits what is remembered"
-    assert page() == ["Ben"]
+        read()
+        other_connection.exec_driver_sql("UPDATE person SET name = 'Ben'")
+        other_connection.commit()
+        assert read(list_names.__wrapped__) == ["Aki"], "an uncached query must agree with the cached one"
+    assert read_as_page() == ["Ben"]
 
 
-def test_a_page_sees_what_it_wrote_itself_even_within_a_query(elsewhere):
+def test_shared_read_transaction_sees_the_pages_own_writes(other_connection):
     with db.shared_read_transaction():
-        ask()
-        add("Ben")
-        assert ask() == ["Aki", "Ben"]
-        ask(lambda _session: add("Cho"))
-        assert ask() == ["Aki", "Ben", "Cho"]
+        read()
+        add_person("Ben")
+        assert read() == ["Aki", "Ben"]
+        read(lambda _session: add_person("Cho"))
+        assert read() == ["Aki", "Ben", "Cho"]
 
 
-def test_a_page_goes_on_after_a_query_that_failed_and_keeps_no_connection(database):
+def test_shared_read_transaction_survives_a_failed_query_and_frees_its_connection(database):
     with db.shared_read_transaction():
         with pytest.raises(sa.exc.DBAPIError):
-            ask(lambda session: session.execute(sa.text("SELECT nonsense")))
-        assert ask(lambda _session: ask()) == []
+            read(lambda session: session.execute(sa.text("SELECT nonsense")))
+        assert read(lambda _session: read()) == []
     assert database.read.pool.checkedout() == 0
 
 
-def test_a_prepared_statement(database):
+def test_prepared_query_sees_pending_changes_and_skips_an_empty_in_list(database):
     @db.prepared_query
-    def among(ids, before):
+    def select_people(ids, before):
         return sa.select(Person).where(Person.id.in_(ids), Person.created_at < before)
 
     def rename(session, _act):
@@ -118,10 +118,10 @@ def test_a_prepared_statement(database):
         return db.get_row(session, Person, key).name
 
     key, late = new_id(), datetime(2199, 1, 1, tzinfo=UTC)
-    add("Aki", id=key)
+    add_person("Aki", id=key)
     assert db.run(rename, make_act()) == "Ben"
-    assert [row.name for row in ask(among, (key, new_id()), late)] == ["Ben"]
-    assert ask(db.get_row, Person, new_id()) is None
-    with count_queries() as counted:
-        assert not ask(among, (), late)
-    assert counted.statements == 0
+    assert [row.name for row in read(select_people, (key, new_id()), late)] == ["Ben"]
+    assert read(db.get_row, Person, new_id()) is None
+    with count_queries() as counter:
+        assert not read(select_people, (), late)
+    assert counter.statements == 0

@@ -1,4 +1,4 @@
-"""Statements that are written once give what SQLAlchemy gives, and leave connections as they found them."""
+"""Prepared queries return what SQLAlchemy returns, and leave connections in their original state."""
 
 from contextlib import suppress
 from datetime import UTC, datetime
@@ -16,61 +16,61 @@ from portal.notifications.models import Message
 from tests.bench.query_counter import count_queries
 from tests.conftest import ON_POSTGRES
 
-ACT = system_actor(datetime(2026, 12, 25, tzinfo=UTC))
-ODD = "100% 'it' \\ ? :name %(name)s 連署"
+SYSTEM = system_actor(datetime(2026, 12, 25, tzinfo=UTC))
+SPECIAL_CHARACTERS = "100% 'it' \\ ? :name %(name)s 連署"
 
 
-def read(query, *given):
-    return db.read(lambda session, _act: query(session, *given), ACT)
+def read(query, *args):
+    return db.read(lambda session, _act: query(session, *args), SYSTEM)
 
 
-def run(statement, *given):
-    return db.run(lambda session, _act: statement(session, *given), ACT)
+def run(statement, *args):
+    return db.run(lambda session, _act: statement(session, *args), SYSTEM)
 
 
-def among(keys, template):
+def select_messages(keys, template):
     query = sa.select(Message.__table__).where(Message.key.in_(keys), Message.template == template)
-    return query.where(Message.recipient == ODD).order_by(Message.key)
+    return query.where(Message.recipient == SPECIAL_CHARACTERS).order_by(Message.key)
 
 
-@pytest.mark.parametrize("many", [0, 1, 8, 9])
-def test_the_rows_are_those_of_sqlalchemy(database, many):
+@pytest.mark.parametrize("count", [0, 1, 8, 9])
+def test_prepared_query_returns_the_same_rows_as_sqlalchemy(database, count):
     for number in range(10):
         db.run(
             outbox.enqueue_message,
-            ACT,
-            key=f"{ODD}{number}",
-            to=ODD,
+            SYSTEM,
+            key=f"{SPECIAL_CHARACTERS}{number}",
+            to=SPECIAL_CHARACTERS,
             language="ja",
-            template=ODD,
-            context={ODD: [number]},
+            template=SPECIAL_CHARACTERS,
+            context={SPECIAL_CHARACTERS: [number]},
         )
-    keys = tuple(f"{ODD}{number}" for number in range(many))
-    expected = read(lambda session: session.execute(among(keys, ODD)).all())
-    assert len(expected) == many
-    for way in (read, run):
-        found = way(db.prepared_query(among), keys, ODD)
-        assert [repr(row._asdict()) for row in found] == [repr(row._asdict()) for row in expected]
+    keys = tuple(f"{SPECIAL_CHARACTERS}{number}" for number in range(count))
+    expected = read(lambda session: session.execute(select_messages(keys, SPECIAL_CHARACTERS)).all())
+    assert len(expected) == count
+    for execute in (read, run):
+        rows = execute(db.prepared_query(select_messages), keys, SPECIAL_CHARACTERS)
+        assert [repr(row._asdict()) for row in rows] == [repr(row._asdict()) for row in expected]
 
 
-@pytest.mark.parametrize("many", [1, 8, 9])
-def test_rows_go_in_and_are_found_by_their_keys(database, many):
-    nodes = [{"level": 1, "place": number, "hash": bytes([number])} for number in range(many)]
-    assert run(db.bulk_insert, LogNode.__table__, nodes) == many
-    found = read(db.get_rows, LogNode, [(level, place) for level in (0, 1) for place in range(10)])
-    assert [row._asdict() for row in sorted(found)] == nodes
+@pytest.mark.parametrize("count", [1, 8, 9])
+def test_bulk_inserted_rows_are_found_by_key_and_duplicates_are_rejected(database, count):
+    nodes = [{"level": 1, "place": number, "hash": bytes([number])} for number in range(count)]
+    assert run(db.bulk_insert, LogNode.__table__, nodes) == count
+    rows = read(db.get_rows, LogNode, [(level, place) for level in (0, 1) for place in range(10)])
+    assert [row._asdict() for row in sorted(rows)] == nodes
     with pytest.raises(IntegrityError), db.transaction() as session:
         db.bulk_insert(session, LogNode.__table__, nodes)
 
 
-def test_a_reader_cannot_write(database):
+def test_bulk_insert_fails_in_a_read_transaction(database):
     with pytest.raises(DBAPIError, match=r"read-?only"):
         read(db.bulk_insert, LogHead.__table__, [{"id": 1, "size": 0}])
 
 
 @ON_POSTGRES
 @pytest.mark.parametrize("divisor", [1, 0, object()], ids=["row", "server error", "client error"])
-def test_after_a_statement_alone_a_transaction_is_one_again(database, divisor):
+def test_transaction_still_rolls_back_after_an_autocommit_read(database, divisor):
     with suppress(DBAPIError):
         read(db.prepared_query(lambda by: sa.select(sa.literal(1) // sa.cast(by, sa.Integer))), divisor)
     with suppress(KeyError), db.transaction() as session:
@@ -80,28 +80,30 @@ def test_after_a_statement_alone_a_transaction_is_one_again(database, divisor):
 
 
 @ON_POSTGRES
-@pytest.mark.parametrize("way", [read, run])
-def test_a_connection_that_ended_while_idle_is_replaced_unseen(database, postgres_admin, monkeypatch, way):
+@pytest.mark.parametrize("execute", [read, run])
+def test_connection_dropped_while_idle_is_replaced_without_an_error(
+    database, postgres_admin, monkeypatch, execute
+):
     monkeypatch.setattr(db.engines, "_PRE_PING_INTERVAL", 3600)
     process = db.prepared_query(lambda: sa.select(sa.func.pg_backend_pid()))
-    [(before,)] = way(process)
+    [(before,)] = execute(process)
     postgres_admin.execute(sa.select(sa.func.pg_terminate_backend(before, 5000)))
-    assert way(process) != [(before,)]
+    assert execute(process) != [(before,)]
 
 
 @ON_POSTGRES
-@pytest.mark.parametrize("way", [read, run])
-def test_a_connection_that_ends_in_a_statement_is_told_of_and_all_are_replaced(database, way):
-    with database.write.connect() as one, database.write.connect() as other:
-        before = {each.scalar(sa.func.pg_backend_pid()) for each in (one, other)}
+@pytest.mark.parametrize("execute", [read, run])
+def test_disconnect_during_a_statement_raises_and_replaces_all_connections(database, execute):
+    with database.write.connect() as first, database.write.connect() as second:
+        before = {connection.scalar(sa.func.pg_backend_pid()) for connection in (first, second)}
     with pytest.raises(DatabaseUnreachableError):
-        way(db.prepared_query(lambda: sa.select(sa.func.pg_terminate_backend(sa.func.pg_backend_pid()))))
-    with database.write.connect() as one, database.write.connect() as other:
-        assert not before & {each.scalar(sa.func.pg_backend_pid()) for each in (one, other)}
+        execute(db.prepared_query(lambda: sa.select(sa.func.pg_terminate_backend(sa.func.pg_backend_pid()))))
+    with database.write.connect() as first, database.write.connect() as second:
+        assert not before & {connection.scalar(sa.func.pg_backend_pid()) for connection in (first, second)}
 
 
 @ON_POSTGRES
-def test_a_reader_is_not_left_to_think_that_it_holds_a_row(database):
+def test_locking_a_row_fails_in_a_read_transaction(database):
     with pytest.raises(DBAPIError, match="read-only"):
         read(db.lock_row_readonly, LogHead, 1)
 
@@ -113,12 +115,12 @@ def test_a_disconnect_during_copy_replaces_all_connections(database, postgres_ad
         postgres_admin.execute(sa.select(sa.func.pg_terminate_backend(process, 5000)))
         db.bulk_copy(session, LogHead.__table__, {"id": [1], "size": [0]})
 
-    with database.write.connect() as one, database.write.connect() as other:
-        before = {each.scalar(sa.func.pg_backend_pid()) for each in (one, other)}
+    with database.write.connect() as first, database.write.connect() as second:
+        before = {connection.scalar(sa.func.pg_backend_pid()) for connection in (first, second)}
     with pytest.raises(DatabaseUnreachableError):
         run(copy_after_disconnect)
-    with database.write.connect() as one, database.write.connect() as other:
-        assert not before & {each.scalar(sa.func.pg_backend_pid()) for each in (one, other)}
+    with database.write.connect() as first, database.write.connect() as second:
+        assert not before & {connection.scalar(sa.func.pg_backend_pid()) for connection in (first, second)}
 
 
 def test_bulk_copy_reports_a_duplicate_as_an_integrity_error(database):
@@ -144,10 +146,10 @@ def test_a_prepared_insert_fills_in_column_defaults(database):
 
 
 def test_listeners_see_every_execution_of_a_prepared_query(database):
-    with count_queries() as counted:
+    with count_queries() as counter:
         for key in range(3):
             read(db.get_row, LogHead, key)
-    assert counted.statements == 3
+    assert counter.statements == 3
 
 
 def test_a_prepared_query_accepts_a_constant_without_a_literal_form(database):

@@ -1,4 +1,4 @@
-"""The one way in and out of a transaction, on both databases."""
+"""Transactions through `db.run` and `db.read`, on both databases."""
 
 import threading
 import time
@@ -21,7 +21,7 @@ AT = datetime(2026, 11, 21, 9, 30, 0, 123456, tzinfo=UTC)
 
 
 class Thing(db.Base):
-    """A table of these tests only."""
+    """A table that exists only in these tests."""
 
     __tablename__ = "test_thing"
 
@@ -31,16 +31,16 @@ class Thing(db.Base):
     value: Mapped[object] = mapped_column(db.Json)
 
 
-class Stone(db.Base):
-    """Something carved in it."""
+class AppendOnlyRow(db.Base):
+    """An append-only table that exists only in these tests."""
 
     __tablename__ = "test_stone"
 
     id: Mapped[str] = mapped_column(db.Id, primary_key=True)
 
 
-db.append_only(Stone.__table__)
-TABLES = [Thing.__table__, Stone.__table__]
+db.append_only(AppendOnlyRow.__table__)
+TABLES = [Thing.__table__, AppendOnlyRow.__table__]
 for table in TABLES:
     db.Base.metadata.remove(table)  # not part of the portal
 
@@ -57,7 +57,7 @@ def add(session: Session, _act, name, **kw):
     session.add(Thing(id=new_id(), name=name, **{"at": AT, "value": {}, **kw}))
 
 
-def names(session: Session, _act):
+def list_names(session: Session, _act):
     return session.scalars(sa.select(Thing.name).order_by(Thing.name)).all()
 
 
@@ -69,12 +69,12 @@ def read(query, **kw):
     return db.read(query, system_actor(AT), **kw)
 
 
-def test_what_a_use_case_does_is_committed(things):
+def test_use_case_changes_are_committed(things):
     run(add, name="髙橋")
-    assert read(names) == ["髙橋"]
+    assert read(list_names) == ["髙橋"]
 
 
-def test_an_exception_leaves_nothing(things):
+def test_exception_in_a_use_case_rolls_back_its_changes(things):
     def fail(session, act):
         add(session, act, "a")
         session.flush()
@@ -82,43 +82,43 @@ def test_an_exception_leaves_nothing(things):
 
     with pytest.raises(NotFound):
         run(fail)
-    assert read(names) == []
+    assert read(list_names) == []
 
 
-def test_hooks_run_before_the_commit_and_with_it(things):
+def test_before_commit_hook_runs_once_per_key_in_the_same_transaction(things):
     def use_case(session, act):
         db.before_commit(session, lambda s: add(s, act, "hook"), once_key="k")
         db.before_commit(session, lambda s: add(s, act, "again"), once_key="k")
 
     run(use_case)
-    assert read(names) == ["hook"]
+    assert read(list_names) == ["hook"]
 
 
-def test_a_lost_race_is_tried_once_more(things):
+def test_use_case_is_retried_once_after_a_unique_violation(things):
     run(add, name="taken")
-    tries = []
+    attempts = []
 
     def use_case(session, act):
-        tries.append(1)
-        add(session, act, "taken" if len(tries) == 1 else "free")
+        attempts.append(1)
+        add(session, act, "taken" if len(attempts) == 1 else "free")
 
     run(use_case)
-    assert len(tries) == 2
-    assert read(names) == ["free", "taken"]
+    assert len(attempts) == 2
+    assert read(list_names) == ["free", "taken"]
 
 
-def test_a_race_lost_twice_is_a_conflict(things):
+def test_repeated_unique_violation_raises_conflict(things):
     run(add, name="taken")
     with pytest.raises(Conflict, match="has just changed this item"):
         run(add, name="taken")
 
 
-def test_a_mistake_of_ours_is_no_lost_race(things):
-    with pytest.raises(IntegrityError):
+def test_not_null_violation_is_raised_instead_of_becoming_a_conflict(things):
+    with pytest.raises(IntegrityError, match=r"(?i)not.null"):
         run(add, name=None)
 
 
-def test_reading_cannot_write(things):
+def test_read_transaction_cannot_write(things):
     def write(session, act):
         add(session, act, "a")
         session.flush()
@@ -126,10 +126,10 @@ def test_reading_cannot_write(things):
     with pytest.raises(DBAPIError, match=r"readonly|read-only"):
         read(write)
     run(add, name="b")
-    assert read(names) == ["b"]  # and the connection is good for both again
+    assert read(list_names) == ["b"]  # The connection can read and write again.
 
 
-def test_times_keep_their_instant_and_need_a_zone(things):
+def test_datetime_column_keeps_the_instant_and_rejects_naive_values(things):
     tokyo = AT.astimezone(timezone(timedelta(hours=9)))
     run(add, name="a", at=tokyo)
     assert read(lambda s, _a: s.scalars(sa.select(Thing.at)).one()) == AT
@@ -137,27 +137,27 @@ def test_times_keep_their_instant_and_need_a_zone(things):
         run(add, name="b", at=AT.replace(tzinfo=None))
 
 
-def test_times_sort_as_instants(things):
+def test_datetime_column_sorts_chronologically(things):
     for n in (3, 1, 2):
         run(add, name=str(n), at=AT + timedelta(microseconds=n))
     assert read(lambda s, _a: s.scalars(sa.select(Thing.name).order_by(Thing.at)).all()) == ["1", "2", "3"]
 
 
-def test_json_comes_back_as_it_went_in(things):
+def test_json_column_round_trips_its_value(things):
     value = {"names": ["𠮷田", "é", None, True, 1.5], "deep": {"z": 1, "a": []}}
     run(add, name="a", value=value)
     assert read(lambda s, _a: s.scalars(sa.select(Thing.value)).one()) == value
 
 
 @pytest.mark.parametrize("statement", ["UPDATE test_stone SET id = 'x'", "DELETE FROM test_stone"])
-def test_append_only_tables_refuse(things, statement):
-    run(lambda session, _act: session.add(Stone(id=new_id())))
+def test_append_only_table_rejects_updates_and_deletes(things, statement):
+    run(lambda session, _act: session.add(AppendOnlyRow(id=new_id())))
     with pytest.raises(DBAPIError, match="append-only"), db.transaction() as session:
         session.execute(sa.text(statement))
-    assert len(read(lambda s, _a: s.scalars(sa.select(Stone.id)).all())) == 1
+    assert len(read(lambda s, _a: s.scalars(sa.select(AppendOnlyRow.id)).all())) == 1
 
 
-def test_a_locked_row_is_read_afresh(things):
+def test_lock_row_prevents_lost_updates_between_threads(things):
     run(add, name="a", value=0)
     key = read(lambda s, _a: s.scalars(sa.select(Thing.id)).one())
 
@@ -174,22 +174,22 @@ def test_a_locked_row_is_read_afresh(things):
         run(lambda session, _act: db.lock_row(session, Thing, "none"))
 
 
-def test_bulk_insert_counts(things):
+def test_bulk_insert_returns_the_number_of_rows(things):
     rows = ({"id": new_id(), "name": str(n), "at": AT, "value": n} for n in range(12_001))
     assert run(lambda session, _act: db.bulk_insert(session, Thing.__table__, rows)) == 12_001
 
 
 def test_sqlite_runs_with_the_durable_settings(sqlite_database):
     with sqlite_database.write.connect() as connection:
-        found = {
+        pragmas = {
             name: connection.exec_driver_sql(f"PRAGMA {name}").scalar()
             for name in ("journal_mode", "synchronous", "foreign_keys", "busy_timeout")
         }
-    assert found == {"journal_mode": "wal", "synchronous": 2, "foreign_keys": 1, "busy_timeout": 30_000}
+    assert pragmas == {"journal_mode": "wal", "synchronous": 2, "foreign_keys": 1, "busy_timeout": 30_000}
 
 
-def test_foreign_keys_hold(database):
-    with pytest.raises(IntegrityError), db.transaction() as session:
+def test_foreign_keys_are_enforced(database):
+    with pytest.raises(IntegrityError, match=r"(?i)foreign key"), db.transaction() as session:
         session.execute(
             sa.text(
                 "INSERT INTO participation (campaign_id, member_id, state, invited_at) VALUES ('x', 'y', 'invited', :at)"
@@ -198,7 +198,7 @@ def test_foreign_keys_hold(database):
         )
 
 
-def test_only_a_reading_remembers_and_only_while_it_lasts(database):
+def test_cached_query_is_cached_only_within_one_read_transaction(database):
     @db.cached_query
     def people(session):
         return session.scalars(sa.text("SELECT id FROM person")).all()
@@ -221,49 +221,49 @@ def test_only_a_reading_remembers_and_only_while_it_lasts(database):
 
 @pytest.fixture
 def two_nodes(tmp_path, monkeypatch):
-    """One SQLite file as two processes have it, that wait for two seconds."""
+    """Yield one SQLite file opened as by two processes, each with a busy timeout of two seconds."""
     monkeypatch.setattr("portal.db.engines._SQLITE_BUSY_TIMEOUT", 2.0)
     both = [db.Database(f"sqlite:///{tmp_path / 'rensho.db'}") for _ in range(2)]
     yield both
-    for one in both:
-        one.dispose()
+    for database in both:
+        database.dispose()
 
 
-def test_a_writer_who_goes_on_and_on_lets_another_in(two_nodes):
-    """Left to SQLite, whoever waits looks now and then, and hardly ever between two of the other's."""
-    eager, modest = two_nodes
-    turns, waited, over = [], [], threading.Event()
+def test_continuous_sqlite_writer_does_not_starve_another_process(two_nodes):
+    """SQLite's own busy handler polls, and rarely does so between two of the other's transactions."""
+    busy, occasional = two_nodes
+    turns, waited, stop = [], [], threading.Event()
 
-    def on_and_on():
-        while not over.is_set() and len(turns) < 200:
-            with eager.write.begin():
+    def write_continuously():
+        while not stop.is_set() and len(turns) < 200:
+            with busy.write.begin():
                 turns.append(1)
-                over.wait(0.05)
+                stop.wait(0.05)
 
     with ThreadPoolExecutor(1) as pool:
-        running = pool.submit(on_and_on)
+        running = pool.submit(write_continuously)
         for _ in range(7):
             time.sleep(0.12)
             before = len(turns)
-            with modest.write.begin():
+            with occasional.write.begin():
                 waited.append(len(turns) - before)
-        over.set()
+        stop.set()
         running.result()
     assert 3 < len(turns) < 200
-    assert sorted(waited)[-2] <= 1  # once a busy machine may be late to ask
+    assert sorted(waited)[-2] <= 1  # Allow one late attempt on a busy machine.
 
 
-def test_writers_in_a_queue_do_not_add_up_their_patience(two_nodes):
+def test_busy_timeouts_of_queued_sqlite_writers_do_not_accumulate(two_nodes):
     holder, others = two_nodes
 
-    def refused_after(_number):
-        begun = time.monotonic()
+    def time_until_locked(_number):
+        started = time.monotonic()
         with pytest.raises(DBAPIError, match="locked"), others.write.begin():
             pass
-        return time.monotonic() - begun
+        return time.monotonic() - started
 
     with holder.write.begin(), ThreadPoolExecutor(6) as pool:
-        seconds = list(pool.map(refused_after, range(6)))
+        seconds = list(pool.map(time_until_locked, range(6)))
     assert 1.9 < min(seconds) <= max(seconds) < 6
     with others.write.begin() as connection:
         assert connection.exec_driver_sql("PRAGMA busy_timeout").scalar() == 2_000

@@ -1,4 +1,4 @@
-"""What the database refuses by itself: evidence keeps what it says, and nobody waits without an end."""
+"""Rules that the database enforces: append-only evidence, timeouts, and the auditor's read-only role."""
 
 import threading
 import time
@@ -24,10 +24,10 @@ from tests.support.servers import free_port
 load_models()
 AT = datetime(2026, 12, 23, tzinfo=UTC)
 
-KEPT = {
+APPEND_ONLY_TABLES = {
     # the log
     *("log_entry", "log_node", "log_checkpoint", "log_head", "log_attestation"),
-    # the votes, and every act in them
+    # the votes, and every action in them
     *(
         "round",
         "roll_entry",
@@ -38,21 +38,21 @@ KEPT = {
         "round_snapshot",
     ),
     *("amendment", "objection", "correction", "heard_answer", "heard_outcome", "prepared_answer"),
-    # what was voted on, and what went out
+    # what was voted on, and what was issued
     *("revision", "revision_reading", "works_submission", "works_submitted_row", "exhibit"),
     *("letter_number", "letter_issue", "letter_edition", "letter_archival_copy", "delivery", "response"),
-    # what came after
+    # follow-up
     *("letter_notice", "stage_move", "inquiry_exhibit", "negotiation_mandate", "negotiation_opinion"),
 }
 
 
-def _guarded():
+def _get_append_only_tables():
     return {name: table for name, table in db.Base.metadata.tables.items() if table.info.get("append_only")}
 
 
-def _passes(connection, statement):
-    """Whether the database lets *statement* through; it is taken back either way."""
-    point = connection.begin_nested()
+def _is_accepted(connection, statement):
+    """Return whether the triggers accept *statement*. It is rolled back either way."""
+    savepoint = connection.begin_nested()
     try:
         connection.exec_driver_sql(statement)
     except DBAPIError as error:
@@ -60,12 +60,12 @@ def _passes(connection, statement):
             raise
         return False
     finally:
-        point.rollback()
+        savepoint.rollback()
     return True
 
 
-def _changes(table, database):
-    """For each column of *table* that may not change, a statement that gives it another value, of its own type."""
+def _iter_forbidden_updates(table, database):
+    """Yield, for each immutable column of *table*, a statement that sets another value of the same type."""
     for column in table.columns:
         if column.name in table.info["may_change"]:
             continue
@@ -80,8 +80,8 @@ def _changes(table, database):
         yield f"UPDATE {table.name} SET {column.name} = {kind}"
 
 
-def _given(session, table):
-    """What made-up rows of *table* do not have by themselves: its constraints want it."""
+def _get_required_values(session, table):
+    """Return the values that a generated row of *table* needs to satisfy its constraints."""
     if table == "deadline_change":
         return {"earlier": AT, "later": AT + timedelta(days=1)}
     if table == "amendment":
@@ -92,26 +92,26 @@ def _given(session, table):
     return {}
 
 
-def _let_through(database):
-    """All changes of evidence that the database accepts: of every table a row, of every column a change."""
-    found = []
+def _list_accepted_changes(database):
+    """Try to delete a row of every evidence table and to change every column; return what succeeds."""
+    accepted = []
     with database.write.connect() as connection:
         with Session(connection) as session:
-            for name in _guarded():
-                insert(session, name, **_given(session, name))
+            for name in _get_append_only_tables():
+                insert(session, name, **_get_required_values(session, name))
             session.flush()
-            for name, table in _guarded().items():
-                statements = [f"DELETE FROM {name}", *_changes(table, database)]
+            for name, table in _get_append_only_tables().items():
+                statements = [f"DELETE FROM {name}", *_iter_forbidden_updates(table, database)]
                 if not database.is_sqlite:
                     statements.append(f"TRUNCATE {name} CASCADE")
-                found += [one for one in statements if _passes(connection, one)]
+                accepted += [statement for statement in statements if _is_accepted(connection, statement)]
         connection.rollback()
-    return found
+    return accepted
 
 
-def test_evidence_keeps_what_it_says(database):
-    assert set(_guarded()) >= KEPT
-    assert _let_through(database) == []
+def test_evidence_tables_reject_every_delete_and_immutable_column_update(database):
+    assert set(_get_append_only_tables()) >= APPEND_ONLY_TABLES
+    assert _list_accepted_changes(database) == []
 
 
 @pytest.mark.parametrize(
@@ -122,7 +122,7 @@ def test_evidence_keeps_what_it_says(database):
         ("signoff", "no_update", "UPDATE signoff SET act = 'other'"),
     ],
 )
-def test_without_a_trigger_it_would_change(database, table, trigger, statement):
+def test_evidence_becomes_writable_when_its_trigger_is_dropped(database, table, trigger, statement):
     with database.write.begin() as connection:
         where = "" if database.is_sqlite else f" ON {table}"
         connection.exec_driver_sql(f"DROP TRIGGER {table}_{trigger}{where}")
@@ -130,34 +130,34 @@ def test_without_a_trigger_it_would_change(database, table, trigger, statement):
         with Session(connection) as session:
             insert(session, table)
             session.flush()
-            assert _passes(connection, statement)
+            assert _is_accepted(connection, statement)
         connection.rollback()
 
 
-def test_what_moves_on_may_change(database):
+def test_append_only_trigger_allows_updating_the_state_of_an_issued_letter(database):
     with database.write.connect() as connection:
         with Session(connection) as session:
             insert(session, "letter_issue")
             session.flush()
-            assert _passes(connection, "UPDATE letter_issue SET state = 'sealed', record = record")
+            assert _is_accepted(connection, "UPDATE letter_issue SET state = 'sealed', record = record")
         connection.rollback()
 
 
-def test_replacing_is_deleting(sqlite_database):
-    """INSERT OR REPLACE deletes the row that is in its way, by default without asking its triggers."""
+def test_insert_or_replace_is_rejected_on_an_append_only_table(sqlite_database):
+    """INSERT OR REPLACE deletes the conflicting row, by default without firing delete triggers."""
     with db.transaction() as session:
         insert(session, "log_node", level=0, place=0)
     replace = "INSERT OR REPLACE INTO log_node (level, place, hash) VALUES (0, 0, x'00')"
     with sqlite_database.write.connect() as connection:
-        assert not _passes(connection, replace)
+        assert not _is_accepted(connection, replace)
 
 
 # --- time-outs ------------------------------------------------------------------------------------
 
 
 @pytest.fixture
-def hasty(postgres_cluster):
-    """A PostgreSQL whose patience is one second, in use."""
+def short_timeouts(postgres_cluster):
+    """Yield the current database, a PostgreSQL whose timeouts are all one second."""
     database = db.Database(postgres_cluster % "postgres", db.DatabaseTimeouts(statement=1, lock=1, idle=1))
     db.set_database(database)
     yield database
@@ -165,87 +165,87 @@ def hasty(postgres_cluster):
     database.dispose()
 
 
-def _sleeps(session, _act):
+def _run_slow_statement(session, _act):
     session.execute(sa.text("SELECT pg_sleep(5)"))
 
 
-def _idles(session, _act):
+def _idle_in_transaction(session, _act):
     session.execute(sa.text("SELECT 1"))
     time.sleep(1.3)
     session.execute(sa.text("SELECT 1"))
 
 
 @pytest.mark.postgres
-@pytest.mark.parametrize("use_case", [_sleeps, _idles])
-@pytest.mark.parametrize("way", [db.run, db.read])
-def test_nothing_goes_on_without_an_end(hasty, use_case, way):
-    begun = time.monotonic()
+@pytest.mark.parametrize("use_case", [_run_slow_statement, _idle_in_transaction])
+@pytest.mark.parametrize("execute", [db.run, db.read])
+def test_slow_statement_or_idle_transaction_times_out_as_database_busy(short_timeouts, use_case, execute):
+    started = time.monotonic()
     with pytest.raises(DatabaseBusyError, match="The portal is busy"):
-        way(use_case, system_actor(AT))
-    assert time.monotonic() - begun < 3
-    assert way(lambda session, _act: session.scalar(sa.text("SELECT 1")), system_actor(AT)) == 1
+        execute(use_case, system_actor(AT))
+    assert time.monotonic() - started < 3
+    assert execute(lambda session, _act: session.scalar(sa.text("SELECT 1")), system_actor(AT)) == 1
 
 
 @contextmanager
-def _somebody_has_it(database, seconds):
-    """Another transaction does *it*, and is over after so many seconds."""
-    held, over = threading.Event(), threading.Event()
+def _lock_held_elsewhere(database, seconds):
+    """Hold the advisory lock "it" in another transaction for at most *seconds*."""
+    held, release = threading.Event(), threading.Event()
 
-    def holds():
+    def hold():
         with database.write.connect() as connection:
             db.disable_timeouts(connection)
             connection.exec_driver_sql("SELECT pg_advisory_xact_lock(hashtextextended('it', 0))")
             held.set()
-            over.wait(seconds)
+            release.wait(seconds)
 
-    thread = threading.Thread(target=holds)
+    thread = threading.Thread(target=hold)
     thread.start()
     held.wait(10)
     try:
         yield
     finally:
-        over.set()
+        release.set()
         thread.join()
 
 
 @pytest.mark.postgres
-@pytest.mark.parametrize("way", [db.run, db.read])
-def test_a_database_that_is_gone_is_said_to_be_gone(postgres_cluster, way):
-    """Shut down in the midst of a transaction, and not there at all."""
+@pytest.mark.parametrize("execute", [db.run, db.read])
+def test_lost_or_refused_connection_raises_database_unreachable(postgres_cluster, execute):
+    """Cover a connection that ends during a transaction, and a server that is not running."""
 
-    def is_ended(session, _act):
+    def disconnect(session, _act):
         session.execute(sa.text("SELECT pg_terminate_backend(pg_backend_pid())"))
 
     for url in (postgres_cluster % "postgres", f"postgresql://nobody@127.0.0.1:{free_port()}/none"):
         database = db.Database(url)
         db.set_database(database)
         with pytest.raises(DatabaseUnreachableError, match="is not responding"):
-            way(is_ended, system_actor(datetime.now(UTC)))
+            execute(disconnect, system_actor(datetime.now(UTC)))
         database.dispose()
     db.set_database(None)
 
 
-def _it_in_turn(session, _act):
+def _acquire_advisory_lock(session, _act):
     db.acquire_advisory_lock(session, "it")
     return session.scalar(sa.text("SHOW lock_timeout"))
 
 
 @pytest.mark.postgres
-def test_nobody_waits_for_a_lock_without_an_end(hasty):
-    asked = sa.text("SELECT pg_advisory_xact_lock(hashtextextended('it', 0))")
-    for waits in (_it_in_turn, lambda session, _act: session.execute(asked)):
-        with _somebody_has_it(hasty, 10), pytest.raises(DatabaseBusyError):
-            db.run(waits, system_actor(AT))
+def test_waiting_for_a_lock_times_out_as_database_busy(short_timeouts):
+    lock_statement = sa.text("SELECT pg_advisory_xact_lock(hashtextextended('it', 0))")
+    for use_case in (_acquire_advisory_lock, lambda session, _act: session.execute(lock_statement)):
+        with _lock_held_elsewhere(short_timeouts, 10), pytest.raises(DatabaseBusyError):
+            db.run(use_case, system_actor(AT))
 
 
 @pytest.mark.postgres
-def test_a_turn_is_waited_for_longer_than_a_lock(postgres_cluster):
-    """Who submits a list waits for the one before, which takes as long as a list of 100,000 works does."""
+def test_advisory_lock_wait_may_exceed_the_ordinary_lock_timeout(postgres_cluster):
+    """A list submission waits for the previous one, which may have 100,000 works."""
     database = db.Database(postgres_cluster % "postgres", db.DatabaseTimeouts(statement=10, lock=1, idle=10))
     db.set_database(database)
     try:
-        with _somebody_has_it(database, 1.3):
-            assert db.run(_it_in_turn, system_actor(AT)) == "1s"  # and for all else as before
+        with _lock_held_elsewhere(database, 1.3):
+            assert db.run(_acquire_advisory_lock, system_actor(AT)) == "1s"  # Other locks keep their timeout.
     finally:
         db.set_database(None)
         database.dispose()
@@ -255,27 +255,32 @@ def test_a_turn_is_waited_for_longer_than_a_lock(postgres_cluster):
 
 
 @pytest.mark.postgres
-def test_the_auditor_reads_the_evidence_and_nothing_else(postgres_cluster, postgres_template):
+def test_auditor_database_role_can_only_read_evidence(postgres_cluster, postgres_template):
     owner = sa.create_engine(postgres_cluster % postgres_template)
     with owner.connect() as connection:
         for statement in (*role_sql("auditor"), *role_sql("auditor")):  # it may be repeated
             connection.exec_driver_sql(statement.replace("%", "%%"))
         connection.exec_driver_sql("SET LOCAL ROLE auditor")
-        seen = {one for one in db.Base.metadata.tables if _may(connection, f"SELECT * FROM {one}")}
-        assert seen == set(EVIDENCE_TABLES)
+        readable = {
+            name for name in db.Base.metadata.tables if _is_permitted(connection, f"SELECT * FROM {name}")
+        }
+        assert readable == set(EVIDENCE_TABLES)
         for table, columns in IDENTITY_COLUMNS.items():
-            assert _may(connection, f"SELECT {', '.join(columns)} FROM {table}")
-        for refused in (
-            "SELECT password_hash FROM person", "SELECT email FROM person",
-            "INSERT INTO log_head VALUES (1, 0)", "UPDATE round SET state = 'open'", "CREATE TABLE mine (id integer)",
-        ):  # fmt: skip
-            assert not _may(connection, refused)
-        connection.rollback()  # and there is no such role
+            assert _is_permitted(connection, f"SELECT {', '.join(columns)} FROM {table}")
+        for forbidden in (
+            "SELECT password_hash FROM person",
+            "SELECT email FROM person",
+            "INSERT INTO log_head VALUES (1, 0)",
+            "UPDATE round SET state = 'open'",
+            "CREATE TABLE mine (id integer)",
+        ):
+            assert not _is_permitted(connection, forbidden)
+        connection.rollback()  # This also drops the role.
     owner.dispose()
 
 
-def _may(connection, statement):
-    point = connection.begin_nested()
+def _is_permitted(connection, statement):
+    savepoint = connection.begin_nested()
     try:
         connection.exec_driver_sql(statement)
     except DBAPIError as error:
@@ -283,24 +288,24 @@ def _may(connection, statement):
             raise
         return False
     finally:
-        point.rollback()
+        savepoint.rollback()
     return True
 
 
-def test_nothing_secret_is_shown_to_the_auditor():
-    """By name: whoever adds such a column to a table of the evidence has to think of the auditor."""
+def test_auditor_database_role_sees_no_secret_or_contact_columns():
+    """The check is by name, so that a developer who adds such a column must consider the auditor."""
     tables = db.Base.metadata.tables
-    shown = {f"{one}.{column.name}" for one in EVIDENCE_TABLES for column in tables[one].columns}
-    shown |= {f"{one}.{column}" for one, columns in IDENTITY_COLUMNS.items() for column in columns}
+    visible = {f"{name}.{column.name}" for name in EVIDENCE_TABLES for column in tables[name].columns}
+    visible |= {f"{name}.{column}" for name, columns in IDENTITY_COLUMNS.items() for column in columns}
     words = ("password", "secret", "token", "email", "address", "user_agent")
-    assert not {one for one in shown if any(word in one for word in words)} - {
+    assert not {name for name in visible if any(word in name for word in words)} - {
         "campaign.addressee",
         "exhibit.addressee_only",
     }
 
 
 @ON_POSTGRES
-def test_a_migration_that_waits_for_a_backup_lets_others_pass(database, monkeypatch):
+def test_migration_waiting_for_a_backup_does_not_block_other_queries(database, monkeypatch):
     monkeypatch.setattr(db.migrations, "_RETRY_DELAY", 0.1)
 
     def upgrade(config, _revision):
@@ -311,22 +316,23 @@ def test_a_migration_that_waits_for_a_backup_lets_others_pass(database, monkeypa
         backup.exec_driver_sql("SELECT * FROM revision")
         migration = pool.submit(db.run_migrations, database)
         wait_until(
-            "its waiting", lambda: backup.scalar(sa.text("SELECT count(*) FROM pg_locks WHERE NOT granted"))
+            "the migration to wait",
+            lambda: backup.scalar(sa.text("SELECT count(*) FROM pg_locks WHERE NOT granted")),
         )
-        with db.transaction() as session:  # `DatabaseBusyError`, had it to wait as long as the migration
+        with db.transaction() as session:  # Raises `DatabaseBusyError` if blocked by the migration.
             session.execute(sa.text("SELECT * FROM revision"))
     migration.result()
-    assert "more" in {one["name"] for one in sa.inspect(database.read).get_columns("revision")}
+    assert "more" in {column["name"] for column in sa.inspect(database.read).get_columns("revision")}
 
 
 @ON_POSTGRES
-def test_a_copy_fails_in_the_same_words_as_any_statement(database):
-    """Works lists go in by COPY, past SQLAlchemy: a taken key and a lost server were errors of the portal there."""
+def test_bulk_copy_raises_the_same_errors_as_other_statements(database):
+    """Works lists are inserted with COPY, which bypasses SQLAlchemy's translation of errors."""
 
     def copy(session, _act, ids):
         db.bulk_copy(session, db.Base.metadata.tables["log_head"], {"id": ids, "size": [0] * len(ids)})
 
-    def is_ended(session, act):
+    def disconnect(session, act):
         own = session.scalar(sa.text("SELECT pg_backend_pid()"))
         with database.read.connect() as other:
             other.execute(sa.text("SELECT pg_terminate_backend(:own, 5000)"), {"own": own})
@@ -335,5 +341,5 @@ def test_a_copy_fails_in_the_same_words_as_any_statement(database):
     with pytest.raises(Conflict):
         db.run(copy, system_actor(AT), [1, 1])
     with pytest.raises(DatabaseUnreachableError):
-        db.run(is_ended, system_actor(AT))
+        db.run(disconnect, system_actor(AT))
     db.run(copy, system_actor(AT), [1])

@@ -17,7 +17,7 @@ def test_the_postgres_scheme_selects_postgresql(tmp_path):
 @pytest.mark.parametrize(
     "url", ["mysql://u:hunter2@db.example/rensho", "hunter2", "postgres://u:x@db:hunter2/rensho"]
 )
-def test_an_unusable_url_is_rejected_without_quoting_it(tmp_path, url):
+def test_unusable_database_url_is_rejected_without_being_printed(tmp_path, url):
     result = run_command(tmp_path, "init", DATABASE_URL=url)
     assert result.returncode == 3
     assert "DATABASE_URL must be a URL such as" in result.stderr

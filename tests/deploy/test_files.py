@@ -1,4 +1,4 @@
-"""The files in deploy/ say the same as each other, as the settings, and as the guide; no engine is needed for that."""
+"""The files in deploy/ agree with each other, the settings and the guide. No container engine is needed."""
 
 import json
 import re
@@ -13,59 +13,69 @@ from portal.config.unknown import SETTING_NAMES, TOOL_VARIABLES, warn_about_unkn
 from portal.web.access import PROBE_ENDPOINTS
 
 DEPLOY = ROOT / "deploy"
-NAMES = SETTING_NAMES | {"DATABASE_URL", "PORT"}
-GIVEN = {
-    "RENSHO_HOST": "letters.association.example", "RENSHO_SECRET_KEY": "k" * 64, "DATABASE_PASSWORD": "a" * 64,
-    "BUCKET_SECRET": "b" * 64, "ADMIN_PASSWORD": "c" * 64, "REPLICATION_PASSWORD": "d" * 64,
-}  # fmt: skip
-"""What deploy/.env holds."""
+VARIABLE_NAMES = SETTING_NAMES | {"DATABASE_URL", "PORT"}
+DOTENV = {
+    "RENSHO_HOST": "letters.association.example",
+    "RENSHO_SECRET_KEY": "k" * 64,
+    "DATABASE_PASSWORD": "a" * 64,
+    "BUCKET_SECRET": "b" * 64,
+    "ADMIN_PASSWORD": "c" * 64,
+    "REPLICATION_PASSWORD": "d" * 64,
+}
+"""The contents of deploy/.env."""
 
 
-def text(name: str) -> str:
+def read_deploy_file(name: str) -> str:
     return (DEPLOY / name).read_text("utf-8")
 
 
-def unit(name: str) -> list[str]:
-    """The command of a unit, without the path of Python."""
-    line = re.search(r"^ExecStart=\S+/python (.*)$", text(f"rensho-{name}@.service"), re.MULTILINE)
+def read_unit_command(name: str) -> list[str]:
+    """Return the command of a systemd unit, without the path of Python."""
+    line = re.search(
+        r"^ExecStart=\S+/python (.*)$", read_deploy_file(f"rensho-{name}@.service"), re.MULTILINE
+    )
     return line[1].split()
 
 
-def instructions(name: str) -> list[tuple[str, str]]:
-    """A container file's instructions with what follows, continued lines joined."""
-    lines = re.sub(r"\\\n", "", "\n".join(one for one in text(name).splitlines() if not one.startswith("#")))
+def read_instructions(name: str) -> list[tuple[str, str]]:
+    """Return a container file's instructions and their arguments, with continued lines joined."""
+    lines = re.sub(
+        r"\\\n", "", "\n".join(raw for raw in read_deploy_file(name).splitlines() if not raw.startswith("#"))
+    )
     return [tuple(line.split(" ", 1)) for line in lines.splitlines() if line.strip()]
 
 
 @pytest.fixture(scope="module")
 def compose() -> dict:
-    def given(match: re.Match) -> str:
-        return GIVEN[match[1]]
+    def substitute(match: re.Match) -> str:
+        return DOTENV[match[1]]
 
-    return yaml.safe_load(re.sub(r"\$\{(\w+)(?::[?-](?:\$\{\w+\}|[^}])*)?\}", given, text("compose.yaml")))
+    return yaml.safe_load(
+        re.sub(r"\$\{(\w+)(?::[?-](?:\$\{\w+\}|[^}])*)?\}", substitute, read_deploy_file("compose.yaml"))
+    )
 
 
-def test_the_image_runs_what_the_unit_runs():
-    found = instructions("Containerfile")
-    last = [one for one in found if one[0] == "CMD"][-1]
-    _python, *words = json.loads(last[1])
-    assert words == [word.replace("127.0.0.1:%i", "0.0.0.0:8000") for word in unit("web")]
-    health = next(rest for name, rest in found if name == "HEALTHCHECK")
+def test_container_image_runs_the_same_command_as_the_systemd_web_unit():
+    instructions = read_instructions("Containerfile")
+    last = [instruction for instruction in instructions if instruction[0] == "CMD"][-1]
+    _python, *arguments = json.loads(last[1])
+    assert arguments == [word.replace("127.0.0.1:%i", "0.0.0.0:8000") for word in read_unit_command("web")]
+    health = next(rest for name, rest in instructions if name == "HEALTHCHECK")
     assert re.search(r"127\.0\.0\.1:8000/(\w+)", health)[1] in PROBE_ENDPOINTS
 
 
-def test_the_image_runs_as_nobody_and_holds_no_secret():
-    found = instructions("Containerfile")
-    assert [rest for name, rest in found if name == "USER"] == ["10001"]
-    assert found.index(("USER", "10001")) > max(
-        i for i, (name, _) in enumerate(found) if name in {"COPY", "RUN"}
+def test_container_image_runs_unprivileged_and_includes_only_listed_files():
+    instructions = read_instructions("Containerfile")
+    assert [rest for name, rest in instructions if name == "USER"] == ["10001"]
+    assert instructions.index(("USER", "10001")) > max(
+        i for i, (name, _) in enumerate(instructions) if name in {"COPY", "RUN"}
     )
-    assert not [rest for name, rest in found if name in {"ARG", "ADD"}]
-    let_in = [
+    assert not [rest for name, rest in instructions if name in {"ARG", "ADD"}]
+    included = [
         line[1:] for line in (ROOT / ".dockerignore").read_text("utf-8").splitlines() if line.startswith("!")
     ]
     assert (ROOT / ".dockerignore").read_text("utf-8").splitlines()[1] == "*"
-    assert set(let_in) == {
+    assert set(included) == {
         "Makefile",
         "README.md",
         "deploy/Caddyfile",
@@ -82,37 +92,39 @@ def test_the_image_runs_as_nobody_and_holds_no_secret():
     }
 
 
-def test_the_program_needs_no_file_that_the_image_lacks():
+def test_container_image_includes_every_file_that_the_application_reads():
     reads = set()
     for path in (ROOT / "portal").rglob("*.py"):
         reads |= set(re.findall(r'\bROOT / "([\w.]+)"', path.read_text("utf-8")))
-    made_here = {
+    development_only = {
         "docs",
         "tests",
         "var",
-    }  # by `make guides` and the like; the database's place without a setting
-    assert {one for one in reads if one not in (ROOT / ".dockerignore").read_text("utf-8")} <= made_here
+    }  # Used by `make guides` and similar targets, and as the default data folder.
+    assert {
+        name for name in reads if name not in (ROOT / ".dockerignore").read_text("utf-8")
+    } <= development_only
 
 
-def test_the_workers_of_the_compose_file_do_what_the_unit_does(compose):
+def test_compose_workers_run_the_same_command_as_the_systemd_worker_unit(compose):
     for name in ("worker1", "worker2"):
-        assert compose["services"][name]["command"] == ["python", *unit("worker")]
+        assert compose["services"][name]["command"] == ["python", *read_unit_command("worker")]
     assert "command" not in compose["services"]["web1"]
 
 
-def test_the_nodes_get_settings_that_there_are(compose, tmp_path):
+def test_compose_services_get_valid_settings_and_no_admin_passwords(compose, tmp_path):
     for name in ("web1", "web2", "worker1", "worker2", "init"):
-        given = compose["services"][name]["environment"]
-        assert {name for name, value in given.items() if value} <= NAMES
+        environment = compose["services"][name]["environment"]
+        assert {name for name, value in environment.items() if value} <= VARIABLE_NAMES
         assert compose["services"][name]["env_file"] == ".env"  # So that any other setting arrives too.
-        visible = (GIVEN | given).values()
-        assert not [key for key in ("ADMIN_PASSWORD", "REPLICATION_PASSWORD") if GIVEN[key] in visible]
-        found = config.from_environment({**given, "RENSHO_DATA": str(tmp_path)})
-    assert found.secure
-    assert found.trusted_proxies == 1
-    assert found.files_at == "http://bucket:9000/rensho"
-    assert {"host=primary", "host=standby"} <= set(re.split(r"[?&]", found.database_url))
-    assert set(GIVEN) == set(re.findall(r"\$\{(\w+)", text("compose.yaml")))
+        visible = (DOTENV | environment).values()
+        assert not [key for key in ("ADMIN_PASSWORD", "REPLICATION_PASSWORD") if DOTENV[key] in visible]
+        settings = config.from_environment({**environment, "RENSHO_DATA": str(tmp_path)})
+    assert settings.secure
+    assert settings.trusted_proxies == 1
+    assert settings.files_at == "http://bucket:9000/rensho"
+    assert {"host=primary", "host=standby"} <= set(re.split(r"[?&]", settings.database_url))
+    assert set(DOTENV) == set(re.findall(r"\$\{(\w+)", read_deploy_file("compose.yaml")))
 
 
 def test_each_database_role_has_its_own_password(compose):
@@ -124,7 +136,7 @@ def test_git_ignores_the_secrets():
     assert {".env", "deploy/secrets/"} <= set((ROOT / ".gitignore").read_text("utf-8").split())
 
 
-def test_the_list_of_settings_is_what_the_code_reads():
+def test_setting_names_match_the_variables_that_the_code_reads():
     source = "".join(path.read_text("utf-8") for path in (ROOT / "portal" / "config").glob("*.py"))
     read = set(re.findall(r'"(RENSHO_[A-Z0-9_]*[A-Z0-9])"', source))
     read |= {f"{name}_FILE" for name in re.findall(r'read_(?:secret|authority_urls)\(env, "(\w+)"\)', source)}
@@ -139,17 +151,17 @@ def test_only_unknown_settings_get_a_warning():
     ]
 
 
-def test_the_nodes_ports_are_the_same_everywhere(compose):
+def test_web_node_ports_match_in_proxy_files_compose_and_guide(compose):
     ports = {"127.0.0.1:8001", "127.0.0.1:8002"}
-    assert set(re.findall(r"server (127[^ ;]+)", text("nginx.conf"))) == ports
-    assert set(re.findall(r"127\.0\.0\.1:\d+", text("Caddyfile"))) == ports
+    assert set(re.findall(r"server (127[^ ;]+)", read_deploy_file("nginx.conf"))) == ports
+    assert set(re.findall(r"127\.0\.0\.1:\d+", read_deploy_file("Caddyfile"))) == ports
     guide = (ROOT / "docs" / "deployment.md").read_text("utf-8")
     assert {f"127.0.0.1:{port}" for port in re.findall(r"rensho-web@(\d+)", guide)} == ports
     assert compose["services"]["proxy"]["environment"]["RENSHO_NODES"] == "web1:8000 web2:8000"
 
 
-def test_both_proxies_say_and_allow_the_same():
-    nginx, caddy = text("nginx.conf"), text("Caddyfile")
+def test_nginx_and_caddy_set_the_same_headers_and_limits():
+    nginx, caddy = read_deploy_file("nginx.conf"), read_deploy_file("Caddyfile")
     for name in ("X-Forwarded-For", "X-Request-Id"):
         assert f"proxy_set_header {name} " in nginx
         assert f"header_up {name} " in caddy
@@ -160,17 +172,17 @@ def test_both_proxies_say_and_allow_the_same():
     )
 
 
-def test_the_guide_names_settings_that_there_are():
-    said = {
+def test_docs_name_only_existing_settings_and_list_every_setting():
+    mentioned = {
         name
         for path in (ROOT / "docs").glob("*.md")
         for name in re.findall(r"RENSHO_[A-Z0-9_]+[A-Z0-9]", path.read_text("utf-8"))
     }
-    assert said <= NAMES | TOOL_VARIABLES
+    assert mentioned <= VARIABLE_NAMES | TOOL_VARIABLES
     listed = (ROOT / "docs" / "deployment.md").read_text("utf-8")
-    assert sorted(name for name in NAMES if f"`{name}`" not in listed) == []
+    assert sorted(name for name in VARIABLE_NAMES if f"`{name}`" not in listed) == []
 
 
 @pytest.mark.parametrize("path", sorted(DEPLOY.glob("*.sh")), ids=lambda path: path.name)
-def test_a_script_stops_at_its_first_error(path: Path):
+def test_deployment_script_stops_at_its_first_error(path: Path):
     assert "\nset -eu\n" in path.read_text("utf-8")

@@ -56,7 +56,7 @@ def is_running(pid: int) -> bool:
     return False
 
 
-def test_it_serves_the_setup_page_over_tls_and_stops_when_the_proxy_dies(container, tmp_path: Path):
+def test_standalone_script_serves_setup_over_tls_and_stops_when_the_proxy_dies(container, tmp_path: Path):
     log = tmp_path / "log"
     wait_until(
         "the setup link", lambda: "/setup/" in log.read_text() and "certificate obtained" in log.read_text()

@@ -67,7 +67,7 @@ def test_the_wheel_and_the_sdist_contain_every_file_of_the_application(dist):
         assert files <= {name.partition("/")[2] for name in sdist.getnames()}
 
 
-def test_a_rehearsal_issues_two_letters_that_verify(rensho, home):
+def test_installed_wheel_runs_a_rehearsal_whose_editions_both_verify(rensho, home):
     inputs = write_inputs(home)
     result = run(rensho, "rehearse", inputs.members, inputs.works, inputs.out)
     assert result.returncode == 0, result.stdout + result.stderr
@@ -81,7 +81,7 @@ def test_a_rehearsal_issues_two_letters_that_verify(rensho, home):
     assert list(home.rglob("keys")) == []
 
 
-def test_the_demo_serves_pages_in_both_languages(rensho, home):
+def test_installed_wheel_serves_the_demo_in_both_languages(rensho, home):
     port = free_port()
     with running_server([rensho, "demo"], home / "demo.log", build_environment(PORT=str(port)), cwd=home):
         for language, heading in (("en", "Sign in"), ("ja", "ログイン")):

@@ -1,4 +1,4 @@
-"""An idle worker looks and writes nothing; what comes in is taken at once; on both databases."""
+"""An idle worker polls without writing and picks up new work promptly, on both databases."""
 
 import threading
 import time
@@ -27,74 +27,79 @@ AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
 
 @contextmanager
-def writes(database: db.Database) -> Iterator[list[int]]:
-    """The write transactions begun meanwhile (on PostgreSQL both doors share their events)."""
-    begun: list[int] = []
+def record_writes(database: db.Database) -> Iterator[list[int]]:
+    """Yield a list with an item for each write transaction. On PostgreSQL, both engines share their events."""
+    writes: list[int] = []
 
-    def note(connection) -> None:
+    def record(connection) -> None:
         if not connection.get_execution_options().get("postgresql_readonly"):
-            begun.append(1)
+            writes.append(1)
 
-    event.listen(database.write, "begin", note)
+    event.listen(database.write, "begin", record)
     try:
-        yield begun
+        yield writes
     finally:
-        event.remove(database.write, "begin", note)
+        event.remove(database.write, "begin", record)
 
 
 @pytest.fixture
 def worker(database: db.Database, tmp_path: Path) -> Worker:
-    """The portal's own worker, with everything that came before done."""
-    house = open_test_installation(tmp_path)
-    mailer.configure_mailer(delivery.create_mailer(house.settings))
-    made = make_worker(house)
-    made.drain()
-    return made
+    """Return the application's worker, with no work pending."""
+    installation = open_test_installation(tmp_path)
+    mailer.configure_mailer(delivery.create_mailer(installation.settings))
+    idle_worker = make_worker(installation)
+    idle_worker.drain()
+    return idle_worker
 
 
-def enter() -> None:
+def append_log_entry() -> None:
     db.run(lambda session, act: log.append(session, act, "jobs:test:done", "x", {}), system_actor(AT))
 
 
 def add_mail(session, act) -> None:
     outbox.enqueue_message(
-        session, act, key=new_id(), to="a@b.example", language="en", template="letters/issued",
+        session,
+        act,
+        key=new_id(),
+        to="a@b.example",
+        language="en",
+        template="letters/issued",
         context={"reference": "R", "issue_id": "i", "subject": {"en": "S"}, "member": {}},
-    )  # fmt: skip
+    )
 
 
 def test_an_idle_worker_writes_nothing(worker: Worker, database: db.Database):
     now = datetime.now(UTC)
-    with writes(database) as begun:
+    with record_writes(database) as writes:
         for tick in range(5):
             assert not worker.run_once(now + timedelta(seconds=2 * tick))
-        assert begun == []
-        enter()
+        assert writes == []
+        append_log_entry()
         worker.run_once(now + timedelta(seconds=20))
-        assert len(begun) > 1  # the counting counts
+        assert len(writes) > 1  # The listener does detect writes.
 
 
-def latest() -> int:
-    found = db.read(lambda session, _act: log.get_latest_checkpoint(session), system_actor(AT))
-    return found.size if found else -1
+def get_checkpoint_size() -> int:
+    checkpoint = db.read(lambda session, _act: log.get_latest_checkpoint(session), system_actor(AT))
+    return checkpoint.size if checkpoint else -1
 
 
-def mail_is_out() -> bool:
+def is_all_mail_sent() -> bool:
     states = db.read(lambda session, _act: set(session.scalars(select(Message.state))), system_actor(AT))
     return states == {MessageState.sent}
 
 
-def soon(happened) -> bool:
-    """Whether it happened within a second."""
+def becomes_true(condition) -> bool:
+    """Return whether *condition* becomes true within a second."""
     until = time.monotonic() + 1
     while time.monotonic() < until:
-        if happened():
+        if condition():
             return True
         time.sleep(0.02)
     return False
 
 
-def test_what_comes_in_is_taken_within_a_second(worker: Worker):
+def test_idle_worker_handles_a_new_job_log_entry_or_email_within_a_second(worker: Worker):
     done = threading.Event()
     worker._handlers["test"] = lambda act, payload: done.set()
     stop = threading.Event()
@@ -105,16 +110,16 @@ def test_what_comes_in_is_taken_within_a_second(worker: Worker):
         now = system_actor(datetime.now(UTC))
         db.run(lambda session, act: queue.enqueue_job(session, "test", "1", {}, act.at), now)
         assert done.wait(1)
-        enter()
-        assert soon(lambda: latest() == 1)
+        append_log_entry()
+        assert becomes_true(lambda: get_checkpoint_size() == 1)
         db.run(add_mail, system_actor(datetime.now(UTC)))
-        assert soon(mail_is_out)
+        assert becomes_true(is_all_mail_sent)
     finally:
         stop.set()
         thread.join(20)
 
 
-def test_what_is_not_due_is_asked_again_and_what_is_done_waits_for_the_next_slot(database):
+def test_periodic_job_runs_as_soon_as_due_and_then_waits_for_the_next_slot(database):
     due, done = [False], []
     schedule = [PeriodicJob("p", timedelta(seconds=10), lambda act, _: done.append(act.at), lambda _: due[0])]
     worker = Worker({}, schedule)
@@ -128,11 +133,11 @@ def test_what_is_not_due_is_asked_again_and_what_is_done_waits_for_the_next_slot
     assert done == [at[1], at[10]]
 
 
-def test_an_idle_worker_asks_seldom_what_is_seldom_due(database):
-    asked = []
+def test_idle_worker_polls_infrequent_periodic_jobs_less_often(database):
+    polled = []
 
     def periodic(kind, every):
-        return PeriodicJob(kind, every, lambda *_: None, lambda _: bool(asked.append(kind)))
+        return PeriodicJob(kind, every, lambda *_: None, lambda _: bool(polled.append(kind)))
 
     worker = Worker(
         {}, [periodic("each second", timedelta(seconds=1)), periodic("each hour", timedelta(hours=1))]
@@ -140,14 +145,14 @@ def test_an_idle_worker_asks_seldom_what_is_seldom_due(database):
     for _ in range(3):
         worker.run_once()
         time.sleep(0.01)
-    assert Counter(asked) == {"each second": 3, "each hour": 1}
+    assert Counter(polled) == {"each second": 3, "each hour": 1}
 
 
-def test_each_job_has_its_own_time(database):
-    seen = []
+def test_each_job_gets_its_own_start_time(database):
+    start_times = []
 
     def handler(act, payload):
-        seen.append(act.at)
+        start_times.append(act.at)
         time.sleep(0.2)
 
     worker = Worker({"k": handler}, [PeriodicJob("p", timedelta(days=1), handler)])
@@ -159,22 +164,22 @@ def test_each_job_has_its_own_time(database):
         )
     worker.run_once()
     worker.run_once()
-    assert len(seen) == 3
-    assert all(later - earlier >= timedelta(seconds=0.2) for earlier, later in pairwise(seen))
+    assert len(start_times) == 3
+    assert all(later - earlier >= timedelta(seconds=0.2) for earlier, later in pairwise(start_times))
 
 
-def test_drain_goes_on_while_periodic_work_says_it_did_something(database):
-    left = list(range(3))
+def test_drain_repeats_a_periodic_job_while_the_job_reports_progress(database):
+    remaining = list(range(3))
     worker = Worker(
-        {}, [PeriodicJob("p", timedelta(seconds=1), lambda act, _: left and left.pop() is not None)]
+        {}, [PeriodicJob("p", timedelta(seconds=1), lambda act, _: remaining and remaining.pop() is not None)]
     )
     worker.drain(AT)
-    assert left == []
+    assert remaining == []
 
 
-def test_more_mail_than_one_tick_takes_is_drained(worker: Worker):
+def test_drain_sends_more_email_than_fits_in_one_batch(worker: Worker):
     act = system_actor(datetime.now(UTC))
     for _ in range(delivery.MIN_BATCH_SIZE * 2 + 1):
         db.run(add_mail, act)
     worker.drain(act.at)
-    assert mail_is_out()
+    assert is_all_mail_sent()

@@ -1,4 +1,4 @@
-"""The queue: once for each key, leases that end, growing delays; on both databases."""
+"""The job queue on both databases: one job per key, expiring leases and growing retry delays."""
 
 import threading
 from datetime import UTC, datetime, timedelta
@@ -14,7 +14,7 @@ from portal.jobs import queue
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
 
-def put(key: str = "letter:1", kind: str = "letters.seal", at: datetime = AT) -> None:
+def enqueue(key: str = "letter:1", kind: str = "letters.seal", at: datetime = AT) -> None:
     db.run(lambda session, act: queue.enqueue_job(session, kind, key, {"n": 1}, at), system_actor(at))
 
 
@@ -22,21 +22,21 @@ def claim(owner: str = "a", at: datetime = AT, kinds=("letters.seal",)):
     return db.run(queue.claim_job, system_actor(at), owner=owner, kinds=kinds)
 
 
-def test_the_same_key_is_one_job(database):
-    put()
-    put()
+def test_enqueueing_the_same_key_again_creates_no_second_job(database):
+    enqueue()
+    enqueue()
     assert claim() is not None
     assert claim("b") is None
-    put()  # running
+    enqueue()  # running
     taken = claim("c", AT + timedelta(hours=1))
     assert taken.attempts == 2
     assert db.run(queue.finish_job, system_actor(AT), taken=taken, owner="c")
-    put()  # done
+    enqueue()  # done
     assert claim("d", AT + timedelta(days=1)) is None
 
 
-def test_a_job_waits_for_its_time_and_its_kind(database):
-    put(at=AT + timedelta(minutes=5))
+def test_job_is_claimed_only_when_due_and_by_a_worker_for_its_kind(database):
+    enqueue(at=AT + timedelta(minutes=5))
     assert claim() is None
     assert claim(at=AT + timedelta(minutes=5), kinds=("something.else",)) is None
     assert claim(at=AT + timedelta(minutes=5)).payload == {"n": 1}
@@ -56,8 +56,8 @@ def test_a_rolled_back_transaction_leaves_no_job(database):
     assert claim() is None
 
 
-def test_a_lease_that_ended_goes_to_another_and_the_first_can_no_longer_finish(database):
-    put()
+def test_expired_lease_is_reclaimed_by_another_worker(database):
+    enqueue()
     first = claim("first")
     assert claim("second", AT + queue.LEASE) is None
     second = claim("second", AT + queue.LEASE + timedelta(seconds=1))
@@ -68,23 +68,23 @@ def test_a_lease_that_ended_goes_to_another_and_the_first_can_no_longer_finish(d
     assert db.run(queue.finish_job, system_actor(AT), taken=second, owner="second")
 
 
-def test_the_same_owner_after_a_lost_lease_is_another_holder(database):
-    put()
+def test_expired_claim_cannot_finish_a_job_that_the_same_owner_reclaimed(database):
+    enqueue()
     first = claim("a")
     claim("a", AT + timedelta(hours=1))
     assert not db.run(queue.finish_job, system_actor(AT), taken=first, owner="a")
 
 
 def test_a_heartbeat_keeps_the_lease(database):
-    put()
+    enqueue()
     taken = claim()
     assert db.run(queue.extend_lease, system_actor(AT + timedelta(seconds=50)), taken=taken, owner="a")
     assert claim("b", AT + timedelta(seconds=100)) is None
     assert claim("b", AT + timedelta(seconds=111)) is not None
 
 
-def test_failures_come_back_later_and_end(database):
-    put()
+def test_failed_job_is_retried_after_a_delay_until_the_attempt_limit(database):
+    enqueue()
     at = AT
     for attempt in range(1, queue.MAX_JOB_ATTEMPTS + 1):
         taken = claim("a", at)
@@ -97,43 +97,43 @@ def test_failures_come_back_later_and_end(database):
 
 
 @given(st.integers(1, 10_000))
-def test_delays_are_bounded(attempts):
+def test_job_retry_delay_is_bounded(attempts):
     assert timedelta(seconds=1) <= queue.get_retry_delay(attempts) <= 1.5 * queue.MAX_RETRY_DELAY
 
 
 def test_two_workers_never_get_the_same_job(database):
     for number in range(12):
-        put(f"job:{number}")
-    got: list[str] = []
+        enqueue(f"job:{number}")
+    claimed_keys: list[str] = []
     barrier = threading.Barrier(4)
 
     def work(owner: str) -> None:
         barrier.wait()
         while taken := claim(owner):
-            got.append(taken.key)
+            claimed_keys.append(taken.key)
 
     threads = [threading.Thread(target=work, args=(str(n),)) for n in range(4)]
     [thread.start() for thread in threads]
     [thread.join(60) for thread in threads]
-    assert sorted(got) == sorted(f"job:{n}" for n in range(12))
+    assert sorted(claimed_keys) == sorted(f"job:{n}" for n in range(12))
 
 
-def test_one_of_all_workers_does_a_time_slot(database):
-    def begin(owner, slot=AT, at=AT):
+def test_periodic_slot_is_claimed_by_only_one_worker(database):
+    def claim_slot(owner, slot=AT, at=AT):
         return db.run(queue.claim_periodic_slot, system_actor(at), kind="mail.send", slot=slot, owner=owner)
 
-    first = begin("a")
+    first = claim_slot("a")
     assert first is not None
-    assert begin("b") is None
+    assert claim_slot("b") is None
     later = AT + timedelta(seconds=1)
-    assert begin("b", later, later) is None  # the earlier slot is still being worked on
+    assert claim_slot("b", later, later) is None  # the earlier slot is still being worked on
     db.run(queue.finish_job, system_actor(later), taken=first, owner="a")
-    second = begin("b", later, later)
+    second = claim_slot("b", later, later)
     assert second is not None
-    assert begin("a", AT) is None
+    assert claim_slot("a", AT) is None
 
 
-def test_old_slots_are_swept_away(database):
+def test_finished_periodic_slots_are_deleted_when_old(database):
     from sqlalchemy import func, select
 
     from portal.jobs.models import Job
@@ -142,19 +142,19 @@ def test_old_slots_are_swept_away(database):
         at = AT + timedelta(minutes=minute)
         taken = db.run(queue.claim_periodic_slot, system_actor(at), kind="mail.send", slot=at, owner="a")
         db.run(queue.finish_job, system_actor(at), taken=taken, owner="a")
-    put()
+    enqueue()
     count = db.read(
         lambda session, act: session.scalar(select(func.count()).select_from(Job)), system_actor(AT)
     )
     assert count == 4  # two minutes of slots, and the job of another kind
 
 
-def test_a_job_that_kills_its_worker_each_time_is_given_up(database):
-    put()
-    put("other", at=AT + timedelta(days=1))
+def test_job_that_kills_its_worker_each_time_fails_permanently(database):
+    enqueue()
+    enqueue("other", at=AT + timedelta(days=1))
     at = AT
     for attempt in range(1, queue.MAX_JOB_ATTEMPTS + 1):
-        assert claim("a", at).attempts == attempt  # and the worker falls silent
+        assert claim("a", at).attempts == attempt  # The worker then dies.
         at += queue.LEASE + timedelta(seconds=1)
     assert claim("a", at) is None
     (line,) = db.read(queue.list_failing_jobs, system_actor(at))
@@ -162,31 +162,31 @@ def test_a_job_that_kills_its_worker_each_time_is_given_up(database):
     assert claim("a", AT + timedelta(days=1)).key == "other"
 
 
-def test_what_must_be_done_is_tried_without_end_and_named_meanwhile(database):
-    put()
+def test_endless_job_is_retried_past_the_attempt_limit_and_listed_as_failing(database):
+    enqueue()
     at = AT
     for attempt in range(1, queue.MAX_JOB_ATTEMPTS + 5):
         taken = claim("a", at)
         assert taken.attempts == attempt
         db.run(queue.fail_job, system_actor(at), taken=taken, owner="a", error="no disk", endless=True)
         at += timedelta(hours=2)
-        named = db.read(queue.list_failing_jobs, system_actor(at))
-        assert named == (("letter:1: no disk",) if attempt >= queue.MAX_JOB_ATTEMPTS else ())
+        failing = db.read(queue.list_failing_jobs, system_actor(at))
+        assert failing == (("letter:1: no disk",) if attempt >= queue.MAX_JOB_ATTEMPTS else ())
     assert db.run(queue.finish_job, system_actor(at), taken=claim("a", at), owner="a")
     assert db.read(queue.list_failing_jobs, system_actor(at)) == ()
 
 
-def test_endless_work_whose_worker_falls_silent_comes_back_at_growing_distances(database):
-    put()
-    at, began = AT, []
-    while len(began) < queue.MAX_JOB_ATTEMPTS + 3:
+def test_endless_job_whose_worker_dies_is_retried_with_growing_delays(database):
+    enqueue()
+    at, start_times = AT, []
+    while len(start_times) < queue.MAX_JOB_ATTEMPTS + 3:
         taken = db.run(
             queue.claim_job, system_actor(at), owner="a", kinds=("letters.seal",), endless=("letters.seal",)
         )
         if taken is not None:
-            began.append(at)
+            start_times.append(at)
         at += timedelta(minutes=2)
-    assert began[-1] - began[-2] >= timedelta(minutes=8)
+    assert start_times[-1] - start_times[-2] >= timedelta(minutes=8)
 
 
 def requeue(at: datetime) -> None:
@@ -196,8 +196,8 @@ def requeue(at: datetime) -> None:
     )
 
 
-def test_a_job_that_was_given_up_can_be_put_back(database):
-    put()
+def test_requeue_restarts_a_failed_job_but_not_a_running_or_finished_one(database):
+    enqueue()
     at = AT
     for _ in range(queue.MAX_JOB_ATTEMPTS):
         db.run(queue.fail_job, system_actor(at), taken=claim("a", at), owner="a", error="x")
@@ -209,26 +209,26 @@ def test_a_job_that_was_given_up_can_be_put_back(database):
     requeue(at)  # running: left alone
     assert claim("b", at) is None
     db.run(queue.fail_job, system_actor(at), taken=taken, owner="a", error="x")
-    requeue(at)  # waiting for its delay: at once
+    requeue(at)  # waiting for a retry: due immediately
     taken = claim("a", at)
     assert db.run(queue.finish_job, system_actor(at), taken=taken, owner="a")
     requeue(at)  # done: left alone
     assert claim("a", at + timedelta(days=1)) is None
 
 
-def test_what_was_never_there_is_queued(database):
+def test_requeue_creates_a_job_that_does_not_exist(database):
     requeue(AT)
     assert claim().key == "letter:1"
 
 
-def test_a_look_says_whether_there_is_something_to_claim(database):
-    def waiting(at: datetime, *kinds: str) -> bool:
+def test_has_due_job_is_true_only_when_a_job_can_be_claimed(database):
+    def has_due_job(at: datetime, *kinds: str) -> bool:
         return db.read(queue.has_due_job, system_actor(at), kinds=kinds)
 
-    put(at=AT + timedelta(seconds=1))
-    assert not waiting(AT, "letters.seal")
-    assert waiting(AT + timedelta(seconds=1), "letters.seal")
-    assert not waiting(AT + timedelta(seconds=1), "else")
+    enqueue(at=AT + timedelta(seconds=1))
+    assert not has_due_job(AT, "letters.seal")
+    assert has_due_job(AT + timedelta(seconds=1), "letters.seal")
+    assert not has_due_job(AT + timedelta(seconds=1), "else")
     claim(at=AT + timedelta(seconds=1))
-    assert not waiting(AT + timedelta(seconds=30), "letters.seal")
-    assert waiting(AT + timedelta(seconds=90), "letters.seal")
+    assert not has_due_job(AT + timedelta(seconds=30), "letters.seal")
+    assert has_due_job(AT + timedelta(seconds=90), "letters.seal")

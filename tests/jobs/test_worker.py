@@ -1,4 +1,4 @@
-"""The worker: does what is due, puts back what fails, loses nothing when killed."""
+"""The worker runs due jobs, retries failed ones and loses nothing when it is killed."""
 
 import multiprocessing
 import os
@@ -19,14 +19,14 @@ from portal.jobs.worker import PeriodicJob, Worker
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
 
-def put(key: str, kind: str = "k", payload=None, at: datetime = AT) -> None:
+def enqueue(key: str, kind: str = "k", payload=None, at: datetime = AT) -> None:
     db.run(lambda session, act: queue.enqueue_job(session, kind, key, payload or {}, at), system_actor(at))
 
 
-def test_jobs_are_done_with_the_systems_act(database):
+def test_job_handler_receives_the_system_actor_and_the_payload(database):
     done = []
     worker = Worker({"k": lambda act, payload: done.append((act, dict(payload)))})
-    put("1", payload={"issue": "x"})
+    enqueue("1", payload={"issue": "x"})
     assert worker.run_once(AT)
     assert not worker.run_once(AT)
     act, payload = done[0]
@@ -43,8 +43,8 @@ def test_a_failing_job_does_not_stop_the_others(database):
         done.append(payload["n"])
 
     worker = Worker({"k": handler})
-    put("1", payload={"bad": True})
-    put("2", payload={"n": 2})
+    enqueue("1", payload={"bad": True})
+    enqueue("2", payload={"n": 2})
     assert worker.run_once(AT)
     assert worker.run_once(AT)
     assert not worker.run_once(AT)
@@ -59,7 +59,7 @@ def test_a_job_may_queue_another(database):
         db.run(lambda session, act: queue.enqueue_job(session, "second", "s", {}, act.at), act)
 
     worker = Worker({"k": first, "second": lambda act, payload: done.append(1)})
-    put("1")
+    enqueue("1")
     assert worker.drain(AT) == 2
     assert done == [1]
 
@@ -74,7 +74,7 @@ def test_draining_a_backlog_does_not_repeat_the_other_periodic_jobs(sqlite_datab
     assert (len(batches), len(sweeps)) == (0, 2)
 
 
-def test_periodic_work_is_done_once_a_slot_by_all_workers_together(database):
+def test_periodic_job_runs_once_per_slot_across_all_workers(database):
     done = []
     schedule = [PeriodicJob("p", timedelta(seconds=2), lambda act, payload: done.append(act.at))]
     workers = [Worker({}, schedule) for _ in range(3)]
@@ -84,7 +84,7 @@ def test_periodic_work_is_done_once_a_slot_by_all_workers_together(database):
     assert done == [AT, AT + timedelta(seconds=2), AT + timedelta(seconds=4)]
 
 
-def test_failing_periodic_work_is_tried_again_and_does_not_stop_the_next_slot(database):
+def test_failing_periodic_job_runs_again_in_the_next_slot(database):
     calls = []
 
     def handler(act, payload):
@@ -98,7 +98,7 @@ def test_failing_periodic_work_is_tried_again_and_does_not_stop_the_next_slot(da
     assert AT + timedelta(minutes=1) in calls
 
 
-def test_slots_are_the_same_for_everybody():
+def test_periodic_slot_is_the_time_rounded_down_to_the_interval():
     periodic = PeriodicJob("p", timedelta(seconds=30), lambda act, payload: None)
     assert periodic.slot(AT) == periodic.slot(AT + timedelta(seconds=29.9)) == AT
     assert periodic.slot(AT + timedelta(seconds=30)) == AT + timedelta(seconds=30)
@@ -106,34 +106,34 @@ def test_slots_are_the_same_for_everybody():
 
 def test_a_long_job_keeps_its_lease(database, monkeypatch):
     monkeypatch.setattr(queue, "LEASE", timedelta(seconds=0.6))
-    second_got = []
+    rival_claims = []
 
     def handler(act, payload):
         for _ in range(4):
             time.sleep(0.3)
-            now = act.at + timedelta(seconds=time.monotonic() - begun)
-            second_got.append(db.run(queue.claim_job, system_actor(now), owner="other", kinds=("k",)))
+            now = act.at + timedelta(seconds=time.monotonic() - started)
+            rival_claims.append(db.run(queue.claim_job, system_actor(now), owner="other", kinds=("k",)))
 
     worker = Worker({"k": handler})
-    put("1")
-    begun = time.monotonic()
+    enqueue("1")
+    started = time.monotonic()
     assert worker.run_once(AT)
-    assert second_got == [None] * 4
+    assert rival_claims == [None] * 4
 
 
-def test_run_forever_stops_and_works(database):
+def test_run_forever_runs_jobs_until_stopped(database):
     stop, done = threading.Event(), threading.Event()
     worker = Worker({"k": lambda act, payload: done.set()})
     thread = threading.Thread(target=worker.run_forever, args=(stop,))
     thread.start()
-    put("1", at=datetime.now(UTC))
+    enqueue("1", at=datetime.now(UTC))
     assert done.wait(20)
     stop.set()
     thread.join(20)
     assert not thread.is_alive()
 
 
-def _doomed(url: str, path: str) -> None:
+def _run_until_killed(url: str, path: str) -> None:
     db.set_database(db.Database(url))
 
     def handler(act, payload):
@@ -145,16 +145,18 @@ def _doomed(url: str, path: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_killed_worker_loses_nothing(database, tmp_path):
-    put("1")
-    begun = tmp_path / "begun"
-    process = multiprocessing.get_context("spawn").Process(target=_doomed, args=(database.url, str(begun)))
+def test_job_of_a_killed_worker_is_run_again_after_its_lease_expires(database, tmp_path):
+    enqueue("1")
+    marker = tmp_path / "begun"
+    process = multiprocessing.get_context("spawn").Process(
+        target=_run_until_killed, args=(database.url, str(marker))
+    )
     process.start()
     for _ in range(300):
-        if begun.exists():
+        if marker.exists():
             break
         time.sleep(0.1)
-    assert begun.exists()
+    assert marker.exists()
     os.kill(process.pid, signal.SIGKILL)
     process.join(20)
     done = []

@@ -10,9 +10,16 @@ from tests.cli.runner import run_command
 
 EDITIONS = ("addressee", "public")
 ALL_FILES = {
-    *(name for e in EDITIONS for name in (f"letter.{e}.pdf", f"record.{e}.json", f"schedule.{e}.csv", f"letter.{e}.tlog-proof")),
-    "checkpoint", "log.vkey", "seal.pem", "outbox",
-}  # fmt: skip
+    *(
+        name
+        for e in EDITIONS
+        for name in (f"letter.{e}.pdf", f"record.{e}.json", f"schedule.{e}.csv", f"letter.{e}.tlog-proof")
+    ),
+    "checkpoint",
+    "log.vkey",
+    "seal.pem",
+    "outbox",
+}
 
 MEMBERS = """slug,name_en,name_ja,name_kana,category,country,contact_email
 yoshida,Yoshida Animation Studio,𠮷田アニメーション合同会社,ヨシダアニメーション,animation,JP,legal@yoshida.example
@@ -49,23 +56,35 @@ class Inputs:
 
 
 def write_inputs(folder: Path) -> Inputs:
-    given = Inputs(folder)
-    given.works.mkdir(parents=True)
-    given.members.write_text(MEMBERS, encoding="utf-8")
+    inputs = Inputs(folder)
+    inputs.works.mkdir(parents=True)
+    inputs.members.write_text(MEMBERS, encoding="utf-8")
     for slug, text in WORKS.items():
-        (given.works / f"{slug}.csv").write_text(text, encoding="utf-8")
-    return given
+        (inputs.works / f"{slug}.csv").write_text(text, encoding="utf-8")
+    return inputs
 
 
 def rehearse(
-    given: Inputs, *, works: Path | None = None, brief: Path | None = None, quorum: str = "2/3",
-    approve: int | None = None, order: str = "gojuon",
-) -> bool:  # fmt: skip
+    inputs: Inputs,
+    *,
+    works: Path | None = None,
+    brief: Path | None = None,
+    quorum: str = "2/3",
+    approve: int | None = None,
+    order: str = "gojuon",
+) -> bool:
     """Run the rehearsal in this process."""
     return runner.run_rehearsal(
-        given.members, works or given.works, given.out,
-        brief=brief, quorum_rule=quorum, approve=approve, order=order, make_worker=make_worker, language="en",
-    )  # fmt: skip
+        inputs.members,
+        works or inputs.works,
+        inputs.out,
+        brief=brief,
+        quorum_rule=quorum,
+        approve=approve,
+        order=order,
+        make_worker=make_worker,
+        language="en",
+    )
 
 
 def verify_offline(
@@ -73,6 +92,15 @@ def verify_offline(
 ) -> subprocess.CompletedProcess[str]:
     """Run ``rensho verify --offline`` on *file*, with the key, certificate and proof in *beside*."""
     return run_command(
-        data, "verify", "--offline", "--key", beside / "log.vkey", "--cert", beside / "seal.pem",
-        "--proof", beside / f"letter.{edition}.tlog-proof", *more, file,
-    )  # fmt: skip
+        data,
+        "verify",
+        "--offline",
+        "--key",
+        beside / "log.vkey",
+        "--cert",
+        beside / "seal.pem",
+        "--proof",
+        beside / f"letter.{edition}.tlog-proof",
+        *more,
+        file,
+    )

@@ -1,4 +1,4 @@
-"""The demonstration: invented people half-way through a vote, filled once."""
+"""The demo: fictional users halfway through a vote, created only once."""
 
 import tomllib
 from collections import Counter
@@ -29,13 +29,13 @@ EXAMPLE_MEMBERS = tomllib.loads((EXAMPLE / "association.toml").read_text(encodin
 
 
 @pytest.fixture
-def house(tmp_path, database):
+def installation(tmp_path, database):
     settings = Settings(data_dir=tmp_path / "data", database_url="", secret_key="k" * 32, demo=True)
     mailer.configure_mailer(delivery.create_mailer(settings))
     return open_installation(settings)
 
 
-def everything(database: db.Database) -> dict[str, int]:
+def count_rows(database: db.Database) -> dict[str, int]:
     with database.read.connect() as connection:
         tables = [name for name in db.Base.metadata.tables if name != "throttle"]
         return {
@@ -43,13 +43,15 @@ def everything(database: db.Database) -> dict[str, int]:
         }
 
 
-def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: Installation, database):
-    lines = demo.ensure_demo_data(datetime.now(UTC), house)
-    before = everything(database)
+def test_demo_data_is_created_once_and_sign_in_hints_are_returned_each_time(
+    installation: Installation, database
+):
+    lines = demo.ensure_demo_data(datetime.now(UTC), installation)
+    before = count_rows(database)
     assert before["member"] == len(EXAMPLE_MEMBERS)
     assert before["signoff"] > 0
-    assert demo.ensure_demo_data(datetime.now(UTC), house) == lines
-    assert everything(database) == before
+    assert demo.ensure_demo_data(datetime.now(UTC), installation) == lines
+    assert count_rows(database) == before
 
     staff = make_act(Role.case_manager)
     listed = db.read(campaigns.list_campaigns, staff)
@@ -64,8 +66,8 @@ def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: Installation
     assert "http://localhost:8000/sign-in" in buttons
     for detail in (demo.STAFF_EMAIL, scenario.PASSWORD, "http://localhost:8000/inbox/authenticator"):
         assert detail in ordinary
-    assert "デモ用ユーザー" in demo.ensure_demo_data(datetime.now(UTC), house, language="ja")[0]
-    behind_proxy = replace(house, settings=replace(house.settings, trusted_proxies=1))
+    assert "デモ用ユーザー" in demo.ensure_demo_data(datetime.now(UTC), installation, language="ja")[0]
+    behind_proxy = replace(installation, settings=replace(installation.settings, trusted_proxies=1))
     (warning,) = demo.ensure_demo_data(datetime.now(UTC), behind_proxy)
     assert "RENSHO_TRUSTED_PROXIES" in warning
 
@@ -77,10 +79,10 @@ def test_it_is_filled_once_and_says_each_time_how_to_sign_in(house: Installation
 
 
 def sign_in(address: str, password: str) -> frozenset[Role]:
-    """The roles of the seat this person acts from after signing in."""
+    """Sign in and return the roles of the user's active seat."""
     act = system_actor(datetime.now(UTC))
     step = identity.sign_in(act, email=address, password=password)
-    code = next(one.code for one in db.read(identity.list_demo_codes, act) if one.email == address)
+    code = next(entry.code for entry in db.read(identity.list_demo_codes, act) if entry.email == address)
     signed_in = identity.complete_second_step(
         act, token=step.token, answer=identity.SubmittedCredentials(code=code or "")
     )
@@ -93,16 +95,16 @@ def sign_in(address: str, password: str) -> frozenset[Role]:
     return seat.roles
 
 
-def test_the_vote_is_half_way_and_everybody_is_where_the_example_says(house: Installation):
-    campaign_id = demo.create_demo_data(datetime.now(UTC), house)
+def test_demo_vote_is_open_and_each_member_is_in_its_configured_state(installation: Installation):
+    campaign_id = demo.create_demo_data(datetime.now(UTC), installation)
     staff = make_act(Role.case_manager, Role.auditor)
     states = {row["names"]["en"]: row["state"] for row in EXAMPLE_MEMBERS}
-    wanted = Counter(states.values())
-    assert min(wanted[state] for state in ("signed", "declined", "submitted", "joined", "invited")) > 0
+    expected = Counter(states.values())
+    assert min(expected[state] for state in ("signed", "declined", "submitted", "joined", "invited")) > 0
 
-    taking_part = db.read(lambda session, _act: campaigns.list_participants(session, campaign_id), staff)
-    name_of = {one.id: one.names["en"] for one in db.read(members.list_members, staff)}
-    joined = {name_of[one.member_id] for one in taking_part if one.state == "joined"}
+    participants = db.read(lambda session, _act: campaigns.list_participants(session, campaign_id), staff)
+    name_of = {item.id: item.names["en"] for item in db.read(members.list_members, staff)}
+    joined = {name_of[item.member_id] for item in participants if item.state == "joined"}
     assert joined == {name for name, state in states.items() if state != "invited"}
 
     (round_,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=campaign_id)
@@ -111,35 +113,43 @@ def test_the_vote_is_half_way_and_everybody_is_where_the_example_says(house: Ins
     verdict = db.read(lambda session, act: signoffs.get_verdict(session, round_.id, act.at), staff)
     assert not verdict.reached
     assert verdict.missing
-    assert (verdict.tally.approved, verdict.tally.declined) == (wanted["signed"], wanted["declined"])
-    given = {
-        name_of[one.member_id]
-        for one in taking_part
+    assert (verdict.tally.approved, verdict.tally.declined) == (expected["signed"], expected["declined"])
+    submitted = {
+        name_of[item.member_id]
+        for item in participants
         if db.read(
-            lambda session, _act, one=one: works.get_latest_submission(session, campaign_id, one.member_id),
+            lambda session, _act, item=item: works.get_latest_submission(
+                session, campaign_id, item.member_id
+            ),
             staff,
         )
     }
-    assert given == {name for name, state in states.items() if state in {"signed", "declined", "submitted"}}
+    assert submitted == {
+        name for name, state in states.items() if state in {"signed", "declined", "submitted"}
+    }
 
 
-def test_who_has_nobody_on_the_portal_yet_can_still_accept(house: Installation):
-    demo.create_demo_data(datetime.now(UTC), house)
+def test_demo_invitations_have_not_expired(installation: Installation):
+    demo.create_demo_data(datetime.now(UTC), installation)
     staff = make_act(Role.case_manager)
     waiting = [
-        one
+        item
         for member in db.read(members.list_members, staff)
-        for one in db.read(members.list_invitations, staff, member_id=member.id)
+        for item in db.read(members.list_invitations, staff, member_id=member.id)
     ]
     assert waiting
-    assert not [one.email for one in waiting if one.state == "pending" and one.expired(staff.at)]
+    assert not [item.email for item in waiting if item.state == "pending" and item.expired(staff.at)]
 
 
 def add_association() -> None:
     db.run(
-        members.set_association, now(), names={"en": "Harbour Guild", "ja": "港組合"}, code="HG",
-        address={"en": ["1 Quay Street"], "ja": ["港町1"]}, contact="office@association.example",
-    )  # fmt: skip
+        members.set_association,
+        now(),
+        names={"en": "Harbour Guild", "ja": "港組合"},
+        code="HG",
+        address={"en": ["1 Quay Street"], "ja": ["港町1"]},
+        contact="office@association.example",
+    )
 
 
 def add_invitation() -> None:
@@ -176,29 +186,31 @@ def add_user_then_demo_account() -> None:
         add_user_then_demo_account,
     ],
 )
-def test_a_real_installation_is_refused_and_left_unchanged(house: Installation, database, add_real_data):
+def test_demo_is_rejected_on_a_real_installation_and_changes_nothing(
+    installation: Installation, database, add_real_data
+):
     add_real_data()
-    before = everything(database)
-    with pytest.raises(PortalError) as refusal:
-        demo.ensure_demo_data(datetime.now(UTC), house)
+    before = count_rows(database)
+    with pytest.raises(PortalError) as caught:
+        demo.ensure_demo_data(datetime.now(UTC), installation)
     for language in ("en", "ja"):
-        assert str(house.settings.data_dir) in refusal.value.sentence.render(language)
-        assert "RENSHO_DATA" in refusal.value.sentence.render(language)
-    assert everything(database) == before
+        assert str(installation.settings.data_dir) in caught.value.sentence.render(language)
+        assert "RENSHO_DATA" in caught.value.sentence.render(language)
+    assert count_rows(database) == before
 
 
 @pytest.mark.parametrize(
     "change", [{"password": OWN_PASSWORD}, {"demo_authenticator": False}], ids=["password", "authenticator"]
 )
-def test_a_demo_is_still_recognised_after_a_visitor_changed_it(house: Installation, database, change):
+def test_a_demo_is_still_recognised_after_a_visitor_changed_it(installation: Installation, database, change):
     create_account(demo.STAFF_EMAIL, **change)
     add_user()
-    before = everything(database)
-    assert "/sign-in" in demo.ensure_demo_data(datetime.now(UTC), house)[0]
-    assert everything(database) == before
+    before = count_rows(database)
+    assert "/sign-in" in demo.ensure_demo_data(datetime.now(UTC), installation)[0]
+    assert count_rows(database) == before
 
 
-def test_the_warning_names_enabled_accounts_with_the_published_password(house: Installation):
+def test_demo_account_warning_names_enabled_accounts_with_the_published_password(installation: Installation):
     add_user_with_a_demo_address()
     assert demo.check_demo_accounts(now()) is None
 

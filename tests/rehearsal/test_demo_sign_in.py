@@ -132,19 +132,19 @@ def find_exposed(app: Flask, **request: Any) -> set[str]:
         ({"base_url": "http://portal.alliance.example"}, set()),
     ],
 )
-def test_settings_decide_which_pages_and_links_exist(app, changes, expected):
+def test_settings_decide_which_local_only_pages_and_links_exist(app, changes, expected):
     create_account(demo.STAFF_EMAIL)
     change_settings(app, **changes)
     assert find_exposed(app, base_url=app.extensions["rensho-settings"].base_url) == expected
 
 
-def test_forwarded_requests_get_nothing(app):
+def test_forwarded_requests_cannot_reach_the_inbox_or_demo_sign_in(app):
     create_account(demo.STAFF_EMAIL)
     exposed = {name: find_exposed(app, headers={name: "127.0.0.1"}) for name in FORWARDING_HEADERS}
     assert exposed == {name: set() for name in FORWARDING_HEADERS}
 
 
-def test_remote_requests_get_nothing(app):
+def test_remote_requests_cannot_reach_the_inbox_or_demo_sign_in(app):
     create_account(demo.STAFF_EMAIL)
     assert find_exposed(app, environ_overrides={"REMOTE_ADDR": "192.0.2.7"}) == set()
 
@@ -155,7 +155,7 @@ def test_inbox_explains_that_mail_goes_to_the_server(app):
     assert "sent through the email server" in app.test_client().get("/inbox").text
 
 
-def test_button_needs_a_csrf_token(app):
+def test_demo_sign_in_needs_a_csrf_token(app):
     create_account(demo.STAFF_EMAIL)
     client = app.test_client()
     assert client.post("/sign-in/demo", data={"user": demo.STAFF_EMAIL}).status_code == 400
@@ -175,13 +175,13 @@ def test_only_the_listed_demo_accounts_can_be_used(app):
     assert load_session(client) is None
 
 
-def test_no_code_is_issued_for_a_real_authenticator(database):
+def test_no_demo_code_is_issued_for_a_real_authenticator(database):
     person_id = create_account("real@association.example", demo_authenticator=False)
     with pytest.raises(NotFound):
         db.run(identity.issue_demo_code, now(), person_id=person_id)
 
 
-def test_switching_users_quickly_runs_into_no_limit(app):
+def test_switching_demo_users_quickly_is_not_rate_limited(app):
     for email in USERS[:2]:
         create_account(email)
     client = app.test_client()
@@ -192,7 +192,7 @@ def test_switching_users_quickly_runs_into_no_limit(app):
         assert {factor.kind for factor in session.factors} == {FactorKind.password, FactorKind.totp}
 
 
-def test_button_goes_through_the_real_code_check(app, monkeypatch):
+def test_demo_sign_in_fails_if_the_authenticator_code_is_wrong(app, monkeypatch):
     create_account(demo.STAFF_EMAIL)
     monkeypatch.setattr(identity, "issue_demo_code", lambda *_args, **_kwargs: "wrong")
     client = app.test_client()
@@ -201,14 +201,14 @@ def test_button_goes_through_the_real_code_check(app, monkeypatch):
 
 
 @pytest.mark.parametrize(("target", "expected"), [("/account", "/account"), ("//other.example/", "/")])
-def test_button_keeps_the_language_and_a_local_target(app, target, expected):
+def test_demo_sign_in_keeps_the_language_and_redirects_only_to_local_paths(app, target, expected):
     create_account(demo.STAFF_EMAIL)
     client = app.test_client()
     assert click_button(client, demo.STAFF_EMAIL, next=target).location == expected
     assert html_checks.page(client.get("/account").text).get("lang") == "en"
 
 
-def test_button_restores_a_form_sent_after_the_session_expired(app):
+def test_demo_sign_in_restores_a_form_sent_after_the_session_expired(app):
     create_account(demo.STAFF_EMAIL)
     client = app.test_client()
     expired = submit(client, "/account", on="/help", name="Typed Name")
@@ -219,7 +219,7 @@ def test_button_restores_a_form_sent_after_the_session_expired(app):
     assert read_form(restored.text, "name")["name"] == "Typed Name"
 
 
-def test_password_is_prefilled_only_after_the_button_and_under_the_guard(app):
+def test_demo_password_is_prefilled_only_for_local_requests_after_demo_sign_in(app):
     person_id = create_account(demo.STAFF_EMAIL)
     create_account(demo.OFFICER_EMAIL)
     client = app.test_client()
@@ -235,7 +235,7 @@ def test_password_is_prefilled_only_after_the_button_and_under_the_guard(app):
     assert scenario.PASSWORD not in client.get("/account").text
 
 
-def test_identity_check_that_needs_a_code_links_to_the_codes(app):
+def test_step_up_form_links_to_the_demo_codes_only_for_local_requests(app):
     create_account(demo.STAFF_EMAIL)
     client = app.test_client()
     click_button(client, demo.STAFF_EMAIL)
@@ -251,7 +251,7 @@ def act_as(email: str) -> Actor:
     return scenario.actor_for_seat(seats[0], datetime.now(UTC))
 
 
-def test_newcomer_approves_countersigns_and_issues_without_typing_credentials(app):
+def test_demo_visitor_approves_countersigns_and_issues_without_typing_credentials(app):
     campaign_id = demo.create_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
     (vote,) = db.read(signoffs.list_campaign_rounds, make_act(Role.case_manager), campaign_id=campaign_id)
     client = app.test_client()

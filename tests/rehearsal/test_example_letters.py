@@ -1,4 +1,4 @@
-"""The example letters: whole in both languages, and the committed PDFs are what briefs and clauses make."""
+"""The example letters are complete in both languages, and the committed PDFs match the briefs and clauses."""
 
 import pytest
 
@@ -21,7 +21,7 @@ LAW = {
 }
 
 
-def words(document, language, *sections):
+def get_section_text(document, language, *sections):
     return " ".join(
         block.text
         for section in document.sections[language]
@@ -31,24 +31,24 @@ def words(document, language, *sections):
 
 
 @pytest.mark.parametrize("law", list(EXAMPLE_BRIEFS))
-def test_an_example_has_all_five_elements_in_both_languages(law):
-    """Each says who writes for whom; one product, with examples; the law; the other side's frame; demands and talks."""
+def test_example_letter_has_all_five_elements_in_both_languages(law):
+    """The elements: standing, a product with examples, the law, the other side's framing, demands and talks."""
     brief = example_letters.load_example_brief(law)
     document = compose_draft(brief, NAMES, on=example_letters.DAY).document
     assert find_document_errors(document) == ()
-    assert not brief.coalition.categories  # the fields are said once: of the association's members
+    assert not brief.coalition.categories  # The fields are stated once, for the association's members.
     assert brief.coalition.flagships
     assert any(fact.exhibits for fact in brief.facts)
     for language, provision in zip(("en", "ja"), LAW[law], strict=True):
-        standing = words(document, language, "text", "standing")
+        standing = get_section_text(document, language, "text", "standing")
         assert NAMES[language] in standing
         assert brief.fields[language] in standing
-        assert brief.product.names[language] in words(document, language, "facts")
-        assert provision in words(document, language, "law")
-        assert {"en": "not consent", "ja": "同意を意味しません"}[language] in words(
+        assert brief.product.names[language] in get_section_text(document, language, "facts")
+        assert provision in get_section_text(document, language, "law")
+        assert {"en": "not consent", "ja": "同意を意味しません"}[language] in get_section_text(
             document, language, "frame"
         )
-        assert {"en": "ready to", "ja": "用意が"}[language] in words(document, language, "talks")
+        assert {"en": "ready to", "ja": "用意が"}[language] in get_section_text(document, language, "talks")
         assert 3 <= len(document.demands(language)) <= 6
         for demand in document.demands(language):
             assert demand.deadline is None or demand.deadline > example_letters.DAY
@@ -56,32 +56,32 @@ def test_an_example_has_all_five_elements_in_both_languages(law):
 
 
 @pytest.mark.parametrize("law", list(EXAMPLE_BRIEFS))
-def test_an_example_cites_only_what_is_verified(law):
+def test_example_letter_uses_only_clauses_with_verified_citations(law):
     origins = compose_draft(example_letters.load_example_brief(law), NAMES, on=example_letters.DAY).origins
     used = {clause.id: clause for clause in load_builtin_clauses() if clause.id in origins.values()}
-    assert {one for one in origins.values() if one} == set(used)
+    assert {item for item in origins.values() if item} == set(used)
     assert all(
-        (one.verified_on or not one.citation) and check_clause_usable(one, example_letters.DAY) is None
-        for one in used.values()
+        (item.verified_on or not item.citation) and check_clause_usable(item, example_letters.DAY) is None
+        for item in used.values()
     )
 
 
 @pytest.mark.parametrize("law", example_letters.NAMES)
-def test_the_committed_letter_is_made_from_the_brief_and_clauses_of_today(law):
+def test_committed_example_pdf_matches_the_current_brief_and_clauses(law):
     committed = (example_letters.FOLDER / f"{law}.pdf").read_bytes()
-    made = example_letters.render_example_letter(law)
-    assert read_pdf_identifier(made)
-    assert read_pdf_identifier(made) == read_pdf_identifier(committed), (
+    rendered = example_letters.render_example_letter(law)
+    assert read_pdf_identifier(rendered)
+    assert read_pdf_identifier(rendered) == read_pdf_identifier(committed), (
         f"docs/examples/{law}.pdf is outdated; run make examples"
     )
 
 
 @pytest.mark.integration
-def test_another_day_makes_another_letter_and_every_page_is_stamped(monkeypatch):
-    """The check above would notice; and nobody can take the example for a letter."""
-    made = example_letters.render_example_letter("eu")
-    text = extract_pdf_text(made)
+def test_example_letter_is_stamped_on_every_page_and_its_id_depends_on_the_date(monkeypatch):
+    """The previous test relies on the PDF's identifier, and the stamp marks the letter as an example."""
+    rendered = example_letters.render_example_letter("eu")
+    text = extract_pdf_text(rendered)
     assert text.count("\f") <= text.count(REHEARSAL_STAMP)
     assert strip_whitespace("including Studio Éclair d'Étoile SAS") in strip_whitespace(text)
     monkeypatch.setattr(example_letters, "DAY", example_letters.DAY.replace(day=19))
-    assert read_pdf_identifier(example_letters.render_example_letter("eu")) != read_pdf_identifier(made)
+    assert read_pdf_identifier(example_letters.render_example_letter("eu")) != read_pdf_identifier(rendered)

@@ -14,55 +14,55 @@ from tests.rehearsal.files import MEMBERS, rehearse, write_inputs
 
 
 @pytest.fixture
-def given(tmp_path):
+def inputs(tmp_path):
     return write_inputs(tmp_path)
 
 
-def read(given):
+def read_inputs(inputs):
     return read_rehearsal_input(
-        given.members, given.works, brief=None, quorum_rule="2/3", approve=None, order="gojuon"
+        inputs.members, inputs.works, brief=None, quorum_rule="2/3", approve=None, order="gojuon"
     )
 
 
-def test_clean_tables_give_no_notices(given):
-    assert read(given).notices == ()
+def test_clean_rehearsal_tables_give_no_import_notices(inputs):
+    assert read_inputs(inputs).notices == ()
 
 
-def test_text_lists_are_found_and_a_second_file_is_reported(given):
-    (given.works / "eclair.csv").unlink()
-    (given.works / "eclair.TXT").write_text("Title\tYear\nQuiet Pier\t2019\n", encoding="utf-16")
-    (given.works / "yoshida.txt").write_text("Title\nOld Draft\n")
-    result = read(given)
+def test_works_list_in_a_text_file_is_found_and_a_duplicate_file_is_reported(inputs):
+    (inputs.works / "eclair.csv").unlink()
+    (inputs.works / "eclair.TXT").write_text("Title\tYear\nQuiet Pier\t2019\n", encoding="utf-16")
+    (inputs.works / "yoshida.txt").write_text("Title\nOld Draft\n")
+    result = read_inputs(inputs)
     assert result.lists["eclair"].name.lower() == "eclair.txt"
     (notice,) = result.notices
     assert "yoshida.txt: This file was skipped" in str(notice)
 
 
-def test_bad_optional_cells_are_warnings(given):
-    given.members.write_text(MEMBERS.replace("legal@yoshida.example", "legal at yoshida"))
-    (given.works / "eclair.csv").write_text("Title,Year\nQuiet Pier,20x9\n")
-    text = "\n".join(map(str, read(given).notices))
+def test_bad_optional_cells_are_warnings(inputs):
+    inputs.members.write_text(MEMBERS.replace("legal@yoshida.example", "legal at yoshida"))
+    (inputs.works / "eclair.csv").write_text("Title,Year\nQuiet Pier,20x9\n")
+    text = "\n".join(map(str, read_inputs(inputs).notices))
     assert "members.csv: Line 2, column contact_email: " in text
     assert "eclair.csv: Line 2, column Year: " in text
 
 
-def test_a_rejected_list_is_reported_with_its_notices(given):
-    (given.works / "eclair.csv").write_text("Title,Share\nQuiet Pier,150%\nTotal,\n")
+def test_a_rejected_list_is_reported_with_its_notices(inputs):
+    (inputs.works / "eclair.csv").write_text("Title,Share\nQuiet Pier,150%\nTotal,\n")
     with pytest.raises(ValidationError) as error:
-        read(given)
+        read_inputs(inputs)
     assert "“Total”" in str(error.value.problems[-1].sentence)
 
 
-def test_a_guessed_title_column_is_reported(given):
-    (given.works / "eclair.csv").write_text("Quiet Pier,2019\nNight Ferry,2020\nSalt Road,2021\n")
-    assert any("eclair.csv" in str(notice) for notice in read(given).notices)
+def test_a_guessed_title_column_is_reported(inputs):
+    (inputs.works / "eclair.csv").write_text("Quiet Pier,2019\nNight Ferry,2020\nSalt Road,2021\n")
+    assert any("eclair.csv" in str(notice) for notice in read_inputs(inputs).notices)
 
 
-def test_skipped_rows_are_printed_without_control_characters(given, monkeypatch, capsys):
-    (given.works / "eclair.csv").write_text("Our \x9b2J films,\nTitle,Year\nQuiet Pier,2019\nTotal,\n")
+def test_skipped_rows_are_printed_without_control_characters(inputs, monkeypatch, capsys):
+    (inputs.works / "eclair.csv").write_text("Our \x9b2J films,\nTitle,Year\nQuiet Pier,2019\nTotal,\n")
     monkeypatch.setattr("portal.rehearsal.runner._use_temporary_installation", lambda _folder: 1 / 0)
     with pytest.raises(ZeroDivisionError):
-        rehearse(given)
+        rehearse(inputs)
     output = capsys.readouterr().out
     assert "Skipped line 1" in output
     assert "Skipped line 2" not in output
@@ -70,7 +70,7 @@ def test_skipped_rows_are_printed_without_control_characters(given, monkeypatch,
     assert "\x9b" not in output
 
 
-def test_questions_name_the_answer_used_and_long_lists_are_cut():
+def test_import_report_names_the_answers_used_and_truncates_long_lists():
     options = (("include", msg("Keep")),)
     report = ImportReport(
         questions=(Question("a", msg("Hidden?"), options, "include"), Question("b", msg("Order?"), options)),
@@ -82,10 +82,10 @@ def test_questions_name_the_answer_used_and_long_lists_are_cut():
     assert lines[-2] == "a.csv: 5 more messages are not shown."
 
 
-def test_a_title_must_be_printable_in_the_letters_font_as_well_as_the_schedules(given):
-    (given.works / "eclair.csv").write_text("Title,Year\nQuiet Pier,2019\nNight ⌥ Ferry,2020\n")
+def test_a_title_must_be_printable_in_the_letters_font_as_well_as_the_schedules(inputs):
+    (inputs.works / "eclair.csv").write_text("Title,Year\nQuiet Pier,2019\nNight ⌥ Ferry,2020\n")
     with pytest.raises(ValidationError) as rejected:
-        read(given)
+        read_inputs(inputs)
     (problem,) = rejected.value.problems
     assert problem.where.endswith("line 3, column Title")
     assert "cannot be shown in the PDF" in str(problem.sentence)

@@ -19,8 +19,8 @@ def test_logos_are_found_by_member_code_and_select_the_style(tmp_path):
         read(tmp_path)
     assert "matches a member code" in str(error.value.problems[0].sentence)
     (tmp_path / "aoba.png").write_bytes((inputs.EXAMPLE / "logo.png").read_bytes())
-    given = read(tmp_path)
-    assert (list(given.logos), given.options.signatories) == (["aoba"], "logos")
+    parsed = read(tmp_path)
+    assert (list(parsed.logos), parsed.options.signatories) == (["aoba"], "logos")
     (tmp_path / "delta.svg").write_text("<svg/>")
     with pytest.raises(ValidationError) as error:
         read(tmp_path)

@@ -4,7 +4,7 @@ from portal import db
 from portal.rehearsal import schema
 
 
-def test_the_database_is_ready_after_waiting(monkeypatch):
+def test_rehearsal_database_is_migrated_in_the_background_and_then_deleted(monkeypatch):
     monkeypatch.setattr(schema, "has_spare_core", lambda: True)
     with schema.open_workspace() as workspace:
         workspace.wait_for_migration()

@@ -20,7 +20,7 @@ TABLE = "Company,Contact,Email\nHarbour Press,Aiko Mori,aiko@harbour.example\nNo
 
 
 @pytest.mark.usefixtures("verify_in_process")
-def test_dash_and_recipients(tmp_path):
+def test_rehearsal_without_works_has_no_schedule_and_uses_the_given_recipients(tmp_path):
     (tmp_path / "members.csv").write_text(TABLE)
     arguments = [
         str(tmp_path / "members.csv"),
@@ -43,12 +43,12 @@ def test_dash_and_recipients(tmp_path):
 
 
 @pytest.mark.parametrize("recipient", [" ", "\U00020000"])
-def test_unusable_recipient(recipient):
+def test_blank_or_unprintable_recipient_is_rejected(recipient):
     with pytest.raises(ValidationError):
         build_addressee([recipient])
 
 
-def test_contact_is_the_email_address_only_without_an_email_column():
+def test_contact_column_is_read_as_email_only_if_there_is_no_email_column():
     parsed = members.read_members_csv(TABLE.encode())
     assert (parsed.problems, parsed.ignored) == ((), ("Contact",))
     assert parsed.rows[0].contact_email == "aiko@harbour.example"
@@ -57,7 +57,7 @@ def test_contact_is_the_email_address_only_without_an_email_column():
     )
 
 
-def test_members_without_a_category():
+def test_members_without_a_category_sort_last_and_form_no_category():
     rows = [members.MemberRow({"en": "A"}), members.MemberRow({"en": "B"}, category="music")]
     assert names.sort_members(rows, "category") == (rows[1], rows[0])
     assert build_per_category_condition(["", "music"]) == build_per_category_condition(["music"])
@@ -67,7 +67,7 @@ def test_members_without_a_category():
 @pytest.mark.integration
 @pytest.mark.usefixtures("verify_in_process")
 @pytest.mark.parametrize("markdown", [ENGLISH, GERMAN, JAPANESE], ids=["en", "de", "ja"])
-def test_an_own_letter_is_sealed_with_every_word_in_order(tmp_path, markdown):
+def test_letter_imported_from_word_is_sealed_with_every_word_in_order(tmp_path, markdown):
     document = import_document(markdown)
     (tmp_path / "members.csv").write_text(TABLE)
     (tmp_path / "letter.docx").write_bytes(export_to_word(document))

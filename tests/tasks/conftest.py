@@ -29,11 +29,11 @@ AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 class TaskScenario:
     """The actors and file store of a task test.
 
-    ``one`` and ``other`` belong to different companies, ``colleague`` to the same company as ``one``, and
+    ``owner`` and ``other`` belong to different companies, ``colleague`` to the same company as ``owner``, and
     ``staff`` to the association.
     """
 
-    one: Actor
+    owner: Actor
     colleague: Actor
     other: Actor
     staff: Actor
@@ -41,25 +41,28 @@ class TaskScenario:
     runs: list[str] = field(default_factory=list)
     work: object = None
 
-    def ask(self, act: Actor, key: str = "k", **kw) -> str:
+    def enqueue(self, act: Actor, key: str = "k", **kw) -> str:
         options = {
-            "kind": "test", "title": msg("Import “%(name)s”", name="works.csv"), "payload": {"n": 3},
+            "kind": "test",
+            "title": msg("Import “%(name)s”", name="works.csv"),
+            "payload": {"n": 3},
             "steps": (TaskStep(msg("Read file"), 1), TaskStep(msg("Validate rows"), 3, ProgressUnit.rows)),
-            "onward": NextLink("/campaigns", msg("View works list")), **kw,
-        }  # fmt: skip
+            "onward": NextLink("/campaigns", msg("View works list")),
+            **kw,
+        }
         return db.run(tasks.enqueue_task, act, key=key, **options)
 
-    def see(self, act: Actor, errand_id: str) -> tasks.TaskView:
+    def get_task(self, act: Actor, errand_id: str) -> tasks.TaskView:
         return db.read(tasks.get_task, act, errand_id=errand_id)
 
     def worker(self, work=None) -> Worker:
         handlers = {
-            tasks.RUN_JOB: tasks.make_run_handler({"test": work or self.do}),
+            tasks.RUN_JOB: tasks.make_run_handler({"test": work or self.export_works}),
             tasks.NOTIFY_JOB: tasks.make_notify_handler(),
         }
         return Worker(handlers)
 
-    def do(self, act: Actor, payload, progress) -> TaskResult:
+    def export_works(self, act: Actor, payload, progress) -> TaskResult:
         progress.step(0)
         self.runs.append(act.person_id or "")
         progress.step(1)
@@ -79,21 +82,27 @@ def make_task_scenario(files: FileStore) -> TaskScenario:
     owner, colleague = (make_act(Role.contributor, member_id=members[0], at=AT) for _ in range(2))
     other, staff = make_act(Role.contributor, member_id=members[1], at=AT), make_act(Role.auditor, at=AT)
 
-    def rows(session, _act) -> None:
+    def insert_rows(session, _act) -> None:
         for number, act in enumerate((owner, colleague, other, staff)):
             insert(
-                session, "person", id=act.person_id, name=act.person_name, email=f"p{number}@member.example",
-                email_key=f"p{number}@member.example", language="ja" if number == 2 else "en", disabled_at=None,
-            )  # fmt: skip
+                session,
+                "person",
+                id=act.person_id,
+                name=act.person_name,
+                email=f"p{number}@member.example",
+                email_key=f"p{number}@member.example",
+                language="ja" if number == 2 else "en",
+                disabled_at=None,
+            )
         for member in members:
             insert(session, "member", id=member, names={"en": f"Member {member[-4:]}"})
 
-    db.run(rows, system_actor(AT))
+    db.run(insert_rows, system_actor(AT))
     return TaskScenario(owner, colleague, other, staff, files)
 
 
 @pytest.fixture
-def place(database, tmp_path: Path) -> TaskScenario:
+def scenario(database, tmp_path: Path) -> TaskScenario:
     settings = Settings(data_dir=tmp_path, database_url="sqlite://", secret_key="s" * 40)
     mailer.configure_mailer(delivery.create_mailer(settings))
     return make_task_scenario(FileStore(FolderBackend(tmp_path / "passing")))

@@ -1,4 +1,4 @@
-"""How far, and how long still: the pure rule."""
+"""The completed fraction of a background task and the estimate of its remaining time."""
 
 from datetime import timedelta
 from fractions import Fraction
@@ -29,15 +29,15 @@ SECOND = timedelta(seconds=1)
         ((3, 1), 0, 50, 100, "3/8"),
         ((3, 1), 1, 0, None, "3/4"),
         ((3, 1), 1, 1, 2, "7/8"),
-        ((3, 1), 1, 9, 2, "1"),  # more than was thought: no more than all of this step
+        ((3, 1), 1, 9, 2, "1"),  # over the total: capped at the whole step
         ((3, 1), 0, -5, 2, "0"),
         ((3, 1), 7, 0, None, "1"),
         ((3, 1), -1, 1, 2, "3/8"),
         ((), 0, 1, 2, "0"),
-        ((1, 1), 0, 5, 0, "0"),  # of nothing
+        ((1, 1), 0, 5, 0, "0"),  # a total of zero
     ],
 )
-def test_the_share_that_is_done(weights, step, done, total, expected):
+def test_completed_fraction_weights_the_steps_and_clamps_the_counts(weights, step, done, total, expected):
     assert completed_fraction(weights, step, done, total) == Fraction(expected)
 
 
@@ -49,12 +49,12 @@ def test_the_share_that_is_done(weights, step, done, total, expected):
         ("9/10", 90, 10),
         ("1", 10, 0),
         ("0", 100, None),
-        ("1/100", 100, None),  # nobody can tell from so little
-        ("1/2", 1, None),  # nor so soon
-        ("1/50", 3_600 * 24, None),  # nor for so long
+        ("1/100", 100, None),  # too little progress
+        ("1/2", 1, None),  # too little elapsed time
+        ("1/50", 3_600 * 24, None),  # the estimate is too long
     ],
 )
-def test_the_time_that_is_left(done, seconds, expected):
+def test_time_left_is_extrapolated_or_none_if_unreliable(done, seconds, expected):
     left = estimate_time_left(Fraction(done), seconds * SECOND)
     assert left == (None if expected is None else expected * SECOND)
 
@@ -72,13 +72,13 @@ def test_the_time_that_is_left(done, seconds, expected):
         (23 * 3600, "about 23 hours", "約23時間"),
     ],
 )
-def test_in_words(seconds, english, japanese):
-    said = format_time_left(seconds * SECOND)
-    assert said is not None
-    assert (said.render("en"), said.render("ja")) == (english, japanese)
+def test_time_left_is_formatted_in_english_and_japanese(seconds, english, japanese):
+    message = format_time_left(seconds * SECOND)
+    assert message is not None
+    assert (message.render("en"), message.render("ja")) == (english, japanese)
 
 
-def test_what_is_not_known_is_not_said():
+def test_unknown_time_left_is_formatted_as_none():
     assert format_time_left(None) is None
 
 
@@ -86,21 +86,20 @@ weights = st.lists(st.integers(1, 20), min_size=1, max_size=6)
 
 
 @given(weights, st.data())
-def test_the_share_only_grows(given_weights, data):
-    """Whatever a step's counts: what comes later is never less, and it is between nothing and all."""
-    places = []
-    for step in range(len(given_weights)):
+def test_completed_fraction_never_decreases_and_stays_between_0_and_1(step_weights, data):
+    fractions = []
+    for step in range(len(step_weights)):
         total = data.draw(st.integers(1, 1000))
         counts = sorted(data.draw(st.lists(st.integers(0, total), min_size=1, max_size=5)))
-        places += [completed_fraction(given_weights, step, done, total) for done in counts]
-    assert places == sorted(places)
-    assert places[0] >= 0
-    assert places[-1] <= 1
-    assert completed_fraction(given_weights, len(given_weights), 0, None) == 1
+        fractions += [completed_fraction(step_weights, step, done, total) for done in counts]
+    assert fractions == sorted(fractions)
+    assert fractions[0] >= 0
+    assert fractions[-1] <= 1
+    assert completed_fraction(step_weights, len(step_weights), 0, None) == 1
 
 
 @given(st.fractions(0, 1), st.timedeltas(timedelta(0), timedelta(days=3)))
-def test_the_time_left_is_none_or_in_proportion(done, elapsed):
+def test_time_left_is_none_or_proportional_to_the_remaining_work(done, elapsed):
     left = estimate_time_left(done, elapsed)
     if left is None:
         assert (
@@ -116,7 +115,10 @@ def test_the_time_left_is_none_or_in_proportion(done, elapsed):
     st.fractions(MIN_FRACTION, 1),
     st.timedeltas(MIN_ELAPSED, timedelta(minutes=20)),
 )
-def test_who_is_further_after_the_same_time_is_done_sooner(one, other, elapsed):
-    first, second = estimate_time_left(min(one, other), elapsed), estimate_time_left(max(one, other), elapsed)
+def test_more_progress_in_the_same_time_never_gives_a_longer_estimate(fraction, other_fraction, elapsed):
+    first, second = (
+        estimate_time_left(min(fraction, other_fraction), elapsed),
+        estimate_time_left(max(fraction, other_fraction), elapsed),
+    )
     assert second is not None
     assert first is None or second <= first

@@ -1,4 +1,4 @@
-"""Errands: asked for, done once whatever happens, told once, seen by nobody else."""
+"""Background tasks finish exactly once, send at most one email, and are visible only to their owner."""
 
 import json
 import multiprocessing
@@ -27,227 +27,231 @@ from portal.tasks.service import TaskResult, TaskState, TaskStep
 from tests.tasks.conftest import AT, time_after
 
 
-def test_an_errand_is_done_and_leads_on(place):
-    asked = place.ask(place.one)
-    seen = place.see(place.one, asked)
-    assert (seen.state, seen.percent, seen.is_open, seen.left) == (TaskState.waiting, 0, True, None)
-    place.worker().drain(time_after(seconds=1))
-    seen = place.see(place.one, asked)
-    assert (seen.state, seen.percent, str(seen.said)) == (TaskState.done, 100, "3 works exported.")
-    assert seen.onward is not None
-    assert seen.onward.path == "/campaigns"
-    assert place.files.get(db.read(tasks.get_task_file, place.one, errand_id=asked).digest) == b"made"
-    assert place.runs == [place.one.person_id]  # in the name of whoever asked
+def test_task_runs_as_its_owner_and_gives_a_message_file_and_next_link(scenario):
+    task_id = scenario.enqueue(scenario.owner)
+    task = scenario.get_task(scenario.owner, task_id)
+    assert (task.state, task.percent, task.is_open, task.left) == (TaskState.waiting, 0, True, None)
+    scenario.worker().drain(time_after(seconds=1))
+    task = scenario.get_task(scenario.owner, task_id)
+    assert (task.state, task.percent, str(task.said)) == (TaskState.done, 100, "3 works exported.")
+    assert task.onward is not None
+    assert task.onward.path == "/campaigns"
+    assert (
+        scenario.files.get(db.read(tasks.get_task_file, scenario.owner, errand_id=task_id).digest) == b"made"
+    )
+    assert scenario.runs == [scenario.owner.person_id]  # The task runs as its owner.
 
 
-def test_the_same_work_asked_twice_is_one_errand_until_it_ends(place):
-    first = place.ask(place.one)
-    assert place.ask(place.one) == first
-    assert place.ask(place.other) != first
-    place.worker().drain(AT)
-    assert place.ask(place.one) != first
+def test_duplicate_request_returns_the_same_task_until_the_task_ends(scenario):
+    first = scenario.enqueue(scenario.owner)
+    assert scenario.enqueue(scenario.owner) == first
+    assert scenario.enqueue(scenario.other) != first
+    scenario.worker().drain(AT)
+    assert scenario.enqueue(scenario.owner) != first
 
 
 @pytest.mark.parametrize(
-    "use", [tasks.get_task, tasks.get_task_file, tasks.mark_task_seen, tasks.cancel_task]
+    "use_case", [tasks.get_task, tasks.get_task_file, tasks.mark_task_seen, tasks.cancel_task]
 )
-def test_nobody_else_has_it(place, use):
-    """Neither another company, nor staff, nor a colleague, nor the same person from another seat."""
-    asked = place.ask(place.one)
-    elsewhere = replace(place.one, member_id=place.other.member_id)
-    for act in (place.other, place.staff, place.colleague, elsewhere):
+def test_task_is_not_found_for_anyone_but_its_owner(scenario, use_case):
+    """Covers another company, staff, a colleague, and the same person in another seat."""
+    task_id = scenario.enqueue(scenario.owner)
+    other_seat = replace(scenario.owner, member_id=scenario.other.member_id)
+    for act in (scenario.other, scenario.staff, scenario.colleague, other_seat):
         with pytest.raises(NotFound):
-            db.run(use, act, errand_id=asked)
+            db.run(use_case, act, errand_id=task_id)
         assert db.read(tasks.list_own_tasks, act) == ()
         assert db.read(tasks.list_unseen_tasks, act) == ()
-    assert len(db.read(tasks.list_own_tasks, place.one)) == 1
+    assert len(db.read(tasks.list_own_tasks, scenario.owner)) == 1
 
 
 # --- progress -------------------------------------------------------------------------------------
 
 
-def test_progress_is_written_at_most_every_second_and_tells_the_time_left(place, monkeypatch):
-    asked, clock = place.ask(place.one), [1000.0]
+def test_task_progress_is_saved_at_most_once_a_second_with_the_time_left(scenario, monkeypatch):
+    task_id, clock = scenario.enqueue(scenario.owner), [1000.0]
     monkeypatch.setattr(runner.time, "monotonic", lambda: clock[0])
-    seen = []
+    snapshots = []
 
     def work(_act, _payload, progress):
         progress.step(1)
         for done in range(100):
             clock[0] += 0.25
             progress(done, 100)
-            seen.append(place.see(place.one, asked))
+            snapshots.append(scenario.get_task(scenario.owner, task_id))
         return TaskResult(lambda _session, _act: msg("Done."))
 
-    place.worker(work).run_once(AT)
-    written = [one.done for one in seen]
+    scenario.worker(work).run_once(AT)
+    written = [view.done for view in snapshots]
     assert written == sorted(written)
     # The step itself is the first; then one in four.
-    assert 24 <= len({one.progressed_at for one in seen}) <= 26
-    assert [one.percent for one in seen] == sorted(one.percent for one in seen)
-    assert seen[-1].percent > 90
-    assert str(seen[50].left) == "less than a minute"
-    assert seen[2].left is None  # too soon to know
+    assert 24 <= len({view.progressed_at for view in snapshots}) <= 26
+    assert [view.percent for view in snapshots] == sorted(view.percent for view in snapshots)
+    assert snapshots[-1].percent > 90
+    assert str(snapshots[50].left) == "less than a minute"
+    assert snapshots[2].left is None  # too soon to know
 
 
-@pytest.mark.parametrize("trouble", [Conflict(msg("Somebody else did something.")), DatabaseBusyError()])
-def test_progress_that_cannot_be_written_does_not_stop_the_work(place, monkeypatch, trouble):
+@pytest.mark.parametrize("error", [Conflict(msg("Somebody else did something.")), DatabaseBusyError()])
+def test_failure_to_save_progress_does_not_stop_the_task(scenario, monkeypatch, error):
     def locked(*_args, **_more):
-        raise trouble
+        raise error
 
-    asked = place.ask(place.one)
+    task_id = scenario.enqueue(scenario.owner)
     with monkeypatch.context() as patch:
         patch.setattr(runner, "_save_progress", locked)
-        place.worker().drain(AT)
-    assert place.see(place.one, asked).state is TaskState.done
+        scenario.worker().drain(AT)
+    assert scenario.get_task(scenario.owner, task_id).state is TaskState.done
 
 
-# --- how it ends ----------------------------------------------------------------------------------
+# --- outcomes -------------------------------------------------------------------------------------
 
 
-def test_a_refusal_is_told_and_not_tried_again(place):
+def test_task_that_raises_a_conflict_shows_the_message_and_is_not_retried(scenario):
     def work(act, payload, progress):
-        place.runs.append("x")
+        scenario.runs.append("x")
         raise Conflict(msg("The list is submitted."))
 
-    asked, worker = place.ask(place.one), place.worker(work)
+    task_id, worker = scenario.enqueue(scenario.owner), scenario.worker(work)
     worker.drain(AT)
     worker.drain(time_after(hours=1))
-    seen = place.see(place.one, asked)
-    assert (seen.state, str(seen.said)) == (TaskState.refused, "The list is submitted.")
-    assert place.runs == ["x"]
+    task = scenario.get_task(scenario.owner, task_id)
+    assert (task.state, str(task.said)) == (TaskState.refused, "The list is submitted.")
+    assert scenario.runs == ["x"]
     with pytest.raises(NotFound):
-        db.read(tasks.get_task_file, place.one, errand_id=asked)
+        db.read(tasks.get_task_file, scenario.owner, errand_id=task_id)
 
 
 @pytest.mark.parametrize("times", [runner.MAX_TASK_ATTEMPTS - 1, runner.MAX_TASK_ATTEMPTS])
-def test_a_database_that_is_busy_is_asked_again(place, times):
-    """It refuses nothing: only after the last try is the person told that it had too much to do."""
+def test_task_is_retried_while_the_database_is_busy_up_to_the_attempt_limit(scenario, times):
+    """The user is told that the portal is busy only after the last attempt."""
 
     def work(act, payload, progress):
-        place.runs.append("x")
-        if len(place.runs) <= times:
+        scenario.runs.append("x")
+        if len(scenario.runs) <= times:
             raise DatabaseBusyError
         return TaskResult(lambda _session, _act: msg("Done."))
 
-    asked = place.ask(place.one)
+    task_id = scenario.enqueue(scenario.owner)
     for minutes in range(20):
-        place.worker(work).drain(time_after(minutes=minutes))
-    seen = place.see(place.one, asked)
-    assert len(place.runs) == runner.MAX_TASK_ATTEMPTS
-    assert seen.state is (TaskState.done if times < runner.MAX_TASK_ATTEMPTS else TaskState.refused)
-    assert ("The portal is busy" in str(seen.said)) is (times == runner.MAX_TASK_ATTEMPTS)
+        scenario.worker(work).drain(time_after(minutes=minutes))
+    task = scenario.get_task(scenario.owner, task_id)
+    assert len(scenario.runs) == runner.MAX_TASK_ATTEMPTS
+    assert task.state is (TaskState.done if times < runner.MAX_TASK_ATTEMPTS else TaskState.refused)
+    assert ("The portal is busy" in str(task.said)) is (times == runner.MAX_TASK_ATTEMPTS)
 
 
-def test_a_fault_is_tried_again_and_given_up_at_last(place):
+def test_crashing_task_is_retried_and_then_fails_without_revealing_the_exception(scenario):
     def work(act, payload, progress):
-        place.runs.append("x")
+        scenario.runs.append("x")
         raise RuntimeError("broken")
 
-    asked, worker = place.ask(place.one), place.worker(work)
+    task_id, worker = scenario.enqueue(scenario.owner), scenario.worker(work)
     for minutes in range(20):
         worker.drain(time_after(minutes=minutes))
-    seen = place.see(place.one, asked)
-    assert (seen.state, len(place.runs)) == (TaskState.refused, runner.MAX_TASK_ATTEMPTS)
-    assert "broken" not in str(seen.said)
+    task = scenario.get_task(scenario.owner, task_id)
+    assert (task.state, len(scenario.runs)) == (TaskState.refused, runner.MAX_TASK_ATTEMPTS)
+    assert "broken" not in str(task.said)
 
 
-def test_what_kills_its_workers_is_given_up(place):
-    """The worker dies at once each time: no handler ever comes to its end."""
-    asked, at = place.ask(place.one), AT
+def test_task_that_kills_its_worker_each_time_fails_permanently(scenario):
+    """Each worker dies immediately, so no handler ever returns."""
+    task_id, at = scenario.enqueue(scenario.owner), AT
     for _ in range(runner.MAX_TASK_ATTEMPTS):
         taken = db.run(queue.claim_job, system_actor(at), owner="x", kinds=(tasks.RUN_JOB,))
         assert taken is not None
-        assert db.run(runner._claim_task, system_actor(at), errand_id=asked) is not None
+        assert db.run(runner._claim_task, system_actor(at), errand_id=task_id) is not None
         at += queue.LEASE + timedelta(seconds=1)
-    place.worker().drain(at)
-    assert place.runs == []
-    assert place.see(place.one, asked).state is TaskState.refused
+    scenario.worker().drain(at)
+    assert scenario.runs == []
+    assert scenario.get_task(scenario.owner, task_id).state is TaskState.refused
 
 
-def test_stopped_while_it_waits_it_is_never_begun(place):
-    asked = place.ask(place.one)
-    db.run(tasks.cancel_task, place.one, errand_id=asked)
-    place.worker().drain(time_after(minutes=1))
-    assert place.runs == []
-    assert place.see(place.one, asked).state is TaskState.cancelled
-    assert place.messages() == []
+def test_task_cancelled_while_queued_never_starts(scenario):
+    task_id = scenario.enqueue(scenario.owner)
+    db.run(tasks.cancel_task, scenario.owner, errand_id=task_id)
+    scenario.worker().drain(time_after(minutes=1))
+    assert scenario.runs == []
+    assert scenario.get_task(scenario.owner, task_id).state is TaskState.cancelled
+    assert scenario.messages() == []
     with pytest.raises(Conflict):
-        db.run(tasks.cancel_task, place.one, errand_id=asked)
+        db.run(tasks.cancel_task, scenario.owner, errand_id=task_id)
 
 
-def test_stopped_while_it_runs_it_changes_nothing(place, monkeypatch):
+def test_task_cancelled_while_running_changes_nothing(scenario, monkeypatch):
     monkeypatch.setattr(runner, "PROGRESS_INTERVAL", 0)
-    asked, changed = place.ask(place.one), []
+    task_id, changed = scenario.enqueue(scenario.owner), []
 
     def work(_act, _payload, progress):
-        db.run(tasks.cancel_task, place.one, errand_id=asked)
-        if len(place.runs) == 0:
-            progress(1, 2)  # notices
+        db.run(tasks.cancel_task, scenario.owner, errand_id=task_id)
+        if len(scenario.runs) == 0:
+            progress(1, 2)  # This detects the cancellation.
         return TaskResult(lambda _session, _act: changed.append(1) or msg("Done."))
 
-    place.worker(work).drain(AT)
+    scenario.worker(work).drain(AT)
     assert changed == []
-    assert place.see(place.one, asked).state is TaskState.cancelled
+    assert scenario.get_task(scenario.owner, task_id).state is TaskState.cancelled
 
 
-def test_stopped_at_the_last_moment_it_changes_nothing(place):
-    asked, changed = place.ask(place.one), []
+def test_task_cancelled_just_before_finishing_changes_nothing(scenario):
+    task_id, changed = scenario.enqueue(scenario.owner), []
 
     def work(_act, _payload, progress):
-        db.run(tasks.cancel_task, place.one, errand_id=asked)
+        db.run(tasks.cancel_task, scenario.owner, errand_id=task_id)
         return TaskResult(lambda _session, _act: changed.append(1) or msg("Done."))
 
-    place.worker(work).drain(AT)
+    scenario.worker(work).drain(AT)
     assert changed == []
-    assert place.see(place.one, asked).state is TaskState.cancelled
+    assert scenario.get_task(scenario.owner, task_id).state is TaskState.cancelled
 
 
-def test_what_must_not_be_stopped_is_not(place):
-    asked = place.ask(place.one, can_cancel=False)
+def test_cancelling_a_non_cancellable_task_is_rejected(scenario):
+    task_id = scenario.enqueue(scenario.owner, can_cancel=False)
     with pytest.raises(Conflict):
-        db.run(tasks.cancel_task, place.one, errand_id=asked)
+        db.run(tasks.cancel_task, scenario.owner, errand_id=task_id)
 
 
-def test_a_worker_taken_for_dead_does_not_end_it_a_second_time(place):
-    """Its lease ended while it was slow; another has done the work since."""
+def test_worker_with_an_expired_lease_does_not_finish_the_task_again(scenario):
+    """The slow worker's lease expires, and another worker finishes the task first."""
     changed = []
-    place.ask(place.one)
+    scenario.enqueue(scenario.owner)
 
     def slow(act, payload, progress):
-        if not place.runs:
-            place.runs.append("slow")
-            place.worker(slow).run_once(time_after(minutes=5))
+        if not scenario.runs:
+            scenario.runs.append("slow")
+            scenario.worker(slow).run_once(time_after(minutes=5))
         return TaskResult(lambda _session, act: changed.append(act.at) or msg("Done."))
 
-    place.worker(slow).run_once(AT)
+    scenario.worker(slow).run_once(AT)
     assert len(changed) == 1
     assert changed[0] >= time_after(minutes=5)
 
 
-# --- how it is told -------------------------------------------------------------------------------
+# --- notification ---------------------------------------------------------------------------------
 
 
-def told(place, seconds: float, *, looked: bool) -> list[tuple]:
-    """The messages two minutes after an errand that took so long, its end on the screen or not."""
+def run_and_list_emails(scenario, seconds: float, *, was_seen: bool) -> list[tuple]:
+    """Run a task that takes *seconds*, and return the emails. *was_seen*: the user saw the result."""
 
     def work(act, payload, progress):
         progress._begun -= seconds
-        return place.do(act, payload, progress)
+        return scenario.export_works(act, payload, progress)
 
-    asked = place.ask(place.other)
-    place.worker(work).run_once(AT)
-    if looked:
+    task_id = scenario.enqueue(scenario.other)
+    scenario.worker(work).run_once(AT)
+    if was_seen:
         db.run(
-            tasks.mark_task_seen, replace(place.other, at=time_after(seconds=seconds + 5)), errand_id=asked
+            tasks.mark_task_seen,
+            replace(scenario.other, at=time_after(seconds=seconds + 5)),
+            errand_id=task_id,
         )
-    place.worker().drain(time_after(minutes=2))
-    place.worker().drain(time_after(minutes=3))
-    return place.messages()
+    scenario.worker().drain(time_after(minutes=2))
+    scenario.worker().drain(time_after(minutes=3))
+    return scenario.messages()
 
 
-def test_what_took_long_is_told_by_mail_in_the_readers_language(place):
-    [(to, language, template, context)] = told(place, 11, looked=True)
+def test_long_task_sends_an_email_in_its_owners_language(scenario):
+    [(to, language, template, context)] = run_and_list_emails(scenario, 11, was_seen=True)
     assert (to, language, template) == ("p2@member.example", "ja", "errands/ended")
     values = json.loads(context)
     assert values["has_file"] is True
@@ -263,80 +267,95 @@ def test_what_took_long_is_told_by_mail_in_the_readers_language(place):
     assert subject.startswith("Failed:")
 
 
-def test_what_was_short_is_told_only_where_the_page_was_left(place):
-    assert told(place, 1, looked=True) == []
-    assert len(told(place, 1, looked=False)) == 1
+def test_short_task_sends_an_email_only_if_its_result_was_not_seen(scenario):
+    assert run_and_list_emails(scenario, 1, was_seen=True) == []
+    assert len(run_and_list_emails(scenario, 1, was_seen=False)) == 1
 
 
-def test_seen_is_said_once_and_not_before_the_end(place):
-    asked = place.ask(place.one)
-    db.run(tasks.mark_task_seen, place.one, errand_id=asked)
-    assert len(db.read(tasks.list_unseen_tasks, place.one)) == 1
-    place.worker().drain(AT)
-    assert len(db.read(tasks.list_unseen_tasks, place.one)) == 1
-    db.run(tasks.mark_task_seen, place.one, errand_id=asked)
-    assert db.read(tasks.list_unseen_tasks, place.one) == ()
+def test_task_can_be_marked_as_seen_only_after_finishing(scenario):
+    task_id = scenario.enqueue(scenario.owner)
+    db.run(tasks.mark_task_seen, scenario.owner, errand_id=task_id)
+    assert len(db.read(tasks.list_unseen_tasks, scenario.owner)) == 1
+    scenario.worker().drain(AT)
+    assert len(db.read(tasks.list_unseen_tasks, scenario.owner)) == 1
+    db.run(tasks.mark_task_seen, scenario.owner, errand_id=task_id)
+    assert db.read(tasks.list_unseen_tasks, scenario.owner) == ()
 
 
-# --- what another room's job tells ----------------------------------------------------------------
+# --- tracking another package's job---------------------------------------------------------------
 
 
-def test_errands_that_follow_a_job(place):
-    def follow(act):
+def test_tracking_task_shows_a_jobs_progress_and_sends_no_email(scenario):
+    def track(act):
         return db.run(
-            tasks.track_job, act, kind="seal", key="seal:1", title=msg("Seal %(reference)s", reference="X-1"),
-            steps=(TaskStep(msg("Read file")), TaskStep(msg("Validate rows"))), onward=tasks.NextLink("/x", msg("View")),
-        )  # fmt: skip
+            tasks.track_job,
+            act,
+            kind="seal",
+            key="seal:1",
+            title=msg("Seal %(reference)s", reference="X-1"),
+            steps=(TaskStep(msg("Read file")), TaskStep(msg("Validate rows"))),
+            onward=tasks.NextLink("/x", msg("View")),
+        )
 
-    assert follow(system_actor(AT)) is None
-    asked = follow(place.staff)
-    assert follow(place.staff) == asked
+    assert track(system_actor(AT)) is None
+    task_id = track(scenario.staff)
+    assert track(scenario.staff) == task_id
     progress = tasks.JobProgress("seal:1", time_after(seconds=1))
     progress.step(1)
-    seen = place.see(place.staff, asked)
-    assert (seen.state, seen.step, seen.percent) == (TaskState.running, 1, 50)
+    task = scenario.get_task(scenario.staff, task_id)
+    assert (task.state, task.step, task.percent) == (TaskState.running, 1, 50)
     db.run(
         lambda s, act: tasks.finish_tracking(s, act, key="seal:1", said=msg("Done.")),
         system_actor(time_after(minutes=1)),
     )
     progress.step(1)  # too late, and harmless
-    assert place.see(place.staff, asked).state is TaskState.done
-    place.worker().drain(time_after(hours=1))
-    assert place.messages() == []  # that room has its own
+    assert scenario.get_task(scenario.staff, task_id).state is TaskState.done
+    scenario.worker().drain(time_after(hours=1))
+    assert scenario.messages() == []  # The job's package sends its own email.
     tasks.JobProgress("nobody:asked", AT).step(0)
 
 
-# --- what is swept --------------------------------------------------------------------------------
+# --- clean-up -------------------------------------------------------------------------------------
 
 
-def test_a_file_is_kept_as_long_as_was_chosen(place):
-    asked = place.ask(place.one, given=place.files.put(b"given"))
-    place.worker().drain(AT)
-    file = place.see(place.one, asked).file
-    six, eight = replace(place.one, at=time_after(days=6)), replace(place.one, at=time_after(days=8))
+def test_task_file_is_deleted_after_the_retention_period(scenario):
+    task_id = scenario.enqueue(scenario.owner, given=scenario.files.put(b"given"))
+    scenario.worker().drain(AT)
+    file = scenario.get_task(scenario.owner, task_id).file
+    day_six, day_eight = (
+        replace(scenario.owner, at=time_after(days=6)),
+        replace(scenario.owner, at=time_after(days=8)),
+    )
     week = timedelta(days=7)
-    assert not db.read(tasks.has_expired_tasks, six, kept=week)
-    tasks.clean_up_tasks(six, place.files, kept=week)
-    assert place.files.get(db.read(tasks.get_task_file, six, errand_id=asked).digest) == b"made"
-    again = db.run(
-        tasks.enqueue_task, eight, kind="test", key="again", title=msg("View"), steps=(), payload={}, given=place.files.put(b"given")
-    )  # fmt: skip
-    assert db.read(tasks.has_expired_tasks, eight, kept=week)
-    tasks.clean_up_tasks(eight, place.files, kept=2 * week)
-    assert place.files.sound(db.read(tasks.get_task_file, eight, errand_id=asked).digest)
-    tasks.clean_up_tasks(eight, place.files, kept=week)
-    assert not place.files.sound(file.digest)
+    assert not db.read(tasks.has_expired_tasks, day_six, kept=week)
+    tasks.clean_up_tasks(day_six, scenario.files, kept=week)
+    assert scenario.files.get(db.read(tasks.get_task_file, day_six, errand_id=task_id).digest) == b"made"
+    later_id = db.run(
+        tasks.enqueue_task,
+        day_eight,
+        kind="test",
+        key="again",
+        title=msg("View"),
+        steps=(),
+        payload={},
+        given=scenario.files.put(b"given"),
+    )
+    assert db.read(tasks.has_expired_tasks, day_eight, kept=week)
+    tasks.clean_up_tasks(day_eight, scenario.files, kept=2 * week)
+    assert scenario.files.sound(db.read(tasks.get_task_file, day_eight, errand_id=task_id).digest)
+    tasks.clean_up_tasks(day_eight, scenario.files, kept=week)
+    assert not scenario.files.sound(file.digest)
     with pytest.raises(NotFound, match="file has expired"):
-        db.read(tasks.get_task_file, eight, errand_id=asked)
-    assert place.files.sound(place.files.put(b"given"))  # another still reads it
-    tasks.clean_up_tasks(replace(place.one, at=time_after(days=31)), place.files, kept=week)
-    assert [one.id for one in db.read(tasks.list_own_tasks, place.one)] == [again]
+        db.read(tasks.get_task_file, day_eight, errand_id=task_id)
+    assert scenario.files.sound(scenario.files.put(b"given"))  # Another task still needs this file.
+    tasks.clean_up_tasks(replace(scenario.owner, at=time_after(days=31)), scenario.files, kept=week)
+    assert [view.id for view in db.read(tasks.list_own_tasks, scenario.owner)] == [later_id]
 
 
 # --- a worker is killed ---------------------------------------------------------------------------
 
 
-def _doomed(url: str, folder: str) -> None:
+def _run_until_killed(url: str, folder: str) -> None:
     load_models()
     db.set_database(db.Database(url))
 
@@ -352,41 +371,43 @@ def _doomed(url: str, folder: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_killed_worker_s_errand_goes_on_and_ends_once(place, database, tmp_path):
-    asked = place.ask(place.one)
-    process = multiprocessing.get_context("spawn").Process(target=_doomed, args=(database.url, str(tmp_path)))
+def test_task_of_a_killed_worker_restarts_and_finishes_once(scenario, database, tmp_path):
+    task_id = scenario.enqueue(scenario.owner)
+    process = multiprocessing.get_context("spawn").Process(
+        target=_run_until_killed, args=(database.url, str(tmp_path))
+    )
     process.start()
     until = time.monotonic() + 60
-    while place.see(place.one, asked).done == 0:
+    while scenario.get_task(scenario.owner, task_id).done == 0:
         assert process.is_alive()
         assert time.monotonic() < until
         time.sleep(0.1)
     os.kill(process.pid, signal.SIGKILL)
     process.join(20)
-    seen = place.see(place.one, asked)
-    assert (seen.state, seen.done > 0) == (TaskState.running, True)
-    assert seen.is_quiet(time_after(minutes=5))
-    worker = place.worker()
+    task = scenario.get_task(scenario.owner, task_id)
+    assert (task.state, task.done > 0) == (TaskState.running, True)
+    assert task.is_quiet(time_after(minutes=5))
+    worker = scenario.worker()
     worker.drain(time_after(seconds=30))
-    assert place.see(place.one, asked).state is TaskState.running  # its lease has not ended
+    assert scenario.get_task(scenario.owner, task_id).state is TaskState.running  # its lease has not ended
     worker.drain(time_after(minutes=2))
-    seen = place.see(place.one, asked)
-    assert (seen.state, place.runs) == (TaskState.done, [place.one.person_id])
+    task = scenario.get_task(scenario.owner, task_id)
+    assert (task.state, scenario.runs) == (TaskState.done, [scenario.owner.person_id])
     worker.drain(time_after(hours=1))
-    assert len(place.messages()) == 1
+    assert len(scenario.messages()) == 1
 
 
-def test_two_that_ask_at_once_meet_at_the_unique_key(place, database):
-    place.ask(place.one)
+def test_unique_constraint_rejects_a_duplicate_open_task(scenario, database):
+    scenario.enqueue(scenario.owner)
     row = dict(db.get_database().read.connect().execute(sa.text("SELECT * FROM errand")).mappings().one())
     row["id"] = "f" * 32
     names = ", ".join(row)
     statement = sa.text(f"INSERT INTO errand ({names}) VALUES ({', '.join(':' + n for n in row)})")
-    with pytest.raises(sa.exc.IntegrityError), database.write.begin() as connection:
+    with pytest.raises(sa.exc.IntegrityError, match=r"(?i)unique"), database.write.begin() as connection:
         connection.execute(statement, row)
 
 
-def test_removing_a_file_that_is_not_there(tmp_path):
+def test_removing_a_missing_file_from_the_store_is_not_an_error(tmp_path):
     store = FileStore(FolderBackend(tmp_path))
     digest = store.put(b"x")
     store.remove(digest)

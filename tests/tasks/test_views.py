@@ -1,4 +1,4 @@
-"""The pages of errands: one's own only, in one's language, with and without script; what goes through them."""
+"""The pages of background tasks: access, language, use without JavaScript, and large imports and exports."""
 
 import io
 import re
@@ -22,31 +22,31 @@ from tests.conftest import make_act
 from tests.works.sample_lists import MEMBER_ROLES, WorksScenario, make_works_scenario
 from tests.works.workbooks import build_xlsx
 
-MANY = SMALL_ROWS + 500
+LARGE_ROW_COUNT = SMALL_ROWS + 500
 
 
 @pytest.fixture
 def stage(app: Flask) -> WorksScenario:
     stage = make_works_scenario()
-    with db.get_database().write.begin() as connection:  # so that they can be written to
+    with db.get_database().write.begin() as connection:  # Let the users receive email.
         connection.execute(
             sa.text("UPDATE person SET language = 'en', email = id || '@member.example', disabled_at = NULL")
         )
     return stage
 
 
-def shown(answer) -> str:
-    assert answer.status_code == 200, answer.text
-    return text_of(page(answer.text))
+def get_page_text(response) -> str:
+    assert response.status_code == 200, response.text
+    return text_of(page(response.text))
 
 
-def csv_of(number: int, bad: int = 0) -> bytes:
+def build_csv(number: int, bad: int = 0) -> bytes:
     rows = [f"Work {n},tv,2001,{'150%' if n <= bad else ''}" for n in range(1, number + 1)]
     return "\n".join(["Title,Kind,Year,Share", *rows]).encode()
 
 
-def upload(client, home, data: bytes, name="works.csv"):
-    return submit(client, f"{home}/upload", on=home, file=(io.BytesIO(data), name))
+def upload(client, works_path, data: bytes, name="works.csv"):
+    return submit(client, f"{works_path}/upload", on=works_path, file=(io.BytesIO(data), name))
 
 
 def drain(app: Flask) -> None:
@@ -54,184 +54,190 @@ def drain(app: Flask) -> None:
 
 
 @pytest.mark.parametrize(
-    ("data", "small"),
+    ("data", "expected"),
     [
-        (csv_of(SMALL_ROWS), True),
-        (csv_of(MANY), False),
-        (csv_of(MANY).replace(b"\n", b"\r\n"), False),
+        (build_csv(SMALL_ROWS), True),
+        (build_csv(LARGE_ROW_COUNT), False),
+        (build_csv(LARGE_ROW_COUNT).replace(b"\n", b"\r\n"), False),
         (b"Title\n" + b"x" * (513 << 10), False),
         (b"PK\x03\x04 no workbook", True),
         (build_xlsx([["Title"], ["A"]]), True),
         (build_xlsx([["Title", "Reading"], *[[f"Work {n}", "x" * 400] for n in range(5_000)]]), False),
     ],
 )
-def test_what_is_read_while_one_waits(data, small):
-    assert is_small_file(data) is small
+def test_upload_counts_as_small_only_within_the_row_and_size_limits(data, expected):
+    assert is_small_file(data) is expected
 
 
-def test_a_large_file_is_read_and_confirmed_by_the_worker(app, stage):
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    answer = upload(one, home, csv_of(MANY, bad=3), "作品 リスト.csv")
-    work = answer.headers["Location"]
-    assert re.fullmatch(r"/work/[0-9a-f]{32}", work)
-    waiting = shown(one.get(work))
-    for words in (
+def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, stage):
+    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    response = upload(client, works_path, build_csv(LARGE_ROW_COUNT, bad=3), "作品 リスト.csv")
+    task_path = response.headers["Location"]
+    assert re.fullmatch(r"/work/[0-9a-f]{32}", task_path)
+    waiting = get_page_text(client.get(task_path))
+    for text in (
         "作品 リスト.csv",
         "You can close this page. We will notify you",
         "Queued",
         "Refresh",
         "1 task running",
     ):
-        assert words in waiting
-    assert "http-equiv" not in one.get(work).text
+        assert text in waiting
+    assert "http-equiv" not in client.get(task_path).text
     assert stage.list(stage.one).upload is None
-    assert "1 task running" in shown(one.get("/campaigns"))
+    assert "1 task running" in get_page_text(client.get("/campaigns"))
     drain(app)
-    done = one.get(work)
+    done = client.get(task_path)
     assert (
-        f"{MANY - 3:,} works found. Check the preview and confirm the import. 3 rows have errors."
-        in shown(done)
+        f"{LARGE_ROW_COUNT - 3:,} works found. Check the preview and confirm the import. 3 rows have errors."
+        in get_page_text(done)
     )
-    assert f'href="{home}/preview"' in done.text
-    preview = shown(one.get(f"{home}/preview"))
+    assert f'href="{works_path}/preview"' in done.text
+    preview = get_page_text(client.get(f"{works_path}/preview"))
     assert "3 rows have errors" in preview
     assert "Work 4" in preview
-    digest = re.search(r'name="shown"[^>]*value="([^"]+)"', one.get(f"{home}/preview").text).group(1)
-    answer = submit(one, f"{home}/confirm", on=f"{home}/preview", do="replace", shown=digest)
-    assert "/work/" in answer.headers["Location"]
+    digest = re.search(r'name="shown"[^>]*value="([^"]+)"', client.get(f"{works_path}/preview").text).group(1)
+    response = submit(client, f"{works_path}/confirm", on=f"{works_path}/preview", do="replace", shown=digest)
+    assert "/work/" in response.headers["Location"]
     assert stage.list(stage.one).count == 0
     drain(app)
-    assert stage.list(stage.one).count == MANY - 3
-    assert f"Your list now has {MANY - 3:,} works." in shown(one.get(answer.headers["Location"]))
-    assert one.get(f"{home}/preview").status_code == 404
+    assert stage.list(stage.one).count == LARGE_ROW_COUNT - 3
+    assert f"Your list now has {LARGE_ROW_COUNT - 3:,} works." in get_page_text(
+        client.get(response.headers["Location"])
+    )
+    assert client.get(f"{works_path}/preview").status_code == 404
 
 
-def test_a_large_file_that_cannot_be_read_is_refused_with_its_place(app, stage):
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    work = upload(one, home, csv_of(MANY) + b'\n"A\n').headers["Location"]
+def test_unreadable_large_works_file_is_rejected_with_the_line_number(app, stage):
+    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT) + b'\n"A\n').headers["Location"]
     drain(app)
-    text = shown(one.get(work))
+    text = get_page_text(client.get(task_path))
     assert "Failed" in text
-    assert f"(line {MANY + 2})" in text
+    assert f"(line {LARGE_ROW_COUNT + 2})" in text
     with db.get_database().readers() as session:
         assert session.scalar(sa.text("SELECT count(*) FROM works_staged_row")) == 0
 
 
-def test_a_list_submitted_meanwhile_is_not_touched(app, stage):
+def test_background_import_does_not_change_a_list_that_was_submitted_meanwhile(app, stage):
     stage.fill(stage.one, WorkRow("A", kind=WorkKind.tv))
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    work = upload(one, home, csv_of(MANY)).headers["Location"]
+    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
     stage.submit(stage.one)
     drain(app)
-    assert "This list has been submitted." in shown(one.get(work))
+    assert "This list has been submitted." in get_page_text(client.get(task_path))
     assert stage.list(stage.one).upload is None
 
 
-def test_the_end_is_told_on_the_next_page_and_once(app, stage):
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    work = upload(one, home, csv_of(MANY)).headers["Location"]
+def test_finished_task_is_announced_once_on_the_next_page(app, stage):
+    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
     drain(app)
-    again = one.get("/campaigns", headers={"X-Looks-Again": "1"})
-    assert "works found" not in text_of(page(again.text))  # the script shows the progress alone
-    assert "works found" in shown(one.get("/campaigns"))
-    assert "works found" not in shown(one.get("/campaigns"))
-    assert "works found" in shown(one.get(work))
-    assert submit(one, f"{work}/seen", on=work).status_code == 204
-    with one.session_transaction() as cookie:
+    polled = client.get("/campaigns", headers={"X-Looks-Again": "1"})
+    assert "works found" not in text_of(page(polled.text))  # A polling request shows only the progress.
+    assert "works found" in get_page_text(client.get("/campaigns"))
+    assert "works found" not in get_page_text(client.get("/campaigns"))
+    assert "works found" in get_page_text(client.get(task_path))
+    assert submit(client, f"{task_path}/seen", on=task_path).status_code == 204
+    with client.session_transaction() as cookie:
         cookie.pop("errands-told")  # as in another browser
-    assert "works found" not in shown(one.get("/campaigns"))
+    assert "works found" not in get_page_text(client.get("/campaigns"))
 
 
-def test_another_s_is_not_found(app, stage):
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    work = upload(one, home, csv_of(MANY), "canary.csv").headers["Location"]
+def test_task_pages_return_404_for_other_users(app, stage):
+    owner, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    task_path = upload(owner, works_path, build_csv(LARGE_ROW_COUNT), "canary.csv").headers["Location"]
     colleague = make_act(*MEMBER_ROLES, member_id=stage.one.member_id)
     db.run(lambda session, _a: insert(session, "person", id=colleague.person_id), colleague)
     for act in (stage.other, stage.staff, colleague):
         client = client_with_new_seat(app, act)
-        for path in (work, f"{work}/file"):
+        for path in (task_path, f"{task_path}/file"):
             assert client.get(path).status_code == 404
-        for path in (f"{work}/stop", f"{work}/seen"):
+        for path in (f"{task_path}/stop", f"{task_path}/seen"):
             assert submit(client, path, on="/account").status_code == 404
         assert "canary" not in client.get("/work").text
         assert "1 task running" not in client.get("/campaigns").text
-    assert "canary" in one.get("/work").text
-    assert app.test_client().get(work).status_code == 303  # to sign in
+    assert "canary" in owner.get("/work").text
+    assert app.test_client().get(task_path).status_code == 303  # to sign in
 
 
-def test_it_is_stopped(app, stage):
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    work = upload(one, home, csv_of(MANY)).headers["Location"]
-    assert submit(one, f"{work}/stop", on=work).status_code == 303
+def test_import_cancelled_from_the_task_page_changes_nothing(app, stage):
+    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
+    assert submit(client, f"{task_path}/stop", on=task_path).status_code == 303
     drain(app)
-    assert "No changes were made." in shown(one.get(work))
+    assert "No changes were made." in get_page_text(client.get(task_path))
     assert stage.list(stage.one).upload is None
-    assert submit(one, f"{work}/stop", on="/account").status_code == 409
+    assert submit(client, f"{task_path}/stop", on="/account").status_code == 409
 
 
-def test_in_japanese(app, stage):
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    work = upload(one, home, csv_of(MANY)).headers["Location"]
-    submit(one, "/language", on=work, language="ja", next=work)
-    text = shown(one.get(work))
+def test_task_page_is_shown_in_japanese(app, stage):
+    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
+    submit(client, "/language", on=task_path, language="ja", next=task_path)
+    text = get_page_text(client.get(task_path))
     assert "「works.csv」のインポート" in text
     assert "このページを閉じても処理は続行されます。" in text
     drain(app)
-    assert f"著作物{MANY:,}件を読み込みました。" in shown(one.get(work))
+    assert f"著作物{LARGE_ROW_COUNT:,}件を読み込みました。" in get_page_text(client.get(task_path))
 
 
-def test_long_lists_are_taken_along_by_the_worker(app, stage):
-    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(MANY)))
-    found = stage.submit(stage.one)
-    one, staff = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
-    home = f"/campaigns/{stage.campaign_id}/works"
-    sent = f"{home}/members/{stage.one.member_id}/submissions/{found.id}"
-    for client, path in ((one, f"{home}/works.csv"), (one, f"{home}/works.xlsx"), (staff, f"{sent}.csv")):
-        asks = client.get(path)
-        assert asks.mimetype == "text/html"  # a GET makes nothing
-        assert "will run in the background" in shown(asks)
-        work = submit(client, path).headers["Location"]
-        assert client.get(f"{work}/file").status_code == 404
+def test_long_works_list_is_exported_in_a_background_task(app, stage):
+    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
+    submission = stage.submit(stage.one)
+    member, staff = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
+    works_path = f"/campaigns/{stage.campaign_id}/works"
+    submission_path = f"{works_path}/members/{stage.one.member_id}/submissions/{submission.id}"
+    for client, path in (
+        (member, f"{works_path}/works.csv"),
+        (member, f"{works_path}/works.xlsx"),
+        (staff, f"{submission_path}.csv"),
+    ):
+        confirmation = client.get(path)
+        assert confirmation.mimetype == "text/html"  # A GET starts no task.
+        assert "will run in the background" in get_page_text(confirmation)
+        task_path = submit(client, path).headers["Location"]
+        assert client.get(f"{task_path}/file").status_code == 404
         drain(app)
-        assert f"{MANY:,} works exported." in shown(client.get(work))
-        file = client.get(f"{work}/file")
+        assert f"{LARGE_ROW_COUNT:,} works exported." in get_page_text(client.get(task_path))
+        file = client.get(f"{task_path}/file")
         assert file.headers["Content-Disposition"].startswith("attachment; filename=works")
-        assert len(read_works_file(file.data).rows) == MANY
-    for path in (f"{home}/works.exe", f"{sent}.exe"):
-        assert one.get(path).status_code == 404
+        assert len(read_works_file(file.data).rows) == LARGE_ROW_COUNT
+    for path in (f"{works_path}/works.exe", f"{submission_path}.exe"):
+        assert member.get(path).status_code == 404
     other = client_with_new_seat(app, stage.other)
-    assert submit(other, f"{sent}.csv", on="/account").status_code == 404
-    assert other.get(f"{sent}.csv").status_code == 404
+    assert submit(other, f"{submission_path}.csv", on="/account").status_code == 404
+    assert other.get(f"{submission_path}.csv").status_code == 404
 
 
-def test_the_file_of_a_member_that_left_is_no_longer_made(app, stage):
-    """Whoever asked is asked again when it is made: nothing is handed out that is not theirs by then."""
-    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(MANY)))
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    work = submit(one, f"{home}/works.csv").headers["Location"]
+def test_queued_export_fails_if_the_member_has_left_the_campaign(app, stage):
+    """Access is checked again when the export runs."""
+    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
+    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    task_path = submit(client, f"{works_path}/works.csv").headers["Location"]
     with db.get_database().write.begin() as connection:
         connection.execute(
             sa.text("DELETE FROM participation WHERE member_id = :id"), {"id": stage.one.member_id}
         )
     drain(app)
-    assert "Failed" in shown(one.get(work))
+    assert "Failed" in get_page_text(client.get(task_path))
 
 
-@pytest.mark.parametrize("database", ["sqlite"], indirect=True)  # whose plan it reads
-def test_the_frame_asks_once(app, stage):
-    """One look into an index on every page; none for whoever is not signed in."""
-    one = client_with_new_seat(app, stage.one)
-    asked = []
+@pytest.mark.parametrize("database", ["sqlite"], indirect=True)  # The test reads SQLite's query plan.
+def test_each_page_looks_up_unseen_tasks_with_one_indexed_query(app, stage):
+    """Anonymous users cause no such query."""
+    client = client_with_new_seat(app, stage.one)
+    statements = []
 
     @event.listens_for(db.get_database().read, "before_cursor_execute")
-    def _heard(_connection, _cursor, statement, *_more) -> None:
+    def _record(_connection, _cursor, statement, *_more) -> None:
         if "FROM errand" in statement:
-            asked.append(statement)
+            statements.append(statement)
 
-    one.get("/campaigns")
-    assert len(asked) == 1
+    client.get("/campaigns")
+    assert len(statements) == 1
     app.test_client().get("/sign-in")
-    assert len(asked) == 1
+    assert len(statements) == 1
     with db.get_database().read.connect() as connection:
         plan = connection.exec_driver_sql(
             "EXPLAIN QUERY PLAN SELECT * FROM errand WHERE person_id = 'x' AND member_id IS 'y' AND seen_at IS NULL ORDER BY id DESC"
@@ -239,21 +245,21 @@ def test_the_frame_asks_once(app, stage):
     assert "ix_errand_person_id_seen_at" in str(plan)
 
 
-def test_four_workers_do_everything_between_them(app):
-    house = app.extensions["rensho-house"]
-    prompt, long, calls, mail = workers = make_workers(house)
-    everything = make_worker(house)
-    assert sorted(kind for one in workers for kind in one._handlers) == sorted(everything._handlers)
-    assert list(calls._handlers) == ["api.webhook"]  # a silent receiver holds up nothing else
-    assert list(mail._handlers) == ["notifications.deliver"]  # nor does a slow mail server
+def test_every_job_kind_is_assigned_to_exactly_one_of_the_four_workers(app):
+    installation = app.extensions["rensho-house"]
+    prompt, long, webhooks, mail = workers = make_workers(installation)
+    everything = make_worker(installation)
+    assert sorted(kind for worker in workers for kind in worker._handlers) == sorted(everything._handlers)
+    assert list(webhooks._handlers) == ["api.webhook"]  # An unresponsive receiver delays nothing else.
+    assert list(mail._handlers) == ["notifications.deliver"]  # The same holds for a slow mail server.
     assert tasks.RUN_JOB in long._handlers
     assert "letters.seal" in prompt._handlers
     assert prompt._endless == everything._endless == {"letters.seal", "letters.archive"}
 
 
-def test_an_errand_from_another_seat_is_out_of_sight(app, stage):
-    one, home = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
-    work = upload(one, home, csv_of(MANY)).headers["Location"]
-    elsewhere = client_with_new_seat(app, replace(stage.one, member_id=stage.other.member_id))
-    assert elsewhere.get(work).status_code == 404
-    assert "1 task running" not in elsewhere.get("/campaigns").text
+def test_task_is_hidden_from_the_same_person_in_another_seat(app, stage):
+    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
+    other_seat = client_with_new_seat(app, replace(stage.one, member_id=stage.other.member_id))
+    assert other_seat.get(task_path).status_code == 404
+    assert "1 task running" not in other_seat.get("/campaigns").text

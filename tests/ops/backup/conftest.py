@@ -18,7 +18,7 @@ __all__ = ["stage_of"]
 
 
 @pytest.fixture(autouse=True)
-def quick_passphrases(monkeypatch) -> None:
+def cheap_key_derivation(monkeypatch) -> None:
     monkeypatch.setattr("portal.ops.backup.key_encryption.SCRYPT_COST", 1 << 4)
 
 
@@ -33,9 +33,9 @@ def stamp(database: db.Database) -> None:
 
 @pytest.fixture
 def house(tmp_path) -> Installation:
-    installation = open_test_installation(tmp_path / "house")
-    mailer.configure_mailer(delivery.create_mailer(installation.settings))
-    return installation
+    opened = open_test_installation(tmp_path / "house")
+    mailer.configure_mailer(delivery.create_mailer(opened.settings))
+    return opened
 
 
 def issue(stage, house: Installation) -> None:
@@ -52,7 +52,7 @@ def issue(stage, house: Installation) -> None:
 
 
 @pytest.fixture
-def empty(request, tmp_path) -> Iterator[Callable[[str], Installation]]:
+def create_empty_installation(request, tmp_path) -> Iterator[Callable[[str], Installation]]:
     """Yield a factory for empty installations on ``sqlite`` or ``postgres``. Each becomes current."""
     databases: list[db.Database] = []
 

@@ -1,4 +1,4 @@
-"""``portal backup`` and ``portal restore`` as an operator types them, from one folder into another."""
+"""The ``backup`` and ``restore`` commands move an installation from one data folder to another."""
 
 from dataclasses import replace
 
@@ -7,7 +7,7 @@ from portal.app import create_app
 from portal.config import from_environment
 
 
-def run(data, *arguments: str, **env: str):
+def run_command(data, *arguments: str, **env: str):
     app = create_app(from_environment({"RENSHO_DATA": str(data), **env}))
     try:
         return app.test_cli_runner().invoke(args=["portal", *arguments])
@@ -16,31 +16,34 @@ def run(data, *arguments: str, **env: str):
         db.set_database(None)
 
 
-def test_from_one_folder_into_another(tmp_path):
+def test_restore_command_recreates_the_installation_in_another_folder(tmp_path):
     passphrase, file = tmp_path / "passphrase", tmp_path / "portal.ops.backup"
     passphrase.write_text("three words and some more\n")
     old, new = tmp_path / "old", tmp_path / "new"
-    assert run(old, "init", "--admin", "officer@alliance.example", "--name", "水城 彩").exit_code == 0
-    written = run(old, "backup", str(file), "--keys", str(passphrase))
-    assert written.exit_code == 0, written.output
-    done = run(new, "restore", str(file), "--keys", str(passphrase))
-    assert done.exit_code == 0, done.output
-    assert "Restored the backup dated" in done.output
-    assert "do not add entries to the restored log" in done.output  # nothing here can tell
-    one, other = (from_environment({"RENSHO_DATA": str(folder)}) for folder in (old, new))
-    assert replace(other, data_dir=one.data_dir, database_url=one.database_url) == one  # the secret, too
-    assert "BAD" not in run(new, "doctor").output  # it starts, and its log is its own
+    assert run_command(old, "init", "--admin", "officer@alliance.example", "--name", "水城 彩").exit_code == 0
+    backed_up = run_command(old, "backup", str(file), "--keys", str(passphrase))
+    assert backed_up.exit_code == 0, backed_up.output
+    restored = run_command(new, "restore", str(file), "--keys", str(passphrase))
+    assert restored.exit_code == 0, restored.output
+    assert "Restored the backup dated" in restored.output
+    assert "do not add entries to the restored log" in restored.output  # No newer checkpoint was given.
+    old_settings, new_settings = (from_environment({"RENSHO_DATA": str(folder)}) for folder in (old, new))
+    assert (
+        replace(new_settings, data_dir=old_settings.data_dir, database_url=old_settings.database_url)
+        == old_settings
+    )  # The secret key is restored too.
+    assert "BAD" not in run_command(new, "doctor").output  # It starts, and its log matches its keys.
 
 
-def test_recover_continues_in_a_new_log(tmp_path):
+def test_restore_with_recover_option_starts_a_new_log(tmp_path):
     passphrase, file = tmp_path / "passphrase", tmp_path / "night.rensho"
     passphrase.write_text("three words and some more\n")
     old, new = tmp_path / "old", tmp_path / "new"
-    assert run(old, "init", "--admin", "officer@alliance.example", "--name", "水城 彩").exit_code == 0
-    assert run(old, "backup", str(file), "--keys", str(passphrase)).exit_code == 0
+    assert run_command(old, "init", "--admin", "officer@alliance.example", "--name", "水城 彩").exit_code == 0
+    assert run_command(old, "backup", str(file), "--keys", str(passphrase)).exit_code == 0
     checkpoint = str(old / "keys" / "checkpoint.last")
     env = {"RENSHO_BACKUP_DIR": str(tmp_path), "RENSHO_BACKUP_PASSPHRASE": passphrase.read_text().strip()}
-    done = run(new, "restore", str(file), "--recover", "--checkpoint", checkpoint, **env)
-    assert done.exit_code == 0, done.output
-    assert "Started a new log" in done.output
-    assert "The log is intact" in run(new, "doctor").output
+    restored = run_command(new, "restore", str(file), "--recover", "--checkpoint", checkpoint, **env)
+    assert restored.exit_code == 0, restored.output
+    assert "Started a new log" in restored.output
+    assert "The log is intact" in run_command(new, "doctor").output

@@ -1,4 +1,4 @@
-"""The restore drill: a backup of 10,000 sign-offs under load, put back into an empty installation on the other database."""
+"""Restore drill: back up 10,000 sign-offs under load, and restore them into the other kind of database."""
 
 import threading
 import time
@@ -28,30 +28,35 @@ SIGNOFFS = 10_000
 PASSPHRASE = "three words and some more"
 
 
-class Load:
-    """Two who add exhibits, file and all, as fast as they can; ``done`` is what was acknowledged."""
+class WriteLoad:
+    """Two threads that keep adding exhibits with files. ``committed`` lists the acknowledged ones."""
 
     def __init__(self, stage, house) -> None:
-        self.done: list[tuple[str, str]] = []
-        self._stage, self._house, self._stop = stage, house, threading.Event()
+        self.committed: list[tuple[str, str]] = []
+        self._stage, self._installation, self._stop = stage, house, threading.Event()
         self._threads = [threading.Thread(target=self._add, args=(n,)) for n in range(2)]
 
-    def _add(self, who: int) -> None:
+    def _add(self, writer: int) -> None:
         number = 0
         while not self._stop.is_set():
             number += 1
-            found = db.run(
-                evidence.add_exhibit, self._stage.staff, campaign_id=self._stage.campaign_id, title={"en": f"{who}-{number}"},
-                captured_at=self._stage.staff.at, data=f"{who} {number}".encode(), file_name="a.txt",
-                files=self._house.files,
-            )  # fmt: skip
-            self.done.append((found.id, found.sha256))
+            exhibit = db.run(
+                evidence.add_exhibit,
+                self._stage.staff,
+                campaign_id=self._stage.campaign_id,
+                title={"en": f"{writer}-{number}"},
+                captured_at=self._stage.staff.at,
+                data=f"{writer} {number}".encode(),
+                file_name="a.txt",
+                files=self._installation.files,
+            )
+            self.committed.append((exhibit.id, exhibit.sha256))
             self._stop.wait(0.05)
 
     def __enter__(self) -> Self:
         for thread in self._threads:
             thread.start()
-        while len(self.done) < 4:
+        while len(self.committed) < 4:
             time.sleep(0.01)
         return self
 
@@ -62,7 +67,7 @@ class Load:
 
 
 def copy_signoffs(stage, count: int) -> None:
-    """*count* copies of a sign-off, each with an entry of its own in the log."""
+    """Insert *count* copies of a sign-off, each with its own log entry."""
     table = db.Base.metadata.tables["signoff"]
 
     def copy(session, act, numbers: range) -> None:
@@ -72,60 +77,62 @@ def copy_signoffs(stage, count: int) -> None:
             for n in numbers
         ]
         db.bulk_insert(session, table, copies)
-        for one in copies:
-            log.append(session, act, "signoffs:signoff:placed", one["id"], {"digest": one["digest"]})
+        for signoff in copies:
+            log.append(session, act, "signoffs:signoff:placed", signoff["id"], {"digest": signoff["digest"]})
 
-    for begin in range(0, count, 500):
-        db.run(copy, stage.staff, range(begin, min(begin + 500, count)))
+    for start in range(0, count, 500):
+        db.run(copy, stage.staff, range(start, min(start + 500, count)))
 
 
 @pytest.mark.undisturbed
-def test_a_backup_under_load_is_put_back_whole_on_the_other_database(
-    database, stage_of, house, empty, tmp_path
+def test_backup_taken_under_load_restores_completely_into_the_other_database(
+    database, stage_of, house, create_empty_installation, tmp_path
 ):
-    now = datetime.now(UTC)  # when the seal's certificate is valid
+    now = datetime.now(UTC)  # The seal's certificate is valid from now.
     stage = stage_of(3, officers=1, at=now)
     stage.open("2/3", deadline=now + timedelta(days=14))
     issue(stage, house)
     copy_signoffs(stage, SIGNOFFS)
     stamp(database)
-    path, begun = tmp_path / "a.backup", time.monotonic()
-    with Load(stage, house) as load:
-        acknowledged = list(load.done)  # the mark
+    path, started = tmp_path / "a.backup", time.monotonic()
+    with WriteLoad(stage, house) as load:
+        acknowledged = list(load.committed)  # These must be in the backup.
         act = system_actor(datetime.now(UTC))
-        done = create.create_backup(path, act, house=house, passphrase=PASSPHRASE)
-    assert done.missing == ()
-    assert done.entries >= SIGNOFFS + len(acknowledged)
+        summary = create.create_backup(path, act, house=house, passphrase=PASSPHRASE)
+    assert summary.missing == ()
+    assert summary.entries >= SIGNOFFS + len(acknowledged)
     signed = verify_checkpoint(house.log_key.memory.read_text(), house.log_key.verifier)
 
-    there = empty("postgres" if database.is_sqlite else "sqlite")
-    restored = restore.restore_backup(path, act, house=there, passphrase=PASSPHRASE)
-    print(f"{done.rows} rows, {done.files} files: {time.monotonic() - begun:.1f} s")
-    assert time.monotonic() - begun < 60
-    assert (restored.entries, restored.letters, restored.missing) == (done.entries, 1, ())
-    secret = (there.settings.keys_dir / "secret").read_text()
-    there = open_installation(replace(there.settings, secret_key=secret))
+    target = create_empty_installation("postgres" if database.is_sqlite else "sqlite")
+    restored = restore.restore_backup(path, act, house=target, passphrase=PASSPHRASE)
+    print(f"{summary.rows} rows, {summary.files} files: {time.monotonic() - started:.1f} s")
+    assert time.monotonic() - started < 60
+    assert (restored.entries, restored.letters, restored.missing) == (summary.entries, 1, ())
+    secret = (target.settings.keys_dir / "secret").read_text()
+    target = open_installation(replace(target.settings, secret_key=secret))
 
-    assert there.log_key.vkey == house.log_key.vkey
+    assert target.log_key.vkey == house.log_key.vkey
     now = system_actor(datetime.now(UTC))
-    assert db.read(lambda session, _act: integrity.verify_log(session, there.log_key), now).is_sound
+    assert db.read(lambda session, _act: integrity.verify_log(session, target.log_key), now).is_sound
     size, root = db.read(
         lambda session, _act: (log.get_log_size(session), log._compute_root(session, signed.size)), now
     )
-    assert (signed.size, signed.root) == (done.entries, root)
+    assert (signed.size, signed.root) == (summary.entries, root)
     assert (
         db.read(lambda session, _act: session.scalar(sa.text("SELECT count(*) FROM signoff")), now)
         == SIGNOFFS + 3
     )
-    found = db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id)
-    assert dict(acknowledged).items() <= {one.id: one.sha256 for one in found}.items()
-    assert all(there.files.sound(digest) for _, digest in acknowledged)
+    exhibits = db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id)
+    assert dict(acknowledged).items() <= {exhibit.id: exhibit.sha256 for exhibit in exhibits}.items()
+    assert all(target.files.sound(digest) for _, digest in acknowledged)
     for digest in db.read(lambda session, _act: letters.list_registered_digests(session), now):
-        data = there.files.get(digest)
+        data = target.files.get(digest)
         if data.startswith(b"%PDF"):
             letter = tmp_path / new_id()
             letter.write_bytes(data)
-            assert check_file(letter, house=there).genuine
-    db.run(lambda session, act: log.append(session, act, "a:thing:done", "x", {}), now)  # life goes on
-    assert db.run(log.sign_checkpoint, now, key=there.log_key).size == size + 1
+            assert check_file(letter, house=target).genuine
+    db.run(
+        lambda session, act: log.append(session, act, "a:thing:done", "x", {}), now
+    )  # The log accepts new entries.
+    assert db.run(log.sign_checkpoint, now, key=target.log_key).size == size + 1
     assert "letter_issue" in dump.list_nonempty_tables(db.get_database())

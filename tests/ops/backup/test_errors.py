@@ -1,4 +1,4 @@
-"""What is refused when a backup is put back, each with a sentence, and that nothing is left of it then."""
+"""A failed backup or restore gives a clear error and leaves nothing behind."""
 
 import json
 import shutil
@@ -23,113 +23,120 @@ from tests.ops.backup.conftest import stamp
 PASSPHRASE = "three words and some more"
 
 
-def now():
+def system_now():
     return system_actor(datetime.now(UTC))
 
 
-def add(count: int) -> None:
+def append_log_entries(count: int) -> None:
     for number in range(count):
-        db.run(lambda session, act, n=number: log.append(session, act, "a:thing:done", "x", {"n": n}), now())
+        db.run(
+            lambda session, act, n=number: log.append(session, act, "a:thing:done", "x", {"n": n}),
+            system_now(),
+        )
 
 
 @pytest.fixture
 def backup(sqlite_database, house, tmp_path):
-    """A log of five entries, keys and all."""
+    """Return the path of a backup that has five log entries and the keys."""
     stamp(sqlite_database)
-    add(5)
+    append_log_entries(5)
     path = tmp_path / "a.backup"
-    create.create_backup(path, now(), house=house, passphrase=PASSPHRASE)
+    create.create_backup(path, system_now(), house=house, passphrase=PASSPHRASE)
     return path
 
 
-def put_back(path, house, **kw):
-    return restore.restore_backup(path, now(), house=house, **{"passphrase": PASSPHRASE, **kw})
+def restore_from(path, house, **kw):
+    return restore.restore_backup(path, system_now(), house=house, **{"passphrase": PASSPHRASE, **kw})
 
 
-def changed(path, name: str, change):
-    """The backup with one part changed, and its manifest too, as somebody would who wants it to be believed."""
+def tamper_with_backup(path, name: str, change):
+    """Change one part of the backup, and update the manifest to match, as a forger would."""
     with zipfile.ZipFile(path) as archive:
-        parts = {one: archive.read(one) for one in archive.namelist()}
+        parts = {part_name: archive.read(part_name) for part_name in archive.namelist()}
     manifest = json.loads(parts.pop("manifest.json"))
     parts[name] = change(parts[name])
     manifest["parts"][name] = digest_bytes(parts[name])
     with zipfile.ZipFile(path, "w") as archive:
-        for one, data in {**parts, "manifest.json": json.dumps(manifest).encode()}.items():
-            archive.writestr(one, data)
+        for part_name, data in {**parts, "manifest.json": json.dumps(manifest).encode()}.items():
+            archive.writestr(part_name, data)
 
 
-def test_without_the_keys_a_log_cannot_go_on(backup, house, empty):
-    done = create.create_backup(backup, now(), house=house)
-    there = empty("sqlite")
+def test_backup_without_keys_restores_only_with_the_original_keys_and_secret(
+    backup, house, create_empty_installation
+):
+    summary = create.create_backup(backup, system_now(), house=house)
+    target = create_empty_installation("sqlite")
     with pytest.raises(PortalError, match="does not include the log’s keys"):
-        put_back(backup, there)
-    shutil.rmtree(there.settings.keys_dir)
-    shutil.copytree(house.settings.keys_dir, there.settings.keys_dir)
+        restore_from(backup, target)
+    shutil.rmtree(target.settings.keys_dir)
+    shutil.copytree(house.settings.keys_dir, target.settings.keys_dir)
     with pytest.raises(PortalError, match="needs the secret key that was in use"):
-        put_back(backup, replace(house, settings=replace(there.settings, secret_key="s" * 40)))
-    assert put_back(backup, open_installation(there.settings)).entries == done.entries
+        restore_from(backup, replace(house, settings=replace(target.settings, secret_key="s" * 40)))
+    assert restore_from(backup, open_installation(target.settings)).entries == summary.entries
 
 
-def test_an_installation_in_use_is_left_alone(backup, house):
+def test_restore_into_an_installation_with_data_is_rejected(backup, house):
     with pytest.raises(PortalError, match="already contains data"):
-        put_back(backup, house)
-    assert db.read(lambda session, _act: log.get_log_size(session), now()) == 5
+        restore_from(backup, house)
+    assert db.read(lambda session, _act: log.get_log_size(session), system_now()) == 5
 
 
-def test_keys_need_their_passphrase_and_are_needed(backup, house, empty):
-    there = empty("sqlite")
+def test_keys_in_a_backup_are_encrypted_and_need_the_passphrase_to_restore(
+    backup, house, create_empty_installation
+):
+    target = create_empty_installation("sqlite")
     with pytest.raises(PortalError, match="--keys"):
-        put_back(backup, there, passphrase=None)
+        restore_from(backup, target, passphrase=None)
     with pytest.raises(PortalError, match="passphrase is incorrect"):
-        put_back(backup, there, passphrase="another passphrase")
+        restore_from(backup, target, passphrase="another passphrase")
     with pytest.raises(PortalError, match="12 characters"):
         key_encryption.encrypt_key_files({}, "short")
     with zipfile.ZipFile(backup) as archive:
         seed = (house.settings.keys_dir / "log.seed").read_bytes().strip()
         assert not any(seed in archive.read(name) for name in archive.namelist())
     assert backup.stat().st_mode & 0o077 == 0
-    assert put_back(backup, there).entries == 5
+    assert restore_from(backup, target).entries == 5
 
 
 @pytest.mark.parametrize("damage", ["cut", "flipped", "no backup"])
-def test_a_damaged_file_is_refused(backup, empty, damage):
+def test_damaged_backup_file_is_rejected(backup, create_empty_installation, damage):
     data = bytearray(backup.read_bytes())
     if damage == "flipped":
         with zipfile.ZipFile(backup) as archive:
             data[archive.getinfo("tables/log_entry.jsonl").header_offset + 200] ^= 1
     backup.write_bytes({"cut": data[:-100], "flipped": data, "no backup": b"a letter"}[damage])
     with pytest.raises(InvalidBackupError, match="damaged" if damage == "flipped" else "is incomplete"):
-        put_back(backup, empty("sqlite"))
+        restore_from(backup, create_empty_installation("sqlite"))
     assert dump.list_nonempty_tables(db.get_database()) == []
 
 
-def test_a_database_behind_what_was_signed_is_refused(backup, house, empty):
-    add(1)
-    newest = db.run(log.sign_checkpoint, now(), key=house.log_key).text  # published, and in no backup
-    there = empty("sqlite")
+def test_backup_older_than_a_signed_checkpoint_is_rejected(backup, house, create_empty_installation):
+    append_log_entries(1)
+    newest = db.run(log.sign_checkpoint, system_now(), key=house.log_key).text  # Published, but in no backup.
+    target = create_empty_installation("sqlite")
     with pytest.raises(LogInconsistentError, match="5 log entries, but a signed checkpoint covers 6"):
-        put_back(backup, there, newest=newest)
-    secret = (there.settings.keys_dir / "secret").read_text()
-    with pytest.raises(LogInconsistentError):  # it is remembered by the keys
-        put_back(backup, open_installation(replace(there.settings, secret_key=secret)))
+        restore_from(backup, target, newest=newest)
+    secret = (target.settings.keys_dir / "secret").read_text()
+    with pytest.raises(LogInconsistentError):  # The checkpoint is now stored with the keys.
+        restore_from(backup, open_installation(replace(target.settings, secret_key=secret)))
     assert dump.list_nonempty_tables(db.get_database()) == []
-    (there.settings.keys_dir / "checkpoint.last").unlink()  # for reading only, as docs/operations.md says
-    assert put_back(backup, open_installation(replace(there.settings, secret_key=secret))).entries == 5
+    (target.settings.keys_dir / "checkpoint.last").unlink()  # For read-only use; see docs/operations.md.
+    assert restore_from(backup, open_installation(replace(target.settings, secret_key=secret))).entries == 5
 
 
-def test_a_changed_history_is_refused_and_taken_away_again(backup, empty):
-    changed(backup, "tables/log_entry.jsonl", lambda data: data.replace(b'"x"', b'"y"', 1))
+def test_backup_with_an_altered_log_is_rejected_and_rolled_back(backup, create_empty_installation):
+    tamper_with_backup(backup, "tables/log_entry.jsonl", lambda data: data.replace(b'"x"', b'"y"', 1))
     with pytest.raises(InconsistentBackupError) as caught:
-        put_back(backup, empty("sqlite"))
+        restore_from(backup, create_empty_installation("sqlite"))
     assert "does not match its database row" in " ".join(map(str, caught.value.problems))
     assert dump.list_nonempty_tables(db.get_database()) == []
 
 
-def test_two_backups_to_one_name_do_not_spoil_each_other(backup, house, empty):
+def test_concurrent_backups_to_one_path_do_not_corrupt_each_other(backup, house, create_empty_installation):
     with create_backup_archive(backup) as (first, manifest):
         first.data("a", b"of the first")
-        done = create.create_backup(backup, now(), house=house, passphrase=PASSPHRASE)
-        assert put_back(backup, empty("sqlite")).entries == done.entries
+        summary = create.create_backup(backup, system_now(), house=house, passphrase=PASSPHRASE)
+        assert restore_from(backup, create_empty_installation("sqlite")).entries == summary.entries
         first.data("b", b"of the first")
         manifest["of"] = "the first"
     with open_backup_archive(backup) as last:
@@ -137,21 +144,21 @@ def test_two_backups_to_one_name_do_not_spoil_each_other(backup, house, empty):
         assert last.data("b") == b"of the first"
 
 
-def test_a_draft_is_not_written_through_a_link(backup, house, tmp_path):
+def test_temporary_backup_file_is_not_written_through_a_symlink(backup, house, tmp_path):
     (tmp_path / "other").write_bytes(b"somebody's")
     backup.with_name(f".{backup.name}.part").symlink_to(tmp_path / "other")
-    create.create_backup(backup, now(), house=house)
+    create.create_backup(backup, system_now(), house=house)
     assert (tmp_path / "other").read_bytes() == b"somebody's"
 
 
-def test_nothing_is_at_the_place_of_a_backup_that_failed(backup, house, monkeypatch):
+def test_failed_backup_keeps_the_previous_file_and_leaves_no_partial_file(backup, house, monkeypatch):
     before = backup.read_bytes()
 
-    def full(*_: object):
+    def raise_disk_full(*_: object):
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr("portal.ops.backup.dump.dump_table", full)
+    monkeypatch.setattr("portal.ops.backup.dump.dump_table", raise_disk_full)
     with pytest.raises(OSError, match="No space"):
-        create.create_backup(backup, now(), house=house)
+        create.create_backup(backup, system_now(), house=house)
     assert backup.read_bytes() == before
     assert not list(backup.parent.glob(".*.part"))

@@ -1,4 +1,4 @@
-"""Files and backups: what is missing is said, what is damaged is mended, and a copy leaves the original's alone."""
+"""Stored files in backups: missing ones are reported, damaged ones are repaired, and shared ones are kept."""
 
 import io
 from datetime import UTC, datetime, timedelta
@@ -17,11 +17,11 @@ from tests.ops.backup.conftest import stamp
 PASSPHRASE = "three words and some more"
 
 
-def now(**later: int):
+def system_now(**later: int):
     return system_actor(datetime.now(UTC) + timedelta(**later))
 
 
-def picture() -> bytes:
+def build_png() -> bytes:
     out = io.BytesIO()
     Image.new("RGB", (300, 200), "teal").save(out, "PNG")
     return out.getvalue()
@@ -29,66 +29,77 @@ def picture() -> bytes:
 
 @pytest.fixture
 def exhibit(sqlite_database, stage_of, house):
-    """One with a picture, whose digest stands in JSON only."""
+    """Return an exhibit with an image, whose digest is stored only in a JSON column."""
     stage = stage_of()
     stamp(sqlite_database)
-    for one in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
-        house.files.put(str(one.number).encode())  # as the stage has described it
+    for existing in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
+        house.files.put(str(existing.number).encode())  # The content that the stage's digest refers to.
     return db.run(
-        evidence.add_exhibit, stage.staff, campaign_id=stage.campaign_id, title={"en": "A still"}, data=b"a film",
-        captured_at=stage.staff.at, file_name="a.mp4", still=picture(), files=house.files,
-    )  # fmt: skip
+        evidence.add_exhibit,
+        stage.staff,
+        campaign_id=stage.campaign_id,
+        title={"en": "A still"},
+        data=b"a film",
+        captured_at=stage.staff.at,
+        file_name="a.mp4",
+        still=build_png(),
+        files=house.files,
+    )
 
 
-def put_back(path, house):
-    return restore.restore_backup(path, now(), house=house, passphrase=PASSPHRASE)
+def restore_from(path, house):
+    return restore.restore_backup(path, system_now(), house=house, passphrase=PASSPHRASE)
 
 
-def sweep(house, **later: int) -> None:
-    (found,) = [one for one in make_worker(house)._schedule if one.kind == "files.sweep"]
-    found.handler(now(**later), {})
+def clean_up_files(house, **later: int) -> None:
+    (cleanup,) = [job for job in make_worker(house)._schedule if job.kind == "files.sweep"]
+    cleanup.handler(system_now(**later), {})
 
 
-def test_a_missing_picture_is_said_when_the_backup_is_made_and_when_it_is_put_back(
-    exhibit, house, empty, tmp_path
+def test_missing_exhibit_image_is_reported_by_backup_and_restore(
+    exhibit, house, create_empty_installation, tmp_path
 ):
     path = tmp_path / "a.backup"
-    assert create.create_backup(path, now(), house=house, passphrase=PASSPHRASE).missing == ()
+    assert create.create_backup(path, system_now(), house=house, passphrase=PASSPHRASE).missing == ()
     house.files.remove(exhibit.picture["file"])
-    done = create.create_backup(path, now(), house=house, passphrase=PASSPHRASE)
-    assert done.missing == (exhibit.picture["file"],)
-    found = put_back(path, empty("sqlite"))
-    assert found.missing == done.missing
-    assert found.may_sweep  # nobody else has files there
+    summary = create.create_backup(path, system_now(), house=house, passphrase=PASSPHRASE)
+    assert summary.missing == (exhibit.picture["file"],)
+    restored = restore_from(path, create_empty_installation("sqlite"))
+    assert restored.missing == summary.missing
+    assert restored.may_sweep  # No other installation uses the file store.
 
 
-def test_a_damaged_file_that_survived_is_mended(exhibit, house, empty, tmp_path):
+def test_restore_repairs_a_damaged_file_in_the_target_store(
+    exhibit, house, create_empty_installation, tmp_path
+):
     path = tmp_path / "a.backup"
-    create.create_backup(path, now(), house=house, passphrase=PASSPHRASE)
-    there = empty("sqlite")
+    create.create_backup(path, system_now(), house=house, passphrase=PASSPHRASE)
+    target = create_empty_installation("sqlite")
     name = f"{exhibit.sha256[7:9]}/{exhibit.sha256[9:]}"
-    there.files.place.write(name, b"A FILM")  # of the same size
-    assert put_back(path, there).missing == ()
-    assert there.files.get(exhibit.sha256) == b"a film"
+    target.files.place.write(name, b"A FILM")  # of the same size
+    assert restore_from(path, target).missing == ()
+    assert target.files.get(exhibit.sha256) == b"a film"
 
 
-def test_a_copy_with_the_same_files_removes_none_of_them(exhibit, house, empty, tmp_path):
+def test_restored_copy_deletes_no_files_while_the_original_owns_the_store(
+    exhibit, house, create_empty_installation, tmp_path
+):
     path, original = tmp_path / "a.backup", db.get_database()
-    create.create_backup(path, now(), house=house, passphrase=PASSPHRASE)
+    create.create_backup(path, system_now(), house=house, passphrase=PASSPHRASE)
     later = house.files.put(b"of a row that came after the backup")
-    copy = empty("sqlite")
+    copy = create_empty_installation("sqlite")
     for name in ("files", "passing"):
         (house.settings.data_dir / name).mkdir(exist_ok=True)
         (copy.settings.data_dir / name).symlink_to(house.settings.data_dir / name)
-    assert not put_back(path, copy).may_sweep
-    sweep(copy, days=3)
-    assert f"{later[7:9]}/{later[9:]}" in {one.name for one in house.files.place.names()}
+    assert not restore_from(path, copy).may_sweep
+    clean_up_files(copy, days=3)
+    assert f"{later[7:9]}/{later[9:]}" in {stored.name for stored in house.files.place.names()}
 
-    for store in (house.files, house.passing):  # as is done when the original is gone for good
+    for store in (house.files, house.passing):  # The operator does this once the original is retired.
         store.place.remove(OWNER_OBJECT_NAME)
     copied = db.get_database()
-    sweep(copy, days=3)
-    assert f"{later[7:9]}/{later[9:]}" not in {one.name for one in house.files.place.names()}
+    clean_up_files(copy, days=3)
+    assert f"{later[7:9]}/{later[9:]}" not in {stored.name for stored in house.files.place.names()}
     db.set_database(original)
-    assert not ownership.owns_file_stores(now(), house=house)
+    assert not ownership.owns_file_stores(system_now(), house=house)
     db.set_database(copied)

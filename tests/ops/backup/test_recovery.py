@@ -1,4 +1,4 @@
-"""Recover from a backup that is older than the log, and carry on."""
+"""Recovery from a backup that is older than the log, and continued use afterwards."""
 
 import json
 import shutil
@@ -101,7 +101,7 @@ def recover(path: Path, house: Installation, act=None, **arguments):
     )
 
 
-def assert_log_is_sound(house: Installation) -> None:
+def assert_log_is_intact(house: Installation) -> None:
     db.run(log.sign_checkpoint, system(), key=house.log_key)
     assert (
         db.read(lambda session, _act: integrity.verify_log(session, house.log_key), system()).problems == ()
@@ -120,7 +120,7 @@ def open_client(house: Installation):
 
 
 @pytest.fixture
-def empty(request, tmp_path):
+def create_empty_installation(request, tmp_path):
     """Yield a factory for empty installations. They start from the template, which saves the migrations."""
     databases: list[db.Database] = []
 
@@ -149,7 +149,9 @@ def stage(database, stage_of):
     return scenario
 
 
-def test_the_next_letter_is_issued_after_losing_the_disk(database, stage, house, empty, tmp_path):
+def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
+    database, stage, house, create_empty_installation, tmp_path
+):
     issue(stage, house)
     first_letter_id = stage.letter_id
     before = download(stage, house, first_letter_id)
@@ -166,7 +168,9 @@ def test_the_next_letter_is_issued_after_losing_the_disk(database, stage, house,
     checkpoint = house.log_key.memory.read_text()
     shutil.rmtree(house.settings.data_dir)
 
-    result = recover(backup, empty("sqlite" if database.is_sqlite else "postgres"), newest=checkpoint)
+    result = recover(
+        backup, create_empty_installation("sqlite" if database.is_sqlite else "postgres"), newest=checkpoint
+    )
     new = open_installation(result.installation.settings)
     assert new.log_key.origin != house.log_key.origin
     assert result.recovery.former[0].checkpoint == checkpoint
@@ -184,7 +188,7 @@ def test_the_next_letter_is_issued_after_losing_the_disk(database, stage, house,
     assert all(letter.verifies_offline() for letter in (before, lost, after))
     assert download(stage, new, first_letter_id).verifies_offline()
     assert verify_logged(receipt, result.recovery.former[0].vkeys[0])
-    assert_log_is_sound(new)
+    assert_log_is_intact(new)
 
     assert verification.check_upload(before.pdf, house=new).genuine
     (tmp_path / "lost.pdf").write_bytes(lost.pdf)
@@ -198,9 +202,11 @@ def test_the_next_letter_is_issued_after_losing_the_disk(database, stage, house,
 
 
 @sqlite_only
-def test_an_overdue_vote_stays_open_and_the_pages_state_the_gap(database, stage, house, empty, tmp_path):
+def test_recovery_keeps_an_overdue_vote_open_and_pages_report_the_log_gap(
+    database, stage, house, create_empty_installation, tmp_path
+):
     backup = back_up(database, house, tmp_path / "night.zip")
-    result = recover(backup, empty("sqlite"), system(days=3))
+    result = recover(backup, create_empty_installation("sqlite"), system(days=3))
     closing.close_due_rounds(system(days=7))
     assert stage.now().state == "open"
     assert query("SELECT id FROM message WHERE template = 'recovered'")
@@ -220,45 +226,49 @@ def test_an_overdue_vote_stays_open_and_the_pages_state_the_gap(database, stage,
 
 
 @sqlite_only
-def test_a_number_that_was_being_sealed_is_not_used_again(database, stage, house, empty, tmp_path):
+def test_recovery_voids_a_reference_number_that_was_being_sealed(
+    database, stage, house, create_empty_installation, tmp_path
+):
     for number in range(1, 10):
         house.files.put(str(number).encode())
     stage.carry()
     stage.countersign()
     reserved = db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
-    result = recover(back_up(database, house, tmp_path / "night.zip"), empty("sqlite"))
+    result = recover(back_up(database, house, tmp_path / "night.zip"), create_empty_installation("sqlite"))
     issuance.seal_issue(system(), issue_id=reserved.id, house=result.installation)
     assert result.recovery.unsealed == (reserved.reference,)
     assert query("SELECT state FROM letter_issue") == ["void"]
 
 
 @sqlite_only
-def test_recovery_is_repeatable_and_retires_the_old_key(database, stage, house, empty, tmp_path, monkeypatch):
+def test_recovery_is_repeatable_and_retires_the_old_key(
+    database, stage, house, create_empty_installation, tmp_path, monkeypatch
+):
     backup = back_up(database, house, tmp_path / "night.zip")
     stage.sign(0)
     last = db.run(log.sign_checkpoint, system(), key=house.log_key).text
-    kept = with_keys_of(house, empty("sqlite"))
+    with_old_keys = with_keys_of(house, create_empty_installation("sqlite"))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
-        restore.restore_backup(backup, system(), house=kept)
+        restore.restore_backup(backup, system(), house=with_old_keys)
     with pytest.raises(PortalError, match="does not contain a checkpoint"):
-        recover(backup, kept, newest="Not a checkpoint.")
+        recover(backup, with_old_keys, newest="Not a checkpoint.")
 
     with monkeypatch.context() as patch:
         patch.setattr(backup_recovery, "resume_open_rounds", None)
         with pytest.raises(TypeError):
-            recover(backup, kept)
+            recover(backup, with_old_keys)
     with pytest.raises(log.LogInconsistentError, match="did not finish"):
-        db.run(log.sign_checkpoint, system(), key=open_installation(kept.settings).log_key)
+        db.run(log.sign_checkpoint, system(), key=open_installation(with_old_keys.settings).log_key)
 
-    first = recover(backup, with_keys_of(kept, empty("sqlite")))
+    first = recover(backup, with_keys_of(with_old_keys, create_empty_installation("sqlite")))
     assert [former.checkpoint for former in first.recovery.former] == [last]
     with pytest.raises(log.LogInconsistentError):
         db.run(log.sign_checkpoint, system(), key=house.log_key)
 
-    again = with_keys_of(first.installation, empty("sqlite"))
+    with_new_keys = with_keys_of(first.installation, create_empty_installation("sqlite"))
     with pytest.raises(PortalError, match="--recover"):
-        restore.restore_backup(backup, system(), house=again)
-    second = recover(backup, again)
+        restore.restore_backup(backup, system(), house=with_new_keys)
+    second = recover(backup, with_new_keys)
     assert second.recovery.series != first.recovery.series
     assert [former.origin for former in second.recovery.former] == [
         house.log_key.origin,
@@ -270,13 +280,15 @@ def test_recovery_is_repeatable_and_retires_the_old_key(database, stage, house, 
     rotated = open_installation(settings)
     stage.sign(0)
     create.create_backup(tmp_path / "next.zip", system(), house=rotated, passphrase=PASSPHRASE)
-    third = recover(tmp_path / "next.zip", empty("sqlite"))
+    third = recover(tmp_path / "next.zip", create_empty_installation("sqlite"))
     assert len(db.read(recovery.list_recoveries, system())) == 2
-    assert_log_is_sound(third.installation)
+    assert_log_is_intact(third.installation)
 
 
 @sqlite_only
-def test_signers_get_a_new_link_and_time_to_check(database, stage_of, house, empty, tmp_path):
+def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
+    database, stage_of, house, create_empty_installation, tmp_path
+):
     stage = requests.open_vote(stage_of(3, officers=1, at=datetime.now(UTC)))
     token = requests.ask(stage)
     requests.enter(token)
@@ -286,8 +298,10 @@ def test_signers_get_a_new_link_and_time_to_check(database, stage_of, house, emp
     backup = back_up(database, house, tmp_path / "night.zip")
     (tmp_path / "checkpoint.last").write_text(house.log_key.sign(10_000, bytes(32)))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
-        restore.restore_backup(backup, system(), house=empty("sqlite"), passphrase=PASSPHRASE)
-    result = recover(backup, empty("sqlite"))
+        restore.restore_backup(
+            backup, system(), house=create_empty_installation("sqlite"), passphrase=PASSPHRASE
+        )
+    result = recover(backup, create_empty_installation("sqlite"))
     assert result.recovery.former[0].size == 10_000
 
     assert not query("SELECT id FROM session WHERE revoked_at IS NULL")
@@ -320,7 +334,9 @@ def create_archival_copy(stage, house: Installation) -> tuple[bytes, str]:
 
 
 @sqlite_only
-def test_former_log_confirms_a_lost_copy_and_a_lost_seal(database, stage, house, empty, tmp_path):
+def test_former_log_confirms_an_archival_copy_and_seal_lost_in_recovery(
+    database, stage, house, create_empty_installation, tmp_path
+):
     with FakeAuthorities() as authorities:
         tsa_urls = (authorities.url + "tsa",)
         sealer = load_sealer(authorities.p12(tmp_path / "seal.p12", "open"), "open")
@@ -329,7 +345,9 @@ def test_former_log_confirms_a_lost_copy_and_a_lost_seal(database, stage, house,
         backup = back_up(database, house, tmp_path / "night.zip")
         lost_copy, lost_proof = create_archival_copy(stage, house)
 
-        new = recover(backup, empty("sqlite")).installation  # It has the self-signed seal only.
+        new = recover(
+            backup, create_empty_installation("sqlite")
+        ).installation  # It has the self-signed seal only.
         with_authority = replace(new, sealer=sealer, settings=replace(new.settings, tsa_urls=tsa_urls))
         copy, proof = create_archival_copy(stage, with_authority)
     assert verify_bytes(
@@ -345,8 +363,8 @@ def test_former_log_confirms_a_lost_copy_and_a_lost_seal(database, stage, house,
 
 
 @sqlite_only
-def test_entries_written_during_the_backup_keep_a_checkpoint(
-    database, stage, house, empty, tmp_path, monkeypatch
+def test_log_entries_written_during_a_backup_are_provable_after_recovery(
+    database, stage, house, create_empty_installation, tmp_path, monkeypatch
 ):
     open_snapshot = create.dump.open_database_snapshot
 
@@ -355,25 +373,25 @@ def test_entries_written_during_the_backup_keep_a_checkpoint(
         return open_snapshot(source)
 
     monkeypatch.setattr(create.dump, "open_database_snapshot", sign_first)
-    result = recover(back_up(database, house, tmp_path / "night.zip"), empty("sqlite"))
+    result = recover(back_up(database, house, tmp_path / "night.zip"), create_empty_installation("sqlite"))
     assert result.recovery.former[0].size == result.recovery.position
     signoff_id = str(query("SELECT id FROM signoff")[0])
     receipt = db.read(
         signoffs.get_proof_document, stage.staff, signoff_id=signoff_id, vkey=house.log_key.vkey
     )
     assert verify_logged(receipt, house.log_key.vkey)
-    assert_log_is_sound(result.installation)
+    assert_log_is_intact(result.installation)
 
 
 @sqlite_only
 def test_lost_letter_is_recognised_after_the_uploaded_seal_is_replaced(
-    database, stage, house, empty, tmp_path
+    database, stage, house, create_empty_installation, tmp_path
 ):
     house = use_stored_settings(house)
     install_seal(house, "First")
     backup = back_up(database, house, tmp_path / "night.zip")
     issue(stage, house)
     lost = download(stage, house, stage.letter_id)
-    new = use_stored_settings(recover(backup, empty("sqlite")).installation)
+    new = use_stored_settings(recover(backup, create_empty_installation("sqlite")).installation)
     install_seal(new, "Second")
     assert verification.check_upload(lost.pdf, house=new).verdict.finding == "record_lost"

@@ -75,7 +75,7 @@ def extend_log(installation):
     return db.run(log.sign_checkpoint, act, key=installation.log_key).text
 
 
-def test_backs_up_once_a_night_and_catches_up_after_downtime(database, tmp_path, folder):
+def test_worker_backs_up_once_a_night_and_catches_up_after_downtime(database, tmp_path, folder):
     stamp(database)
     installation = open_installation(tmp_path, folder)
     for hours in (0, 0, 1, 14.9, 15, 16, 24 * 5):
@@ -93,7 +93,7 @@ def test_restart_on_an_empty_disk_writes_no_backup(sqlite_database, tmp_path, fo
     assert not report(installation, NOON + DAY, Level.error)
 
 
-def test_night_follows_the_time_zone(installation):
+def test_nightly_backup_time_follows_the_time_zone(installation):
     settings = replace(installation.settings, timezone="Europe/Berlin")
     summer = system_actor(datetime(2027, 3, 28, 12, tzinfo=UTC))  # The clocks changed that night.
     assert db.read(schedule.get_last_backup_time, summer, settings=settings) == summer.at.replace(hour=1)
@@ -130,7 +130,9 @@ def test_retention_deletes_only_this_installations_scheduled_backups(installatio
 
 
 @pytest.mark.parametrize("fault", ["full disk", "damaged"])
-def test_failure_deletes_nothing_is_reported_and_is_retried(installation, folder, monkeypatch, fault):
+def test_failed_scheduled_backup_deletes_nothing_and_is_reported_and_retried(
+    installation, folder, monkeypatch, fault
+):
     installation = with_settings(installation, backup_keep=1)
     run_worker(installation, NOON)
     before, create = list_backups(folder), schedule.create_backup
@@ -188,13 +190,13 @@ def test_backup_is_overdue_six_hours_after_its_time(installation):
     assert not report(with_settings(installation, backup_dir=None), NOON + 21 * HOUR, Level.error)
 
 
-def test_backups_have_threads_of_their_own(installation):
+def test_backup_and_checkpoint_copy_jobs_get_their_own_workers(installation):
     plain = make_workers(with_settings(installation, backup_dir=None))
     added = make_workers(installation)[len(plain) :]
     assert [list(worker._handlers) for worker in added] == [["backup.create"], ["backup.copy_checkpoint"]]
 
 
-def test_checkpoint_copy_follows_the_log(installation, folder):
+def test_checkpoint_copy_in_the_backup_folder_is_updated_as_the_log_grows(installation, folder):
     for minute in range(2):
         note = extend_log(installation)
         run_worker(installation, NOON + timedelta(minutes=minute), Lane.checkpoint_copy)
@@ -203,7 +205,7 @@ def test_checkpoint_copy_follows_the_log(installation, folder):
     assert [path.name for path in folder.iterdir()] == ["checkpoint.last"]
 
 
-def test_checkpoint_of_another_log_is_preserved(installation, folder, tmp_path):
+def test_checkpoint_of_another_log_is_preserved_in_the_backup_folder(installation, folder, tmp_path):
     lost = load_or_make_signer(tmp_path / "lost/log.seed", installation.log_key.origin).sign(9, bytes(32))
     folder.mkdir()
     (folder / "checkpoint.last").write_text(lost)
@@ -229,7 +231,7 @@ def test_checkpoint_that_the_log_does_not_extend_is_not_overwritten(installation
 
 
 @pytest.mark.parametrize(("name", "value"), [("KEEP", "0"), ("KEEP", "all"), ("PASSPHRASE", "tiny-one")])
-def test_invalid_settings_are_rejected(tmp_path, name, value):
+def test_invalid_backup_settings_are_rejected(tmp_path, name, value):
     env = {"RENSHO_DATA": str(tmp_path), "RENSHO_BACKUP_DIR": str(tmp_path), f"RENSHO_BACKUP_{name}": value}
     with pytest.raises(InvalidSettingError, match=f"RENSHO_BACKUP_{name}") as error:
         from_environment(env)

@@ -20,6 +20,6 @@ def set_migration(database: db.Database, number: str | None) -> None:
 
 
 @pytest.fixture
-def house(database, tmp_path) -> Installation:
+def installation(database, tmp_path) -> Installation:
     set_migration(database, db.migrations._get_head_revision())
     return open_test_installation(tmp_path / "house")

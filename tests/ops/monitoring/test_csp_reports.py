@@ -1,4 +1,4 @@
-"""What browsers report of the pages' security policy: counted and written down, and nothing of it as it came."""
+"""Content Security Policy reports are counted and logged, without anything that the browser quoted."""
 
 import json
 import logging
@@ -14,116 +14,154 @@ from portal.web.responses import CONTENT_SECURITY_POLICY, CSP_REPORT_PATH, SECUR
 from tests.identity.pages import small_app
 
 SECRET = "pQ7-token_that_lets_somebody_in_0123456789abcdef"
-METRICS = "a-token-for-prometheus-" + "7" * 20
-OLD = {
+METRICS_TOKEN = "a-token-for-prometheus-" + "7" * 20
+REPORT_URI_BODY = {
     "csp-report": {
-        "document-uri": f"http://localhost/reset/{SECRET}?mail=aya@mizuki.example", "referrer": "http://localhost/",
-        "violated-directive": "script-src-elem 'self'", "effective-directive": "script-src-elem",
-        "original-policy": "…", "blocked-uri": f"https://tracker.example/collect?id={SECRET}", "line-number": 3,
-        "source-file": f"http://localhost/static/js/rensho.js?v={SECRET}", "script-sample": f"alert('{SECRET}')",
+        "document-uri": f"http://localhost/reset/{SECRET}?mail=aya@mizuki.example",
+        "referrer": "http://localhost/",
+        "violated-directive": "script-src-elem 'self'",
+        "effective-directive": "script-src-elem",
+        "original-policy": "…",
+        "blocked-uri": f"https://tracker.example/collect?id={SECRET}",
+        "line-number": 3,
+        "source-file": f"http://localhost/static/js/rensho.js?v={SECRET}",
+        "script-sample": f"alert('{SECRET}')",
     }
-}  # fmt: skip
-NEW = [
+}
+REPORTING_API_BODY = [
     {
-        "type": "csp-violation", "age": 5, "url": f"http://localhost/reset/{SECRET}", "user_agent": "Netscape-of-hers",
+        "type": "csp-violation",
+        "age": 5,
+        "url": f"http://localhost/reset/{SECRET}",
+        "user_agent": "Netscape-of-hers",
         "body": {
-            "documentURL": f"http://localhost/reset/{SECRET}", "effectiveDirective": "style-src-attr",
-            "blockedURL": "inline", "sample": SECRET, "disposition": "enforce", "statusCode": 200,
+            "documentURL": f"http://localhost/reset/{SECRET}",
+            "effectiveDirective": "style-src-attr",
+            "blockedURL": "inline",
+            "sample": SECRET,
+            "disposition": "enforce",
+            "statusCode": 200,
         },
     },
     {"type": "deprecation", "body": {"id": "something else"}},
-]  # fmt: skip
+]
 
 
 @pytest.fixture
 def app(database, tmp_path, monkeypatch):
     monkeypatch.setattr(config.settings, "SHARED_MEMORY_DIR", tmp_path)
-    yield small_app(tmp_path / "data", metrics_token=METRICS)
+    yield small_app(tmp_path / "data", metrics_token=METRICS_TOKEN)
     db.set_use_case_observer(None)
 
 
-def send(app, body, kind="application/csp-report", **more):
+def post_report(app, body, kind="application/csp-report", **options):
     data = body if isinstance(body, bytes) else json.dumps(body).encode()
-    return app.test_client().post(CSP_REPORT_PATH, data=data, content_type=kind, **more)
+    return app.test_client().post(CSP_REPORT_PATH, data=data, content_type=kind, **options)
 
 
-def counted(app) -> dict[str, float]:
-    answer = app.test_client().get("/metrics", headers={"Authorization": f"Bearer {METRICS}"})
+def count_violations(app) -> dict[str, float]:
+    response = app.test_client().get("/metrics", headers={"Authorization": f"Bearer {METRICS_TOKEN}"})
     return {
-        one.labels["rule"]: one.value
-        for family in text_string_to_metric_families(answer.text)
-        for one in family.samples
-        if one.name == "rensho_policy_violations_total"
+        sample.labels["rule"]: sample.value
+        for family in text_string_to_metric_families(response.text)
+        for sample in family.samples
+        if sample.name == "rensho_policy_violations_total"
     }
 
 
-def test_half_a_character_in_an_address_breaks_nothing(app):
-    told = {
+def test_csp_report_with_a_lone_surrogate_in_its_url_is_accepted(app):
+    report = {
         "csp-report": {"document-uri": "http://localhost/campaigns//\ud800", "effective-directive": "img-src"}
     }
-    assert send(app, told).status_code == 204
+    assert post_report(app, report).status_code == 204
 
 
-def test_browsers_are_told_where_to_report():
+def test_content_security_policy_names_the_report_uri():
     assert CONTENT_SECURITY_POLICY.endswith(f"; report-uri {CSP_REPORT_PATH}")
     assert "report-to" not in str(SECURITY_HEADERS)
 
 
-def test_reports_are_counted_and_written_without_what_they_quote(app, caplog):
+def test_csp_reports_are_counted_and_logged_without_private_data(app, caplog):
     with caplog.at_level(logging.INFO, "portal"):
         for _ in range(3):
-            assert send(app, OLD).status_code == 204
-        assert send(app, NEW, "application/reports+json").status_code == 204
-    assert counted(app) == {"script-src-elem": 3, "style-src-attr": 1}
-    lines = [one.facts for one in caplog.records if getattr(one, "facts", {}).get("event") == "kept out"]
+            assert post_report(app, REPORT_URI_BODY).status_code == 204
+        assert post_report(app, REPORTING_API_BODY, "application/reports+json").status_code == 204
+    assert count_violations(app) == {"script-src-elem": 3, "style-src-attr": 1}
+    lines = [
+        record.facts for record in caplog.records if getattr(record, "facts", {}).get("event") == "kept out"
+    ]
     assert lines == [
-        {"event": "kept out", "rule": "script-src-elem", "what": "tracker.example", "route": "/reset/<token>",
-         "script": "/static/js/rensho.js"},
-        {"event": "kept out", "rule": "style-src-attr", "what": "inline", "route": "/reset/<token>", "script": None},
-    ]  # fmt: skip
+        {
+            "event": "kept out",
+            "rule": "script-src-elem",
+            "what": "tracker.example",
+            "route": "/reset/<token>",
+            "script": "/static/js/rensho.js",
+        },
+        {
+            "event": "kept out",
+            "rule": "style-src-attr",
+            "what": "inline",
+            "route": "/reset/<token>",
+            "script": None,
+        },
+    ]
     for private in (SECRET, "mizuki", "Netscape", "alert"):
         assert private not in caplog.text + str(lines)
 
 
-NONSENSE = (
-    b"", b"\xff\x00", b"[" * 9000, b"null", b"[3]", b'{"csp-report": 3}', b'[{"type": "csp-violation", "body": []}]',
+MALFORMED_REPORTS = (
+    b"",
+    b"\xff\x00",
+    b"[" * 9000,
+    b"null",
+    b"[3]",
+    b'{"csp-report": 3}',
+    b'[{"type": "csp-violation", "body": []}]',
     b'{"csp-report": {"document-uri": "http://[", "blocked-uri": "http://[::", "source-file": ["x"]}}',
     b'{"csp-report": {"effective-directive": "a\\nb", "blocked-uri": "https://\\u6c34.example\\n"}}',
-)  # fmt: skip
+)
 
 
 @pytest.mark.hostile("reports of the security policy")
-def test_nonsense_is_taken_and_says_nothing(app, caplog):
-    for body in NONSENSE:
-        assert send(app, body).status_code == 204
-    assert counted(app) == {"other": 2}
-    assert "\n" not in "".join(one.getMessage() for one in caplog.records)
+def test_malformed_csp_reports_are_accepted_and_cannot_inject_log_lines(app, caplog):
+    for body in MALFORMED_REPORTS:
+        assert post_report(app, body).status_code == 204
+    assert count_violations(app) == {"other": 2}
+    assert "\n" not in "".join(record.getMessage() for record in caplog.records)
 
 
 @pytest.mark.hostile("reports of the security policy")
-def test_a_large_report_is_not_read(app):
-    assert send(app, b" " * (MAX_REPORT_BYTES + 1)).status_code == 413
+def test_csp_reports_are_limited_in_size_and_number(app):
+    assert post_report(app, b" " * (MAX_REPORT_BYTES + 1)).status_code == 413
     assert (
-        len(list(csp_reports.parse_csp_reports(json.dumps(NEW[:1] * 500).encode(), "localhost", str))) == 20
+        len(
+            list(
+                csp_reports.parse_csp_reports(
+                    json.dumps(REPORTING_API_BODY[:1] * 500).encode(), "localhost", str
+                )
+            )
+        )
+        == 20
     )
 
 
-def test_a_program_of_the_browser_is_said_to_be_one():
+def test_csp_violation_by_a_browser_extension_is_labelled_as_extension():
     body = {
         "effective-directive": "script-src",
         "blocked-uri": "inline",
         "source-file": "moz-extension://0d/a.js",
     }
-    (found,) = csp_reports.parse_csp_reports(json.dumps({"csp-report": body}).encode(), "localhost", str)
-    assert found.kept_out == "extension"
+    (violation,) = csp_reports.parse_csp_reports(json.dumps({"csp-report": body}).encode(), "localhost", str)
+    assert violation.kept_out == "extension"
 
 
-def test_each_kind_is_told_once_an_hour_and_so_many_at_most():
-    told, at = CspLogThrottle(), datetime(2026, 12, 1, tzinfo=UTC)
+def test_each_kind_of_csp_violation_is_logged_once_an_hour_up_to_a_limit():
+    throttle, at = CspLogThrottle(), datetime(2026, 12, 1, tzinfo=UTC)
     kinds = [
         CspViolation("script-src", f"{number}.example", "/", None)
         for number in range(CspLogThrottle.MOST + 9)
     ]
-    assert sum(told.is_new(one, at) for one in kinds * 2) == CspLogThrottle.MOST
-    assert not told.is_new(kinds[0], at + timedelta(minutes=59))
-    assert told.is_new(kinds[0], at + timedelta(hours=1))
+    assert sum(throttle.is_new(violation, at) for violation in kinds * 2) == CspLogThrottle.MOST
+    assert not throttle.is_new(kinds[0], at + timedelta(minutes=59))
+    assert throttle.is_new(kinds[0], at + timedelta(hours=1))

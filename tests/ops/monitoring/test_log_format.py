@@ -1,4 +1,4 @@
-"""The log: one id from the click to the mail, and nothing in it that says who somebody is or lets them in."""
+"""The application log: one request ID from request to email, and no personal data or credentials."""
 
 import io
 import json
@@ -19,96 +19,110 @@ from tests.identity.accounts import Browser, drain_worker, make_account, make_sy
 
 EMAIL = "aya@mizuki.example"
 TOKEN = "pQ7-token_that_lets_somebody_in_0123456789abcdef"
-PLANTED = {
-    "name": "水城 彩", "mail": EMAIL, "token": TOKEN, "query": "the-secret-of-a-query", "agent": "Netscape-of-hers",
-    "address": "203.0.113.77", "address 6": "2001:db8:0:1::77", "password": "correct horse battery",
-}  # fmt: skip
-"""What was sent, and must not come out."""
+PRIVATE_VALUES = {
+    "name": "水城 彩",
+    "mail": EMAIL,
+    "token": TOKEN,
+    "query": "the-secret-of-a-query",
+    "agent": "Netscape-of-hers",
+    "address": "203.0.113.77",
+    "address 6": "2001:db8:0:1::77",
+    "password": "correct horse battery",
+}
+"""Values that the tests send and that must not appear in the log."""
 
 
 @pytest.fixture
-def written(monkeypatch, tmp_path):
-    """What the process writes, in the form of the settings that are given."""
+def capture_log(monkeypatch, tmp_path):
+    """Yield a function that configures logging with the given settings and returns the output stream."""
     stream = io.StringIO()
     loggers = [logging.getLogger(name) for name in (None, "portal")]
-    before = [(one, one.handlers[:], one.level) for one in loggers]
+    before = [(logger, logger.handlers[:], logger.level) for logger in loggers]
 
-    def begin(**settings):
-        monkeypatch.setattr(log_format.sys, "stderr", stream)  # not before: pytest sets its own for the test
-        made = replace(from_environment({"RENSHO_DATA": str(tmp_path / "log")}), **settings)
-        log_format.configure_logging(made)
+    def start(**settings):
+        monkeypatch.setattr(log_format.sys, "stderr", stream)  # Not earlier: pytest replaces it per test.
+        configured = replace(from_environment({"RENSHO_DATA": str(tmp_path / "log")}), **settings)
+        log_format.configure_logging(configured)
         return stream
 
-    yield begin
-    for one, handlers, level in before:
-        one.handlers[:] = handlers
-        one.setLevel(level)
+    yield start
+    for logger, handlers, level in before:
+        logger.handlers[:] = handlers
+        logger.setLevel(level)
 
 
 @pytest.fixture
 def app(database, tmp_path):
     make_account(EMAIL, "水城 彩")
-    made = small_app(tmp_path, trusted_proxies=1)
-    made.testing = False  # errors are answered and logged, as for real
-    return made
+    application = small_app(tmp_path, trusted_proxies=1)
+    application.testing = False  # Handle and log errors as in production.
+    return application
 
 
-def events(stream, kind=None) -> list[dict]:
-    told = [json.loads(line) for line in stream.getvalue().splitlines()]
-    return [one for one in told if kind in {None, one["event"]}]
+def parse_events(stream, kind=None) -> list[dict]:
+    records = [json.loads(line) for line in stream.getvalue().splitlines()]
+    return [record for record in records if kind in {None, record["event"]}]
 
 
-def test_one_id_from_the_click_to_the_mail(app, written):
-    stream, browser, given = written(log="json"), Browser(app), new_id()
+def test_request_id_is_logged_for_the_request_its_job_and_its_email(app, capture_log):
+    stream, browser, request_id = capture_log(log="json"), Browser(app), new_id()
     token = browser.token("/reset")
-    answer = browser.client.post(
-        "/reset", data={"csrf_token": token, "email": EMAIL}, headers={"X-Request-Id": given}
+    response = browser.client.post(
+        "/reset", data={"csrf_token": token, "email": EMAIL}, headers={"X-Request-Id": request_id}
     )
-    assert answer.headers.getlist("X-Request-Id") == [given]
+    assert response.headers.getlist("X-Request-Id") == [request_id]
     drain_worker(app)
-    of_it = [one for one in events(stream) if one.get("request") == given]
-    assert [one["event"] for one in of_it] == ["request", "job", "mail"]
-    click, job, mail = of_it
-    assert (click["method"], click["route"], click["status"]) == ("POST", "/reset", 303)
+    related = [record for record in parse_events(stream) if record.get("request") == request_id]
+    assert [record["event"] for record in related] == ["request", "job", "mail"]
+    request, job, mail = related
+    assert (request["method"], request["route"], request["status"]) == ("POST", "/reset", 303)
     assert (job["outcome"], mail["outcome"], mail["template"]) == ("done", "sent", "identity/reset")
     (eml,) = app.extensions["rensho-settings"].outbox_dir.glob("*.eml")
     assert eml.stem == mail["message"]
-    assert f"X-Request-Id: {given}\n" in eml.read_text()
+    assert f"X-Request-Id: {request_id}\n" in eml.read_text()
 
 
 @pytest.mark.parametrize("form", ["json", "lines"])
 @pytest.mark.asvs("16.2.5")
-def test_nothing_private_is_written(app, written, form, monkeypatch):
-    stream, browser = written(log=form), Browser(app)
-    hers = {
-        "User-Agent": PLANTED["agent"], "X-Forwarded-For": PLANTED["address"], "X-Request-Id": EMAIL,
-        "Authorization": f"Bearer {TOKEN}", "Referer": f"http://localhost/reset/{TOKEN}",
-    }  # fmt: skip
-    browser.client.get(f"/reset/{TOKEN}?q={PLANTED['query']}", headers=hers)
-    browser.client.get(f"/static/{TOKEN}?q={PLANTED['query']}", headers=hers)
-    browser.client.get(f"/{TOKEN}", headers=hers)
-    browser.client.open("/", method="AYA@MIZUKI.EXAMPLE", headers=hers)
-    assert browser.client.get("/help", headers=hers).status_code == 200
+def test_application_log_contains_no_personal_data_or_credentials(app, capture_log, form, monkeypatch):
+    stream, browser = capture_log(log=form), Browser(app)
+    headers = {
+        "User-Agent": PRIVATE_VALUES["agent"],
+        "X-Forwarded-For": PRIVATE_VALUES["address"],
+        "X-Request-Id": EMAIL,
+        "Authorization": f"Bearer {TOKEN}",
+        "Referer": f"http://localhost/reset/{TOKEN}",
+    }
+    browser.client.get(f"/reset/{TOKEN}?q={PRIVATE_VALUES['query']}", headers=headers)
+    browser.client.get(f"/static/{TOKEN}?q={PRIVATE_VALUES['query']}", headers=headers)
+    browser.client.get(f"/{TOKEN}", headers=headers)
+    browser.client.open("/", method="AYA@MIZUKI.EXAMPLE", headers=headers)
+    assert browser.client.get("/help", headers=headers).status_code == 200
 
-    def breaks(*_args, **_kw):
-        raise ValueError(f"cannot be: {', '.join(PLANTED.values())}")
+    def fail(*_args, **_kw):
+        raise ValueError(f"cannot be: {', '.join(PRIVATE_VALUES.values())}")
 
-    breaks.access = PUBLIC
-    monkeypatch.setitem(app.view_functions, "healthz", breaks)
-    assert browser.client.get("/healthz", headers=hers).status_code == 500
+    fail.access = PUBLIC
+    monkeypatch.setitem(app.view_functions, "healthz", fail)
+    assert browser.client.get("/healthz", headers=headers).status_code == 500
     db.run(
         lambda s, act: queue.enqueue_job(s, "test.breaks", f"test:{TOKEN}", {}, act.at), make_system_actor()
     )
     worker = app.extensions["rensho-worker"]()
-    worker._handlers["test.breaks"] = breaks
+    worker._handlers["test.breaks"] = fail
     worker.run_once()
     try:
-        breaks()
+        fail()
     except ValueError:
         logging.getLogger("portal.somewhere").exception(
-            "sending to %s from %s and %s by /reset/%s?%s", EMAIL, PLANTED["address"], PLANTED["address 6"], TOKEN, PLANTED["query"]
-        )  # fmt: skip
-        logging.getLogger("a.library").warning("cannot draw %s", PLANTED["name"])
+            "sending to %s from %s and %s by /reset/%s?%s",
+            EMAIL,
+            PRIVATE_VALUES["address"],
+            PRIVATE_VALUES["address 6"],
+            TOKEN,
+            PRIVATE_VALUES["query"],
+        )
+        logging.getLogger("a.library").warning("cannot draw %s", PRIVATE_VALUES["name"])
 
     text = stream.getvalue()
     routes = re.findall(r"/reset/<token>", text)
@@ -116,46 +130,50 @@ def test_nothing_private_is_written(app, written, form, monkeypatch):
     assert "test.breaks" in text
     assert text.count("ValueError") == 3
     assert "tests/ops/monitoring/test_log_format.py" in text
-    refusals = [line for line in text.splitlines() if "refused" in line]  # they have the address: security.md
+    refusals = [
+        line for line in text.splitlines() if "refused" in line
+    ]  # These have the IP address; see security.md.
     rest = "\n".join(line for line in text.splitlines() if line not in refusals).casefold()
-    escaped = {kind: json.dumps(one)[1:-1].casefold() for kind, one in PLANTED.items()}
-    assert [kind for kind, one in PLANTED.items() if one.casefold() in rest or escaped[kind] in rest] == []
+    escaped = {kind: json.dumps(value)[1:-1].casefold() for kind, value in PRIVATE_VALUES.items()}
+    assert [
+        kind for kind, value in PRIVATE_VALUES.items() if value.casefold() in rest or escaped[kind] in rest
+    ] == []
 
 
-def test_an_id_is_taken_from_a_proxy_only_and_only_if_it_is_one(database, tmp_path):
-    alone = small_app(tmp_path / "alone").test_client()
-    behind = small_app(tmp_path / "behind", trusted_proxies=1).test_client()
-    given = "0190A5C2-6E1D-7B3A-8F00-1234567890AB"
+def test_request_id_header_is_trusted_only_if_valid_and_from_a_proxy(database, tmp_path):
+    direct = small_app(tmp_path / "alone").test_client()
+    proxied = small_app(tmp_path / "behind", trusted_proxies=1).test_client()
+    request_id = "0190A5C2-6E1D-7B3A-8F00-1234567890AB"
 
-    def answered(client, text, path="/healthz"):
-        (found,) = client.get(path, headers={"X-Request-Id": text}).headers.getlist("X-Request-Id")
-        assert re.fullmatch("[0-9a-f]{32}", found)
-        return found
+    def get_request_id(client, text, path="/healthz"):
+        (returned,) = client.get(path, headers={"X-Request-Id": text}).headers.getlist("X-Request-Id")
+        assert re.fullmatch("[0-9a-f]{32}", returned)
+        return returned
 
-    plain = given.replace("-", "").lower()
-    assert answered(behind, given) == plain
-    assert answered(behind, given, "/static/img/mark.svg") == plain
-    assert answered(alone, given) != plain
+    plain = request_id.replace("-", "").lower()
+    assert get_request_id(proxied, request_id) == plain
+    assert get_request_id(proxied, request_id, "/static/img/mark.svg") == plain
+    assert get_request_id(direct, request_id) != plain
     for text in ("", "x" * 32, plain + "0", f"{plain} {plain}", "<script>"):
-        assert answered(behind, text) != text
+        assert get_request_id(proxied, text) != text
 
 
-def test_what_a_message_came_of_is_kept_for_those_queued_before(database):
-    assert Message.__table__.c.request_id.nullable  # old programs run on the new tables
+def test_request_id_column_of_queued_email_is_nullable(database):
+    assert Message.__table__.c.request_id.nullable  # The previous release must run on the new schema.
 
 
-def test_a_wrong_word_stops_the_start(tmp_path):
+def test_invalid_log_format_setting_is_rejected(tmp_path):
     with pytest.raises(
         InvalidSettingError, match="RENSHO_LOG is “all”; it must be one of: warnings, lines, json"
     ):
         from_environment({"RENSHO_DATA": str(tmp_path), "RENSHO_LOG": "all"})
 
 
-def test_a_laptop_tells_errors_in_full_and_a_server_does_not(written):
+def test_warnings_are_redacted_on_a_server_but_not_in_local_development(capture_log):
     handlers = logging.getLogger().handlers[:]
-    written(log="warnings")
+    capture_log(log="warnings")
     assert logging.getLogger().handlers == handlers
-    stream = written(log="warnings", base_url="https://portal.alliance.example")
+    stream = capture_log(log="warnings", base_url="https://portal.alliance.example")
     logging.getLogger("portal.requests").info("request", extra={"facts": {"event": "request"}})
     logging.getLogger("portal.x").warning("lost %s", EMAIL)
     assert re.fullmatch(r"\S+ warning note from=portal\.x text=\"lost \S+\"\n", stream.getvalue())

@@ -1,4 +1,4 @@
-"""What Prometheus is told: right over several processes, on both databases, and to nobody without the token."""
+"""Prometheus metrics are correct across processes and on both databases, and require the token."""
 
 import os
 import re
@@ -25,8 +25,8 @@ TOKEN = "a-token-for-prometheus-" + "7" * 20
 
 
 @pytest.fixture(autouse=True)
-def nobody_counts_afterwards(monkeypatch, tmp_path):
-    monkeypatch.setattr(config.settings, "SHARED_MEMORY_DIR", tmp_path)  # nothing is left in this machine's
+def isolate_metrics(monkeypatch, tmp_path):
+    monkeypatch.setattr(config.settings, "SHARED_MEMORY_DIR", tmp_path)  # Keep out of the real shared memory.
     yield
     db.set_use_case_observer(None)
 
@@ -37,36 +37,38 @@ def app(database, tmp_path):
     return small_app(tmp_path, metrics_token=TOKEN)
 
 
-def figures(app) -> dict[str, float]:
-    """Every sample, as Prometheus itself would read it, by name and labels."""
-    answer = app.test_client().get(
+def scrape_metrics(app) -> dict[str, float]:
+    """Return every sample by name and labels, as Prometheus would parse it."""
+    response = app.test_client().get(
         "/metrics", headers={"Authorization": f"Bearer {TOKEN}", "Host": "10.0.0.9"}
     )
-    assert answer.status_code == 200
+    assert response.status_code == 200
     return {
-        f"{one.name}{sorted(one.labels.items())}": one.value
-        for family in text_string_to_metric_families(answer.text)
-        for one in family.samples
+        f"{sample.name}{sorted(sample.labels.items())}": sample.value
+        for family in text_string_to_metric_families(response.text)
+        for sample in family.samples
     }
 
 
-def value(found: dict[str, float], name: str, **labels: str) -> float:
-    return found.get(f"{name}{sorted(labels.items())}", 0.0)
+def value(samples: dict[str, float], name: str, **labels: str) -> float:
+    return samples.get(f"{name}{sorted(labels.items())}", 0.0)
 
 
-@pytest.mark.parametrize("shown", [None, "Bearer ", f"Bearer {TOKEN}x", f"Basic {TOKEN}", "Bearer é", TOKEN])
-def test_strangers_are_told_nothing(database, tmp_path, shown):
-    headers = {"Authorization": shown} if shown else {}
-    with_one = (
+@pytest.mark.parametrize(
+    "authorization", [None, "Bearer ", f"Bearer {TOKEN}x", f"Basic {TOKEN}", "Bearer é", TOKEN]
+)
+def test_metrics_are_not_served_without_the_correct_token(database, tmp_path, authorization):
+    headers = {"Authorization": authorization} if authorization else {}
+    with_token = (
         small_app(tmp_path / "with", metrics_token=TOKEN).test_client().get("/metrics", headers=headers)
     )
-    assert (with_one.status_code, with_one.data) == (401, b"")
-    without = small_app(tmp_path / "without").test_client().get("/metrics", headers=headers)
-    assert without.status_code == 404
+    assert (with_token.status_code, with_token.data) == (401, b"")
+    without_token = small_app(tmp_path / "without").test_client().get("/metrics", headers=headers)
+    assert without_token.status_code == 404
 
 
-def test_what_was_done_and_how_things_stand(app):
-    before = figures(app)
+def test_metrics_report_requests_use_cases_queues_and_checks(app):
+    before = scrape_metrics(app)
     browser = Browser(app)
     make_account("aya@mizuki.example", "水城 彩")
     browser.post("/reset", email="aya@mizuki.example")
@@ -87,36 +89,38 @@ def test_what_was_done_and_how_things_stand(app):
 
     with pytest.raises(NotFound):
         db.run(refuse, act)
-    found = figures(app)
+    samples = scrape_metrics(app)
 
-    def more(name: str, **labels: str) -> float:
-        return value(found, name, **labels) - value(before, name, **labels)
+    def increase(name: str, **labels: str) -> float:
+        return value(samples, name, **labels) - value(before, name, **labels)
 
-    assert more("rensho_request_seconds_count", method="POST", route="/reset", status="303") == 1
-    assert more("rensho_request_seconds_bucket", method="POST", route="/reset", status="303", le="+Inf") == 1
-    assert more("rensho_request_seconds_count", method="GET", route="/reset/<token>", status="404") == 1
-    assert more("rensho_use_cases_total", use_case="identity.people.create_person", outcome="done") == 1
-    here = "tests.ops.monitoring.test_metrics.test_what_was_done_and_how_things_stand"
-    assert more("rensho_use_cases_total", use_case=here, outcome="not-found") == 1
-    assert value(found, "rensho_queue_waiting", queue="jobs") == 2  # one is the link's
-    assert value(found, "rensho_queue_waiting", queue="mail") == 1
-    assert 300 <= value(found, "rensho_queue_oldest_seconds", queue="jobs") < 400
-    assert 600 <= value(found, "rensho_queue_oldest_seconds", queue="mail") < 700
-    assert more("rensho_log_entries", which="all") >= 1
-    assert value(found, "rensho_check", check="database") == 1
-    assert "rensho_rounds[('state', 'open')]" in found
-    assert value(found, "rensho_seal_seconds_bucket", le="+Inf") == 0
-    assert not re.search(r"@|mizuki|水城|aya|a-token|[0-9a-f]{32}", str(found))
+    assert increase("rensho_request_seconds_count", method="POST", route="/reset", status="303") == 1
+    assert (
+        increase("rensho_request_seconds_bucket", method="POST", route="/reset", status="303", le="+Inf") == 1
+    )
+    assert increase("rensho_request_seconds_count", method="GET", route="/reset/<token>", status="404") == 1
+    assert increase("rensho_use_cases_total", use_case="identity.people.create_person", outcome="done") == 1
+    label = "tests.ops.monitoring.test_metrics.test_metrics_report_requests_use_cases_queues_and_checks"
+    assert increase("rensho_use_cases_total", use_case=label, outcome="not-found") == 1
+    assert value(samples, "rensho_queue_waiting", queue="jobs") == 2  # One job sends the reset link.
+    assert value(samples, "rensho_queue_waiting", queue="mail") == 1
+    assert 300 <= value(samples, "rensho_queue_oldest_seconds", queue="jobs") < 400
+    assert 600 <= value(samples, "rensho_queue_oldest_seconds", queue="mail") < 700
+    assert increase("rensho_log_entries", which="all") >= 1
+    assert value(samples, "rensho_check", check="database") == 1
+    assert "rensho_rounds[('state', 'open')]" in samples
+    assert value(samples, "rensho_seal_seconds_bucket", le="+Inf") == 0
+    assert not re.search(r"@|mizuki|水城|aya|a-token|[0-9a-f]{32}", str(samples))
 
 
-def test_a_database_that_is_gone_leaves_the_rest(app):
+def test_metrics_are_still_served_when_the_database_is_unreachable(app):
     db.set_database(db.Database("sqlite:////nowhere/none.db"))
-    found = figures(app)
-    assert value(found, "rensho_check", check="database") == 0
-    assert "rensho_rounds[('state', 'open')]" not in found
+    samples = scrape_metrics(app)
+    assert value(samples, "rensho_check", check="database") == 0
+    assert "rensho_rounds[('state', 'open')]" not in samples
 
 
-COUNT = """
+RECORDER_SCRIPT = """
 import sys
 from pathlib import Path
 from portal.ops.monitoring.metrics import MetricsRecorder
@@ -128,12 +132,14 @@ sys.stdin.read()
 """
 
 
-def test_processes_are_added_up_and_ended_ones_still_count(tmp_path):
-    def counted(times: int) -> subprocess.Popen:
+def test_metrics_are_summed_across_running_and_exited_processes(tmp_path):
+    def start_recorder(times: int) -> subprocess.Popen:
         process = subprocess.Popen(
-            [sys.executable, "-c", COUNT, tmp_path / "m", str(times)], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            [sys.executable, "-c", RECORDER_SCRIPT, tmp_path / "m", str(times)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
             env={**os.environ, "PYTHONPATH": str(ROOT)},
-        )  # fmt: skip
+        )
         assert process.stdout.readline() == b"counted\n"
         return process
 
@@ -144,37 +150,39 @@ def test_processes_are_added_up_and_ended_ones_still_count(tmp_path):
         text = MetricsRecorder(tmp_path / "m").written({}).decode()
         return float(re.search(r"rensho_request_seconds_count\{.*\} (\S+)", text)[1])
 
-    first, second = counted(3), counted(4)
+    first, second = start_recorder(3), start_recorder(4)
     assert total() == 7
     end(first)
     assert total() == 7
-    third = counted(1)
+    third = start_recorder(1)
     assert total() == 8
     end(second)
     end(third)
-    end(counted(2))
-    assert len(list((tmp_path / "m").glob("*.db"))) == 1  # nobody was left: it began anew
+    end(start_recorder(2))
+    assert len(list((tmp_path / "m").glob("*.db"))) == 1  # All had ended, so counting restarted.
 
 
-def test_the_seconds_to_a_seal(monkeypatch, house):
+def test_sealing_durations_are_exported_as_a_histogram(monkeypatch, installation):
     monkeypatch.setattr(
         "portal.letters.metrics.list_sealing_durations", lambda _session, _act: (0.4, 2.5, 7200.0)
     )
     text = (
-        MetricsRecorder(house.settings.metrics_dir).written({"database": True, "migrations": True}).decode()
+        MetricsRecorder(installation.settings.metrics_dir)
+        .written({"database": True, "migrations": True})
+        .decode()
     )
-    found = dict(re.findall(r'rensho_seal_seconds_bucket\{le="(\S+)"\} (\S+)', text))
-    assert found["1.0"] == "1.0"
-    assert found["2.5"] == found["3600.0"] == "2.0"
-    assert found["+Inf"] == "3.0"
+    samples = dict(re.findall(r'rensho_seal_seconds_bucket\{le="(\S+)"\} (\S+)', text))
+    assert samples["1.0"] == "1.0"
+    assert samples["2.5"] == samples["3600.0"] == "2.0"
+    assert samples["+Inf"] == "3.0"
     assert "rensho_seal_seconds_sum 7202.9" in text
 
 
-def test_backlogs_of_nothing(database):
-    nothing = Backlog(0, timedelta(0), 0)
+def test_empty_job_and_mail_queues_report_a_zero_backlog(database):
+    empty = Backlog(0, timedelta(0), 0)
     assert (
         db.read(queue.get_job_backlog, make_system_actor())
         == db.read(outbox.get_mail_backlog, make_system_actor())
-        == nothing
+        == empty
     )
     assert get_use_case_label(log.append) == "audit.log.append"

@@ -47,7 +47,9 @@ def install_seal(installation, name: str):
     return checked.sealer
 
 
-def test_a_letter_has_one_certificate_which_stays_published(lite, installation, issue_id, monkeypatch):
+def test_seal_replaced_during_sealing_is_used_for_both_editions_and_stays_published(
+    lite, installation, issue_id, monkeypatch
+):
     first, seal_pdf = install_seal(installation, "First"), issuance.seal_pdf
 
     def seal_during_upload(*args, **kwargs):

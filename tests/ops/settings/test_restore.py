@@ -11,11 +11,11 @@ from tests.ops.backup import test_recovery
 from tests.ops.backup.test_recovery import system
 from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
 
-empty = test_recovery.empty  # the fixture
+create_empty_installation = test_recovery.create_empty_installation  # the fixture
 
 
-def test_stored_settings_survive_a_restore(empty, tmp_path):
-    source = empty("sqlite")
+def test_stored_settings_survive_a_restore(create_empty_installation, tmp_path):
+    source = create_empty_installation("sqlite")
     seal = seals.check_upload(make_certificate_file(), PASSPHRASE, source.settings, system().at)
     db.run(changes.save_seal, system(), settings=source.settings, seal=seal)
     values = {"RENSHO_TSA_URLS": "https://tsa.example/"}
@@ -28,7 +28,7 @@ def test_stored_settings_survive_a_restore(empty, tmp_path):
     path = tmp_path / "backup.rensho"
     create.create_backup(path, system(), house=source, passphrase=test_recovery.PASSPHRASE)
 
-    target = empty("sqlite")
+    target = create_empty_installation("sqlite")
     target = replace(target, settings=replace(target.settings, secret_key="t" * 40))
     secret_file = target.settings.keys_dir / "secret"
     secret_file.write_text(target.settings.secret_key)

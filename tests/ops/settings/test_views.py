@@ -113,7 +113,7 @@ def test_the_email_page_warns_that_emails_without_a_server_are_not_sent_later(br
     assert "will not be sent later" in browser.get("/settings/email")
 
 
-def test_saving_resumes_a_paused_queue_with_the_new_server(browser, smtp):
+def test_saving_email_settings_resumes_a_paused_queue_with_the_new_server(browser, smtp):
     browser.post("/settings/email", **{**MAIL, "port": free_port()})
     queue_email()
     assert deliver() == 0
@@ -124,7 +124,7 @@ def test_saving_resumes_a_paused_queue_with_the_new_server(browser, smtp):
     assert mailer.get_mailer().rate == 120
 
 
-def test_a_password_is_encrypted_and_never_shown_or_logged(browser):
+def test_smtp_password_is_encrypted_and_never_shown_or_logged(browser):
     assert SECRET not in browser.post("/settings/email", 422, **{**ACCOUNT, "sender": "nobody"})
     browser.post("/settings/email", **ACCOUNT)
     page = browser.get("/settings/email")
@@ -134,7 +134,7 @@ def test_a_password_is_encrypted_and_never_shown_or_logged(browser):
     assert SECRET not in f"{page}{list_rows()}{get_current(browser)!r}"
 
 
-def test_a_blank_password_is_kept_only_for_the_same_account(browser):
+def test_blank_smtp_password_keeps_the_stored_one_only_for_the_same_account(browser):
     blank = {**ACCOUNT, "smtp_password": ""}
     assert "This field is required" in browser.post("/settings/email", 422, **blank)
     browser.post("/settings/email", **ACCOUNT)
@@ -160,7 +160,7 @@ def test_oauth_secrets_are_kept_only_for_the_same_server(browser, extra):
     assert "Enter this again" in browser.post("/settings/email", 422, **{**fields, "host": "localhost"})
 
 
-def test_invalid_servers_are_rejected(browser):
+def test_invalid_email_hosts_and_time_stamp_urls_are_rejected(browser):
     for host in ("a:b@localhost", "localhost/x", "smtp://localhost", "a..b"):
         assert "only the host name" in browser.post("/settings/email", 422, **{**MAIL, "host": host})
     for url in (
@@ -172,7 +172,7 @@ def test_invalid_servers_are_rejected(browser):
     assert list_rows() == []
 
 
-def test_changes_require_identity_confirmation(browser):
+def test_changing_system_settings_requires_step_up_authentication(browser):
     restore_step_up(browser.client.application)
     browser.post("/settings/email", 422, **MAIL)
     browser.post("/settings/timestamps", 422, url="http://localhost/")
@@ -183,7 +183,7 @@ def test_changes_require_identity_confirmation(browser):
     browser.post("/settings/timestamps", 422, url="http://localhost/")  # The proof covers only mail.
 
 
-def test_the_environment_wins_and_shows_no_secret(open_portal):
+def test_environment_overrides_stored_settings_and_its_secrets_are_not_shown(open_portal):
     browser = open_portal(mail=f"smtp://me:{SECRET}@localhost:2525", tsa_urls=(f"http://localhost/{SECRET}",))
     settings = get_current(browser).settings
     values = {"RENSHO_MAIL": "smtp://[::1]", "RENSHO_MAIL_FROM": ADMIN, "RENSHO_MAIL_RATE": ""}
@@ -199,7 +199,7 @@ def test_the_environment_wins_and_shows_no_secret(open_portal):
         browser.post(path, 409, **fields)
 
 
-def test_any_mail_variable_fixes_the_group(tmp_path):
+def test_any_mail_environment_variable_disables_stored_email_settings(tmp_path):
     def accepts(**env) -> bool:
         return config.from_environment({"RENSHO_DATA": str(tmp_path), **env}).accepts_stored_mail
 
@@ -210,7 +210,7 @@ def test_any_mail_variable_fixes_the_group(tmp_path):
 
 
 @pytest.mark.parametrize("mode", ["demo", "rehearsal"])
-def test_a_demo_or_rehearsal_ignores_a_stored_server(open_portal, smtp, mode):
+def test_demo_or_rehearsal_ignores_a_stored_email_server(open_portal, smtp, mode):
     browser = open_portal(**{mode: True})
     values = {
         "RENSHO_MAIL": f"smtp://127.0.0.1:{smtp.port}",
@@ -226,7 +226,7 @@ def test_a_demo_or_rehearsal_ignores_a_stored_server(open_portal, smtp, mode):
     assert smtp.envelopes == []
 
 
-def test_a_server_must_be_public_unless_the_operator_allows_it(open_portal, smtp):
+def test_stored_server_on_a_private_network_needs_the_operators_permission(open_portal, smtp):
     browser = open_portal(trusted_proxies=1)
     assert ">Set up an email server</a>" in browser.get("/")
     browser.post("/settings/email", **{**MAIL, "port": smtp.port})
@@ -278,7 +278,7 @@ def test_a_time_stamp_authority_is_saved_tested_and_removed(browser):
     assert get_current(browser).settings.tsa_urls == ()
 
 
-def test_a_certificate_is_checked_shown_and_removed(browser):
+def test_uploaded_seal_certificate_is_validated_shown_and_removed(browser):
     self_made = browser.client.get("/verify/seal.pem").text
     assert "passphrase is correct" in upload(browser, make_certificate_file(), 422, "wrong")
     assert "expired" in upload(browser, make_certificate_file(days_left=-1), 422)

@@ -43,7 +43,7 @@ def get_problem(installation):
     return hooks.describe_seal(installation, SYSTEM.at).problem
 
 
-def test_the_worker_finds_a_revocation_and_pages_report_it_offline(installation, ca):
+def test_seal_revocation_found_by_the_worker_is_reported_without_network_requests(installation, ca):
     assert get_problem(installation) is None
     registry = JobRegistry()
     jobs.register_jobs(registry, installation)
@@ -59,7 +59,7 @@ def test_the_worker_finds_a_revocation_and_pages_report_it_offline(installation,
     assert get_problem(installation) is None
 
 
-def test_only_a_valid_status_clears_a_revocation(installation, ca):
+def test_seal_revocation_is_cleared_only_by_a_valid_certificate_status(installation, ca):
     check_revocation(installation, SYSTEM)
     ca.revoked, ca.down = set(), {".crl"}
     check_revocation(installation, SYSTEM)

@@ -57,13 +57,15 @@ def installation(app):
 @pytest.fixture
 def client(app):
     person = db.run(
-        identity.create_person, now(), email="admin@association.example", name="Aya", language="en"
+        identity.create_person, system_now(), email="admin@association.example", name="Aya", language="en"
     )
-    seat = db.run(members.add_seat, now(), person_id=person.id, member_id=None, roles=[Role.administrator])
+    seat = db.run(
+        members.add_seat, system_now(), person_id=person.id, member_id=None, roles=[Role.administrator]
+    )
     return client_for(app, person.id, seat.id)
 
 
-def now():
+def system_now():
     return system_actor(datetime.now(UTC))
 
 
@@ -72,7 +74,9 @@ def run_command(app, *arguments):
 
 
 def report(installation, level, at=None):
-    findings = checks.run_quick_checks(installation, system_actor(at) if at else now(), show_errors=True)
+    findings = checks.run_quick_checks(
+        installation, system_actor(at) if at else system_now(), show_errors=True
+    )
     return " ".join(str(finding.message) for finding in findings if finding.level is level)
 
 
@@ -86,7 +90,7 @@ def read_page(client):
 def queue_email():
     db.run(
         outbox.enqueue_message,
-        now(),
+        system_now(),
         key=new_id(),
         to="a@member.example",
         language="en",
@@ -103,7 +107,7 @@ def test_doctor_fails_if_the_mail_server_is_unreachable_but_readyz_does_not(app)
     assert app.test_client().get("/readyz").status_code == 200
 
 
-def test_paused_queue_is_an_error(installation, client):
+def test_paused_email_queue_is_reported_as_an_error(installation, client):
     queue_email()
     assert not report(installation, Level.error)
     delivery.deliver_due(datetime.now(UTC))
@@ -119,15 +123,15 @@ def test_only_a_local_installation_needs_no_mail_server(installation):
 
 
 @pytest.mark.parametrize("work", ["job", "email", "log entry"])
-def test_overdue_work_is_a_warning(installation, work):
+def test_overdue_job_email_or_log_entry_is_reported_as_a_warning(installation, work):
     later = datetime.now(UTC) + timedelta(hours=2)
     assert "overdue" not in report(installation, Level.warning, later)
     if work == "job":
-        db.run(lambda session, act: queue.enqueue_job(session, "test.job", "key", {}, act.at), now())
+        db.run(lambda session, act: queue.enqueue_job(session, "test.job", "key", {}, act.at), system_now())
     elif work == "email":
         queue_email()
     else:
-        db.run(log.append, now(), "backup:test:happened", new_id(), {})
+        db.run(log.append, system_now(), "backup:test:happened", new_id(), {})
     assert "overdue" not in report(installation, Level.warning)
     assert "overdue" in report(installation, Level.warning, later)
 
@@ -153,7 +157,7 @@ def test_doctor_fails_if_the_seal_is_revoked(app, monkeypatch):
 
 
 @pytest.mark.parametrize("settings", [{}])
-def test_manual_backup_is_recorded(app, client, tmp_path):
+def test_manual_backup_is_reported_by_doctor_and_the_status_page(app, client, tmp_path):
     before = run_command(app, "doctor")
     assert (before.exit_code, "Warning: No backup" in before.output) == (0, True)
     assert run_command(app, "backup", str(tmp_path / "manual.rensho")).exit_code == 0
@@ -163,7 +167,7 @@ def test_manual_backup_is_recorded(app, client, tmp_path):
     assert "manual.rensho" in read_page(client)
 
 
-def test_page_makes_no_connections_and_writes_nothing(client, monkeypatch):
+def test_status_page_makes_no_connections_and_writes_nothing(client, monkeypatch):
     calls = []
     monkeypatch.setattr(socket.socket, "connect", lambda *args: calls.append(args))
     monkeypatch.setattr(FileStore, "put", lambda *args: calls.append(args))
@@ -174,13 +178,13 @@ def test_page_makes_no_connections_and_writes_nothing(client, monkeypatch):
     assert not calls
 
 
-def test_page_hides_the_errors_of_failing_jobs(installation, client, monkeypatch):
+def test_status_page_hides_the_errors_of_failing_jobs(installation, client, monkeypatch):
     monkeypatch.setattr(queue, "list_failing_jobs", lambda _session, _act: (f"job: {PASSWORD}",))
     assert "1 background task is failing" in read_page(client)
     assert PASSWORD in report(installation, Level.error)
 
 
-def test_run_all_checks(app, client):
+def test_full_system_check_runs_in_the_background_and_its_results_are_shown(app, client):
     response = submit(client, f"{PATH}/check", on=PATH)
     assert response.status_code == 303
     assert "The log is intact" not in read_page(client)
@@ -193,7 +197,7 @@ def test_run_all_checks(app, client):
     assert "Could not connect to the" in text
 
 
-def test_only_administrators_have_access(installation):
+def test_only_administrators_can_read_system_status_or_request_a_check(installation):
     act = make_act(Role.case_manager, Role.auditor)
     with pytest.raises(Forbidden):
         service.get_system_status(installation, act)
@@ -216,8 +220,8 @@ def test_doctor_fails_for_each_group_of_settings_that_cannot_be_decrypted(app, i
             secrets="another key",
             certificates=pem,
         )
-        db.run(lambda session, _act, write=write: write(session), now())
-        findings = checks.run_quick_checks(app.extensions["rensho-house"], now(), show_errors=True)
+        db.run(lambda session, _act, write=write: write(session), system_now())
+        findings = checks.run_quick_checks(app.extensions["rensho-house"], system_now(), show_errors=True)
         errors = [
             finding.message.in_each(["en"])["en"] for finding in findings if finding.level is Level.error
         ]
@@ -231,5 +235,5 @@ def test_a_self_made_seal_is_a_warning_unless_the_installation_is_local(installa
     assert "testing only" in report(replace(installation, settings=public), Level.warning)
 
 
-def test_the_page_belongs_to_settings_in_the_navigation(client):
+def test_status_page_marks_settings_as_current_in_the_navigation(client):
     assert re.search(r'<a href="/settings"[^>]* aria-current', client.get(PATH).text)
