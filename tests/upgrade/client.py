@@ -1,13 +1,18 @@
-"""HTTP helpers shared by the upgrade tests and ``make_baseline.py``. Imports nothing from the project."""
+"""HTTP and email helpers shared by the upgrade tests and the generators. Imports nothing from the project."""
 
 import hashlib
 import html
 import re
+from email import message_from_bytes, policy
 from html.parser import HTMLParser
+from pathlib import Path
 from typing import Any
 
 from flask import Flask
 from werkzeug.test import TestResponse
+
+LINK_PATTERN = r"/sign/[\w-]{30,}"
+CODE_PATTERN = r"(?m)^\s*(\d{6})\s*$"
 
 
 class ApiClient:
@@ -103,3 +108,13 @@ class Browser:
 
     def download_file(self, path: str) -> bytes:
         return self.open_page(path).response.data
+
+
+def find_in_outbox(outbox: Path, recipient: str, pattern: str) -> str:
+    """Return the first match of *pattern* in the newest email to *recipient* that has one."""
+    for path in sorted(outbox.glob("*.eml"), reverse=True):  # File names sort by time.
+        message = message_from_bytes(path.read_bytes(), policy=policy.default)
+        body = message.get_body(("plain",))
+        if body and recipient in message["To"] and (matches := re.findall(pattern, body.get_content())):
+            return str(matches[0])
+    raise AssertionError(f"no email to {recipient} matches {pattern}")

@@ -3,6 +3,7 @@
 import gettext
 import json
 import lzma
+import zipfile
 from datetime import UTC, datetime
 
 import pytest
@@ -20,7 +21,10 @@ from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, ReceiptLayout, r
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from tests.upgrade.conftest import BASELINES, run_command
 
-ANSWER_KINDS = ("approve", "reservation", "abstain", "decline", "withdraw", "recorded")
+RECEIPT_KINDS = {
+    "cbf6230": ("approve", "reservation", "abstain", "decline", "withdraw", "recorded"),
+    "8d64eb5a": ("approve", "abstain", "unnamed"),
+}
 
 
 class PrefixCatalogue(gettext.NullTranslations):
@@ -51,22 +55,29 @@ def read_receipt(baseline, name):
     return pdf, proof, (baseline.snapshot / "downloads" / "log.vkey").read_text("utf-8")
 
 
-def test_first_baseline_is_present():
-    assert "cbf6230" in [path.name for path in BASELINES]
+def test_every_release_has_a_baseline_with_receipts():
+    assert {path.name for path in BASELINES} == set(RECEIPT_KINDS) >= {"cbf6230", "8d64eb5a"}
 
 
 def test_baseline_is_small_and_has_no_local_paths(baseline):
     files = list(baseline.folder.iterdir())
     assert sum(path.stat().st_size for path in files) < 2_000_000
     snapshot = lzma.decompress((baseline.folder / "snapshot.tar.xz").read_bytes())
-    for prefix in (b"/root/", b"/home/", b"/tmp/", b"/Users/"):
-        assert prefix not in snapshot
+    with zipfile.ZipFile(baseline.folder / "backup.rensho") as archive:
+        backup = b"".join(map(archive.read, archive.namelist()))
+    for fragment in (b"/root/", b"/home/", b"/tmp/", b"/Users/", b"/baselines/"):
+        assert fragment not in snapshot + backup
 
 
 @pytest.mark.usefixtures("garbled_wording")
 @pytest.mark.parametrize("language", ["en", "ja"])
-@pytest.mark.parametrize("kind", ANSWER_KINDS)
-def test_receipt_verifies_with_garbled_wording(baseline, kind, language):
+@pytest.mark.parametrize(
+    ("baseline", "kind"),
+    [(release, kind) for release, kinds in RECEIPT_KINDS.items() for kind in kinds],
+    indirect=["baseline"],
+    scope="session",
+)
+def test_stored_receipt_verifies_after_translations_change(baseline, kind, language):
     assert verify_receipt_pdf(*read_receipt(baseline, f"{kind}.{language}.pdf")).holds
 
 
@@ -102,7 +113,7 @@ def test_a_new_layout_prints_new_receipts_and_old_ones_still_verify(baseline, mo
 
 @pytest.mark.usefixtures("garbled_wording")
 @pytest.mark.parametrize("edition", ["public", "addressee"])
-def test_letter_renders_unchanged_with_garbled_wording(baseline, edition):
+def test_stored_letter_renders_identically_after_translations_change(baseline, edition):
     pdf = SealedPdf((baseline.snapshot / "downloads" / f"letter.{edition}.pdf").read_bytes())
     files = pdf.embedded_files()
     record = json.loads(files[f"record.{edition}.json"])
@@ -110,7 +121,7 @@ def test_letter_renders_unchanged_with_garbled_wording(baseline, edition):
     assert pdf.differs_from(render_letter_pdf(record, files[f"schedule.{edition}.csv"], pictures)) is None
 
 
-def test_certificate_renders_unchanged_with_garbled_wording(upgraded_app, baseline, request):
+def test_stored_certificate_renders_identically_after_translations_change(upgraded_app, baseline, request):
     record = db.read(get_full_record, system_actor(datetime.now(UTC)), baseline.manifest["issue"])
     pictures = images.load_record_images(record, upgraded_app.extensions["rensho-house"].files.get)
     request.getfixturevalue("garbled_wording")
@@ -120,7 +131,7 @@ def test_certificate_renders_unchanged_with_garbled_wording(upgraded_app, baseli
     )
 
 
-def test_commands_verify_offline_in_an_empty_installation(open_app, baseline):
+def test_stored_letter_and_receipt_verify_offline_in_an_empty_installation(open_app, baseline):
     app, downloads = open_app(), baseline.snapshot / "downloads"
     key = ("--key", downloads / "log.vkey")
     evidence = ("--cert", downloads / "seal.pem", "--proof", downloads / "letter.tlog-proof")

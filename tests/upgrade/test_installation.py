@@ -18,6 +18,8 @@ APPEND_ONLY = {"/log/entries": "position", "/messages": "id"}
 COMPUTED_FIELDS = {"quorum": {"missing"}}
 """Fields that hold the application's current wording, by the last segment of the path."""
 
+only_release_0_1 = pytest.mark.parametrize("baseline", ["cbf6230"], indirect=True)
+
 
 def sign_in(app, baseline, who, *, with_recovery_code=False):
     person = baseline.manifest["people"][who]
@@ -73,9 +75,12 @@ def restore_backup(app, baseline):
     )
 
 
-def test_data_folder_is_intact(upgraded_app, baseline):
+def test_data_folder_of_an_earlier_release_reads_the_same_after_upgrade(upgraded_app, baseline):
     assert_data_intact(upgraded_app, baseline)
 
+
+@only_release_0_1
+def test_oauth_client_calendar_and_member_account_work_after_upgrade(upgraded_app, baseline):
     manifest, client = baseline.manifest, upgraded_app.test_client()
     grant = client.post("/api/oauth/token", data={"grant_type": "client_credentials", **manifest["oauth"]})
     assert ApiClient(upgraded_app, grant.get_json()["access_token"]).read_resource("/members")
@@ -88,7 +93,7 @@ def test_data_folder_is_intact(upgraded_app, baseline):
     assert manifest["unsubmitted_title"] in works.text
 
 
-def test_letter_verifies_online(upgraded_app, baseline):
+def test_letter_of_an_earlier_release_verifies_online(upgraded_app, baseline):
     api, reference = ApiClient(upgraded_app, baseline.manifest["token"]), baseline.manifest["reference"]
     for edition in ("public", "addressee"):
         pdf = (baseline.snapshot / "downloads" / f"letter.{edition}.pdf").read_bytes()
@@ -98,7 +103,8 @@ def test_letter_verifies_online(upgraded_app, baseline):
         assert "is genuine" in page.text
 
 
-def test_pending_work_and_open_vote_are_completed(upgraded_app, baseline, tmp_path):
+@only_release_0_1
+def test_pending_work_and_open_vote_are_completed_after_upgrade(upgraded_app, baseline, tmp_path):
     app, manifest = upgraded_app, baseline.manifest
     vote, password = manifest["open_vote"], manifest["password"]
     round_path, api = f"/rounds/{vote['round']}", ApiClient(app, manifest["token"])
@@ -125,13 +131,15 @@ def test_pending_work_and_open_vote_are_completed(upgraded_app, baseline, tmp_pa
         assert "association/certificate.pdf" in bundle.namelist()
 
 
-def test_backup_restores_into_sqlite(open_app, baseline):
+def test_backup_of_an_earlier_release_restores_into_sqlite(open_app, baseline):
     restore_backup(open_app(), baseline)
     assert_data_intact(open_app(), baseline)  # Restart, to load the restored keys.
 
 
 @pytest.mark.postgres
-def test_backup_restores_into_postgresql(postgres_admin, postgres_cluster, open_app, baseline, monkeypatch):
+def test_backup_of_an_earlier_release_restores_into_postgresql(
+    postgres_admin, postgres_cluster, open_app, baseline, monkeypatch
+):
     # The doctor compares clocks, and the server's is not set back to the baseline's date.
     monkeypatch.setattr("portal.db.get_server_time", lambda _session: None)
     name = f"upgrade_{new_id()}"

@@ -1,9 +1,7 @@
-"""Write an upgrade baseline with the release on ``PYTHONPATH``. See README.md for how to run it."""
+"""Write the baseline of release 0.1, which must be on ``PYTHONPATH``. See README.md for how to run it."""
 
 import argparse
 import gettext
-import json
-import tarfile
 import tempfile
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -13,12 +11,12 @@ from unittest import mock
 
 import pyotp
 import time_machine
-from client import ApiClient, Browser
 from flask import Flask
 from portal.api.scopes import Scope
 from portal.kernel.act import Act, Factor, FactorKind, Proof, Role, new_id, system_act
 from portal.signoffs.heard import Heard
 from portal.signoffs.receipt_paper import receipt_pdf
+from recording import download_files, run_command, save_baseline
 
 from portal import db
 from portal.api import tokens
@@ -39,7 +37,6 @@ from portal.signoffs import service as signoffs
 from portal.works import service as works
 
 PASSWORD = "paper kites above the old canal"
-BACKUP_PASSPHRASE = "seven herons wait for the morning ferry"
 PENDING_RECIPIENT = "newcomer@aoba.example"
 UNSUBMITTED_TITLE = "Unsubmitted Lighthouse"
 MEMBER_ROLES = [Role.signatory, Role.manager, Role.contributor]
@@ -295,73 +292,6 @@ def shorten_text(text: str, language: str) -> str:
     return "\n\n".join(blocks)
 
 
-def download_files(app: Flask, manifest: dict[str, Any], folder: Path) -> None:
-    """Save what staff can download, and list each file under its URL in the manifest."""
-    staff, issue = manifest["people"]["staff"], f"/issues/{manifest['issue']}"
-    browser = Browser(app).open_page("/sign-in").submit_form(email=staff["email"], password=PASSWORD)
-    browser.submit_form(code=pyotp.TOTP(staff["totp"]).now())
-    names = {
-        "/verify/log.vkey": "log.vkey",
-        "/verify/seal.pem": "seal.pem",
-        f"{issue}/certificate.pdf": "certificate.pdf",
-    }
-    names[f"/letters/{manifest['reference']}/letter.public.pdf"] = "letter.public.pdf"
-    for edition in ("public", "addressee"):
-        for name in ("letter.pdf", "record.json", "schedule.csv"):
-            names[f"{issue}/{edition}/{name}"] = name.replace(".", f".{edition}.")
-    for kind, signoff_id in manifest["signoffs"].items():
-        names[f"/signoffs/{signoff_id}/receipt.json"] = f"receipt.{kind}.json"
-    folder.mkdir()
-    for url, name in names.items():
-        (folder / name).write_bytes(browser.download_file(url))
-    # Not listed: the proof is made against the latest checkpoint, so later downloads differ.
-    (folder / "letter.tlog-proof").write_bytes(browser.download_file(f"{issue}/public/proof"))
-    manifest["downloads"] = names
-
-
-API_TREE: dict[str, Any] = {
-    "/members": {"/members/{}/seats": {}, "/members/{}/invitations": {}},
-    "/campaigns": {
-        **{
-            f"/campaigns/{{}}{part}": {}
-            for part in ("", "/participants", "/claims", "/demands", "/inquiries")
-        },
-        "/campaigns/{}/exhibits": {"/exhibits/{}/file": {}},
-        "/campaigns/{}/submissions": {"/submissions/{}/works": {}},
-        "/campaigns/{}/drafts": {
-            **{f"/drafts/{{}}{part}": {} for part in ("", "/text", "/comments", "/proposals")},
-            "/drafts/{}/revisions": {"/revisions/{}": {}},
-        },
-        "/campaigns/{}/rounds": {"/rounds/{}/quorum": {}, "/rounds/{}/signoffs": {}},
-        "/campaigns/{}/issues": {"/issues/{}/editions/public": {}, "/issues/{}/editions/addressee": {}},
-        "/campaigns/{}/deliveries": {"/deliveries/{}": {}},
-        "/campaigns/{}/responses": {"/responses/{}": {}},
-    },
-    **{path: {} for path in ("/association/seats", "/authorities", "/letters", "/log/entries", "/messages")},
-}
-"""API paths to record; nested paths are read once for the ID of each item of their parent."""
-
-
-def record_api(api: ApiClient, tree: dict[str, Any], parent_id: str = "") -> dict[str, Any]:
-    responses = {}
-    for template, children in tree.items():
-        path = template.format(parent_id)
-        responses[path] = api.read_resource(path)
-        for item in responses[path] if children else ():
-            responses |= record_api(api, children, item["id"])
-    return responses
-
-
-def run_command(app: Flask, *arguments: str) -> None:
-    result = app.test_cli_runner().invoke(args=["portal", *arguments], catch_exceptions=False)
-    assert result.exit_code == 0, result.output
-
-
-def strip_owner(member: tarfile.TarInfo) -> tarfile.TarInfo:
-    member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
-    return member
-
-
 def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -> None:
     snapshot = scratch / "snapshot"
     app = create_app(from_environment({"RENSHO_DATA": str(snapshot / "data")}))
@@ -374,28 +304,13 @@ def write_baseline(target: Path, scratch: Path, clock: time_machine.Traveller) -
     scenario.worker.drain(scenario.now)
     scenario.write_receipts(snapshot / "receipts")
     scenario.enqueue_work()
-    manifest = scenario.manifest
-    download_files(app, manifest, snapshot / "downloads")
-    responses = record_api(
-        ApiClient(app, manifest["token"]), API_TREE | {f"/letters/{manifest['reference']}": {}}
-    )
-    (snapshot / "api.json").write_text(json.dumps(responses, ensure_ascii=False), "utf-8")
-
-    target.mkdir(parents=True)
-    (target / "passphrase.txt").write_text(f"{BACKUP_PASSPHRASE}\n", "utf-8")
-    run_command(app, "backup", str(target / "backup.rensho"), "--keys", str(target / "passphrase.txt"))
-    db.current().dispose()
-    for delivered in (snapshot / "data" / "outbox").glob("*.eml"):
-        delivered.unlink()
-    with tarfile.open(target / "snapshot.tar.xz", "w:xz") as archive:
-        archive.add(snapshot, arcname=".", filter=strip_owner)
-    manifest |= {
-        "created_at": datetime.now(UTC).isoformat(),
+    manifest = scenario.manifest | {
         "password": PASSWORD,
         "pending_recipient": PENDING_RECIPIENT,
         "unsubmitted_title": UNSUBMITTED_TITLE,
     }
-    (target / "manifest.json").write_text(json.dumps(manifest, ensure_ascii=False, indent=1) + "\n", "utf-8")
+    download_files(app, manifest, snapshot / "downloads", {})
+    save_baseline(app, manifest, snapshot, target, db.current().dispose)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,110 @@
+"""Record an installation as a baseline. Shared by the generators; imports nothing from the project."""
+
+import json
+import tarfile
+from collections.abc import Callable
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+
+import pyotp
+from client import ApiClient, Browser
+from flask import Flask
+
+BACKUP_PASSPHRASE = "seven herons wait for the morning ferry"
+
+
+def download_files(app: Flask, manifest: dict[str, Any], folder: Path, extra: dict[str, str]) -> None:
+    """Save what staff can download, and list each file under its URL in the manifest.
+
+    *extra* maps further URLs to file names.
+    """
+    staff, issue = manifest["people"]["staff"], f"/issues/{manifest['issue']}"
+    browser = (
+        Browser(app).open_page("/sign-in").submit_form(email=staff["email"], password=manifest["password"])
+    )
+    browser.submit_form(code=pyotp.TOTP(staff["totp"]).now())
+    names = {
+        "/verify/log.vkey": "log.vkey",
+        "/verify/seal.pem": "seal.pem",
+        f"{issue}/certificate.pdf": "certificate.pdf",
+        **extra,
+    }
+    names[f"/letters/{manifest['reference']}/letter.public.pdf"] = "letter.public.pdf"
+    for edition in ("public", "addressee"):
+        for name in ("letter.pdf", "record.json", "schedule.csv"):
+            names[f"{issue}/{edition}/{name}"] = name.replace(".", f".{edition}.")
+    for kind, signoff_id in manifest["signoffs"].items():
+        names[f"/signoffs/{signoff_id}/receipt.json"] = f"receipt.{kind}.json"
+    folder.mkdir()
+    for url, name in names.items():
+        (folder / name).write_bytes(browser.download_file(url))
+    # Not listed: the proof is made against the latest checkpoint, so later downloads differ.
+    (folder / "letter.tlog-proof").write_bytes(browser.download_file(f"{issue}/public/proof"))
+    manifest["downloads"] = names
+
+
+API_TREE: dict[str, Any] = {
+    "/members": {"/members/{}/seats": {}, "/members/{}/invitations": {}},
+    "/campaigns": {
+        **{
+            f"/campaigns/{{}}{part}": {}
+            for part in ("", "/participants", "/claims", "/demands", "/inquiries")
+        },
+        "/campaigns/{}/exhibits": {"/exhibits/{}/file": {}},
+        "/campaigns/{}/submissions": {"/submissions/{}/works": {}},
+        "/campaigns/{}/drafts": {
+            **{f"/drafts/{{}}{part}": {} for part in ("", "/text", "/comments", "/proposals")},
+            "/drafts/{}/revisions": {"/revisions/{}": {}},
+        },
+        "/campaigns/{}/rounds": {"/rounds/{}/quorum": {}, "/rounds/{}/signoffs": {}},
+        "/campaigns/{}/issues": {"/issues/{}/editions/public": {}, "/issues/{}/editions/addressee": {}},
+        "/campaigns/{}/deliveries": {"/deliveries/{}": {}},
+        "/campaigns/{}/responses": {"/responses/{}": {}},
+    },
+    **{path: {} for path in ("/association/seats", "/authorities", "/letters", "/log/entries", "/messages")},
+}
+"""API paths to record; nested paths are read once for the ID of each item of their parent."""
+
+
+def record_api(api: ApiClient, tree: dict[str, Any], parent_id: str = "") -> dict[str, Any]:
+    responses = {}
+    for template, children in tree.items():
+        path = template.format(parent_id)
+        responses[path] = api.read_resource(path)
+        for item in responses[path] if children else ():
+            responses |= record_api(api, children, item["id"])
+    return responses
+
+
+def run_command(app: Flask, *arguments: str) -> None:
+    result = app.test_cli_runner().invoke(args=["portal", *arguments], catch_exceptions=False)
+    assert result.exit_code == 0, result.output
+
+
+def strip_owner(member: tarfile.TarInfo) -> tarfile.TarInfo:
+    member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+    return member
+
+
+def save_baseline(
+    app: Flask, manifest: dict[str, Any], snapshot: Path, target: Path, close_database: Callable[[], None]
+) -> None:
+    """Add the API's responses to *snapshot*, then write it, a backup and the manifest to *target*."""
+    responses = record_api(
+        ApiClient(app, manifest["token"]), API_TREE | {f"/letters/{manifest['reference']}": {}}
+    )
+    (snapshot / "api.json").write_text(json.dumps(responses, ensure_ascii=False), "utf-8")
+
+    target.mkdir(parents=True)
+    (target / "passphrase.txt").write_text(f"{BACKUP_PASSPHRASE}\n", "utf-8")
+    close_database()
+    for delivered in (snapshot / "data" / "outbox").glob("*.eml"):
+        delivered.unlink()
+    with tarfile.open(target / "snapshot.tar.xz", "w:xz") as archive:
+        archive.add(snapshot, arcname=".", filter=strip_owner)
+    # After the snapshot, because the database records the backup's absolute path.
+    run_command(app, "backup", str(target / "backup.rensho"), "--keys", str(target / "passphrase.txt"))
+    close_database()
+    manifest = manifest | {"created_at": datetime.now(UTC).isoformat()}
+    (target / "manifest.json").write_text(json.dumps(manifest, ensure_ascii=False, indent=1) + "\n", "utf-8")
