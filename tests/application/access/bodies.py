@@ -233,7 +233,7 @@ def _edit_member(world: World) -> Body:
     return {**_MEMBER, "slug": "company-own", "shown": view.digest}
 
 
-def _edit_association(_made: World) -> Body:
+def _edit_association(_world: World) -> Body:
     from portal.members import service as members
 
     view = _read(members.find_association)
@@ -276,7 +276,7 @@ def _row(world: World) -> Body:
     return {"version": _version(world), "title": "新しい作品", "kind": "tv", "consent": ""}
 
 
-def _invite_many(_made: World) -> Body:
+def _invite_many(_world: World) -> Body:
     """Build a confirmed bulk invitation, with the digest of its preview."""
     text = "company-own, one@company.example, 一ノ瀬 光"
     lines, _problems = members.read_invitation_lines(text)
@@ -300,7 +300,7 @@ def _erase(world: World) -> Body:
     return {"shown": _read(erasure.preview_erasure, person_id=person_id).digest}
 
 
-def _periods(_made: World) -> Body:
+def _periods(_world: World) -> Body:
     shown = _read(members.find_association).digest
     return {period.setting: str(period.days) for period in retention.CONFIGURABLE_RULES} | {
         "kept_mails": "400",
@@ -329,9 +329,9 @@ BODIES: Mapping[str, BodySource] = {
     "notifications.resend_failed": {},
     "notifications.retry_queue": {},
     "notifications.dismiss_jobs": {"shown": "0"},
-    "correspondence.confirm": lambda _made: {"at": _now()},
-    "correspondence.dispatch": lambda _made: {"at": _now(), "tracking": "1-2"},
-    "correspondence.fail": lambda _made: {"at": _now(), "note": "Came back."},
+    "correspondence.confirm": lambda _world: {"at": _now()},
+    "correspondence.dispatch": lambda _world: {"at": _now(), "tracking": "1-2"},
+    "correspondence.fail": lambda _world: {"at": _now(), "note": "Came back."},
     "correspondence.forward": {},
     "correspondence.cancel_embargo": {}, "correspondence.case_file": {}, "correspondence.joining": {},
     "correspondence.follow_up": {"deadline": _SOON[:10]},
@@ -366,9 +366,9 @@ BODIES: Mapping[str, BodySource] = {
     "drafting.rules": {"shared": "at_once"},
     "drafting.withdraw_comment": {}, "drafting.withdraw_proposal": {},
     "drafting.edit": _edit_text,
-    "drafting.edit_clause": lambda _made: {**_CLAUSE, "after": "0"},
+    "drafting.edit_clause": lambda _world: {**_CLAUSE, "after": "0"},
     "drafting.new_clause": {**_CLAUSE, "id": "jp-another"},
-    "drafting.new": lambda _made: {"text": examples.load_example_brief("brief.toml", datetime.now(UTC).date())},
+    "drafting.new": lambda _world: {"text": examples.load_example_brief("brief.toml", datetime.now(UTC).date())},
     "drafting.paste": {"html": "<p>Pasted text.</p>"},
     "drafting.publish": lambda world: {"note": "Clearer.", **_edit_text(world)},
     "drafting.read": {},
@@ -376,12 +376,12 @@ BODIES: Mapping[str, BodySource] = {
     "drafting.word": lambda world: {"file": (io.BytesIO(_as_word(world)), "letter.docx")},
     "errands.seen": {}, "errands.stop": {},
     "evidence.notice": lambda world: {"do": "google", world.things["own"]["exhibit_id"]: "2"},
-    "evidence.several": lambda _made: {
+    "evidence.several": lambda _world: {
         **{f"exhibit{n}-file": _file(str(n)) for n in range(1, 5)},
         "more1-title_en": "Hero", "more1-captured_at": _now(), "more1-file": _file("hero"),
     },
     "evidence.edit": {"title_en": "Hero, corrected"}, "evidence.remove": {},
-    "evidence.new": lambda _made: {"title_en": "Hero", "captured_at": _now(), "file": _file()},
+    "evidence.new": lambda _world: {"title_en": "Hero", "captured_at": _now(), "file": _file()},
     "identity.account": {"name": "Person", "language": "en", "calendar": "", "timezone": "", "appearance": ""},
     "identity.end_session": {},
     "identity.password": {"old": PASSWORD, "new": "another quiet harbour at night"},
@@ -400,14 +400,14 @@ BODIES: Mapping[str, BodySource] = {
     "demo.sign_in": {"user": "sakura@alliance.example"},
     "letters.draft": {}, "letters.head": {"no_logo": "y"}, "letters.make_bundle": {},
     "letters.publish": {}, "letters.reserve": {}, "letters.signature": {"method": "type", "name": "A. Officer"},
-    "letters.verify": lambda _made: {"file": _file("none at all", "letter.pdf")},
+    "letters.verify": lambda _world: {"file": _file("none at all", "letter.pdf")},
     "letters.cancel": {"reason": "It cannot be sealed."},
     "letters.withdraw": {"reason": "It was wrong."},
     "members.new_association_provider": _PROVIDER, "members.new_provider": _PROVIDER,
     "members.person": {"do": "disable"},
     "members.provider": {"do": "disable"},
     "members.ask_about": {"ask-question": "Who signed it?"},
-    "members.claim_authority": lambda _made: {
+    "members.claim_authority": lambda _world: {
         "kind": "representative", "words": "Representative director", "document_date": "2026-11-01",
         "files": _file("%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n", "extract.pdf"),
     },
@@ -422,7 +422,7 @@ BODIES: Mapping[str, BodySource] = {
     "settings.email": {}, "settings.seal": {}, "settings.remove_seal": {}, "settings.remove_timestamps": {},
     "settings.test_email": {}, "settings.test_timestamps": {}, "settings.timestamps": {"url": "http://localhost/"},
     "members.reminder_settings": {"vote_reminders": "3"}, "members.signing_rules": {},
-    "members.import": lambda _made: {"file": _file(_MEMBERS, "members.csv")},
+    "members.import": lambda _world: {"file": _file(_MEMBERS, "members.csv")},
     "members.invitation": {"answer": "decline", "reason": ""},
     "members.invite": {**_INVITED, "roles": Role.viewer.value},
     "members.invite_many": _invite_many,
@@ -474,8 +474,8 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.confirm_works": lambda world: {"shown": _upload_in_vote(world)},
     "signoffs.delegate": {"name": "Colleague", "email": "colleague@company.example"},
     "signoffs.request_works": {"name": "Colleague", "email": "colleague@company.example"},
-    "signoffs.upload_works": lambda _made: {"file": _file(_CSV, "works.csv")},
-    "signoffs.withdraw": lambda _made: {"key": new_id(), "shown": "undoes"},
+    "signoffs.upload_works": lambda _world: {"file": _file(_CSV, "works.csv")},
+    "signoffs.withdraw": lambda _world: {"key": new_id(), "shown": "undoes"},
     "works.answer_claim": {"whose": "joint", "share": "1/2"},
     "works.accept": lambda world: {"submission": world.things["own"]["submission_id"]},
     "works.accept_several": lambda world: {"submission": world.things["own"]["submission_id"]},
@@ -496,14 +496,14 @@ BODIES: Mapping[str, BodySource] = {
     "works.settle": {"reason": "Both said so."},
     "works.submit": lambda world: {"version": _version(world), "consent": "public"},
     "works.undo": lambda world: {"version": _version(world)},
-    "works.upload": lambda _made: {"file": _file(_CSV, "works.csv")},
+    "works.upload": lambda _world: {"file": _file(_CSV, "works.csv")},
 }  # fmt: skip
 
 
-def body_for(endpoint: str, made: World) -> dict[str, Any]:
+def body_for(endpoint: str, world: World) -> dict[str, Any]:
     """Return a new POST body for *endpoint*, since uploads can be read only once.
 
     Raises `KeyError` if the endpoint has none.
     """
     body = BODIES[endpoint]
-    return dict(body(made) if callable(body) else body)
+    return dict(body(world) if callable(body) else body)

@@ -63,36 +63,36 @@ class CampaignIds:
     of: dict[str, dict[str, str]] = field(default_factory=dict)
 
 
-def build_campaign(app: Flask, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> CampaignIds:
-    """Create a campaign for the members of *acts*, with letters in every state."""
+def build_campaign(app: Flask, staff: Actor, actors: list[Actor], brief: briefs.Brief) -> CampaignIds:
+    """Create a campaign for the members of *actors*, with letters in every state."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     result = CampaignIds()
-    campaign = scenario.set_up_campaign(staff, facts, [actor.member_id or "" for actor in acts], "gojuon")
+    campaign = scenario.set_up_campaign(staff, brief, [actor.member_id or "" for actor in actors], "gojuon")
     result.shared["campaign_id"] = campaign.id
-    scenario.add_exhibits(staff, house, campaign.id, facts)
-    for number, act in enumerate(acts):
+    scenario.add_exhibits(staff, house, campaign.id, brief)
+    for number, act in enumerate(actors):
         db.run(campaigns.answer_invitation, act, campaign_id=campaign.id, member_id=act.member_id, join=True)
         submission = scenario.submit_works_file(
             act, campaign.id, WORKS.format(n=number).encode(), "works.csv"
         )
         result.of[act.member_id or ""] = {"submission_id": submission.id, "number": "1"}
     result.shared["claim_key"] = db.read(works.list_work_claims, staff, campaign_id=campaign.id)[0].key
-    _other_campaigns(result, staff, acts, facts)
-    _drafting(result, staff, campaign.id, facts)
-    _discussed(result, staff, acts)
-    _voting(result, staff, acts, campaign.id, facts)
-    _offline_answers(result, staff, acts, campaign.id, facts, house)
-    now = [refresh_actor(actor) for actor in (staff, *acts)]
-    _corrected(result, now[0], now[1:], campaign.id, facts)
-    _carried(result, now[0], now[1:], campaign.id, facts)
-    issue = _issued(result, now[0], now[1:], campaign.id, facts, app)
+    _other_campaigns(result, staff, actors, brief)
+    _drafting(result, staff, campaign.id, brief)
+    _discussed(result, staff, actors)
+    _voting(result, staff, actors, campaign.id, brief)
+    _offline_answers(result, staff, actors, campaign.id, brief, house)
+    now = [refresh_actor(actor) for actor in (staff, *actors)]
+    _corrected(result, now[0], now[1:], campaign.id, brief)
+    _carried(result, now[0], now[1:], campaign.id, brief)
+    issue = _issued(result, now[0], now[1:], campaign.id, brief, app)
     _correspondence(result, now[0], now[1:], issue, house)
     _people(result, now[0], house)
     result.shared["exhibit_id"] = _first("exhibit", campaign_id=campaign.id)
     worker.drain(datetime.now(UTC))
     # Reserve this one last, so that the worker does not seal it.
-    now = [refresh_actor(actor) for actor in (staff, *acts)]
-    unsealed = _countersigned(now[0], now[1:], campaign.id, facts)
+    now = [refresh_actor(actor) for actor in (staff, *actors)]
+    unsealed = _countersigned(now[0], now[1:], campaign.id, brief)
     result.shared["reserved_issue_id"] = db.run(
         issuance.reserve_issue, now[0], letter_id=unsealed, house=house
     ).id
@@ -102,15 +102,15 @@ def build_campaign(app: Flask, staff: Actor, acts: list[Actor], facts: briefs.Br
     return result
 
 
-def _other_campaigns(result: CampaignIds, staff: Actor, acts: list[Actor], facts: briefs.Brief) -> None:
+def _other_campaigns(result: CampaignIds, staff: Actor, actors: list[Actor], brief: briefs.Brief) -> None:
     """Add three campaigns: one with draft works lists, one with invalid rows, and one not yet joined."""
-    ids = [actor.member_id or "" for actor in acts]
-    result.shared["asked_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
-    early = result.shared["early_campaign_id"] = scenario.set_up_campaign(staff, facts, ids, "gojuon").id
+    ids = [actor.member_id or "" for actor in actors]
+    result.shared["asked_campaign_id"] = scenario.set_up_campaign(staff, brief, ids, "gojuon").id
+    early = result.shared["early_campaign_id"] = scenario.set_up_campaign(staff, brief, ids, "gojuon").id
     with_invalid_rows = result.shared["mending_campaign_id"] = scenario.set_up_campaign(
-        staff, facts, ids, "gojuon"
+        staff, brief, ids, "gojuon"
     ).id
-    for act in acts:
+    for act in actors:
         _upload_invalid_rows(act, with_invalid_rows)
         scope = {"campaign_id": early, "member_id": act.member_id}
         db.run(campaigns.answer_invitation, act, **scope, join=True)
@@ -130,20 +130,25 @@ def _other_campaigns(result: CampaignIds, staff: Actor, acts: list[Actor], facts
                 db.run(works.delete_row, refresh_actor(act), **scope, number=2, shown=version)
 
 
-def _upload_invalid_rows(act: Actor, campaign_id: str) -> None:
-    scope = {"campaign_id": campaign_id, "member_id": act.member_id}
-    db.run(campaigns.answer_invitation, act, **scope, join=True)
+def _upload_invalid_rows(actor: Actor, campaign_id: str) -> None:
+    scope = {"campaign_id": campaign_id, "member_id": actor.member_id}
+    db.run(campaigns.answer_invitation, actor, **scope, join=True)
     data = (WORKS.format(n=1) + ",,映画,2001\n").encode()
     upload = db.run(
-        works.save_upload, act, **scope, file_name="works.csv", data=data, result=works.read_works_file(data)
+        works.save_upload,
+        actor,
+        **scope,
+        file_name="works.csv",
+        data=data,
+        result=works.read_works_file(data),
     )
-    db.run(works.confirm_upload, act, **scope, shown=upload.id)
+    db.run(works.confirm_upload, actor, **scope, shown=upload.id)
 
 
-def refresh_actor(act: Actor) -> Actor:
-    """Return *act* with its time and step-up proof set to now."""
+def refresh_actor(actor: Actor) -> Actor:
+    """Return *actor* with its time and step-up proof set to now."""
     at = datetime.now(UTC)
-    return replace(act, at=at, proof=StepUpProof(None, "", at))
+    return replace(actor, at=at, proof=StepUpProof(None, "", at))
 
 
 def _first(table: str, **where: Any) -> str:
@@ -153,13 +158,13 @@ def _first(table: str, **where: Any) -> str:
         return str(session.scalars(query.order_by(columns.id)).first())
 
 
-def _publish(staff: Actor, campaign_id: str, facts: briefs.Brief) -> drafting.RevisionView:
-    return scenario.publish_draft(staff, campaign_id, facts, "First.")
+def _publish(staff: Actor, campaign_id: str, brief: briefs.Brief) -> drafting.RevisionView:
+    return scenario.publish_draft(staff, campaign_id, brief, "First.")
 
 
-def _drafting(result: CampaignIds, staff: Actor, campaign_id: str, facts: briefs.Brief) -> None:
+def _drafting(result: CampaignIds, staff: Actor, campaign_id: str, brief: briefs.Brief) -> None:
     """Add a letter with two revisions and no vote."""
-    first = _publish(staff, campaign_id, facts)
+    first = _publish(staff, campaign_id, brief)
     _change(staff, first.letter_id, "Soon.")
     copy = db.read(drafting.get_working_copy, staff, letter_id=first.letter_id)
     versions = {code: draft.version for code, draft in copy.items()}
@@ -168,10 +173,10 @@ def _drafting(result: CampaignIds, staff: Actor, campaign_id: str, facts: briefs
     )
     _change(staff, first.letter_id, "Very soon.")
     # A completed brief, for the next letter.
-    answers = {"brief": facts.as_json(), "version": 0}
+    answers = {"brief": brief.as_json(), "version": 0}
     db.run(wizard.reset_wizard, staff, campaign_id=campaign_id, **answers)
-    about = {"kind": holds.LETTER_KIND, "thing_id": first.letter_id, "campaign_id": campaign_id}
-    held = db.run(holds.hold_if_flagged, staff, **about, text="None of us will license.", language="en")
+    subject = {"kind": holds.LETTER_KIND, "thing_id": first.letter_id, "campaign_id": campaign_id}
+    held = db.run(holds.hold_if_flagged, staff, **subject, text="None of us will license.", language="en")
     assert held is not None
     result.shared |= {
         "letter_id": first.letter_id,
@@ -181,7 +186,7 @@ def _drafting(result: CampaignIds, staff: Actor, campaign_id: str, facts: briefs
     }
 
 
-def _discussed(result: CampaignIds, staff: Actor, acts: list[Actor]) -> None:
+def _discussed(result: CampaignIds, staff: Actor, actors: list[Actor]) -> None:
     """Add comments and proposals by each member, both for staff only and for all participants."""
     campaign_id, revision_id = result.shared["campaign_id"], result.shared["revision_id"]
     db.run(
@@ -196,22 +201,22 @@ def _discussed(result: CampaignIds, staff: Actor, acts: list[Actor]) -> None:
     result.shared |= {"section_id": place[0], "block_id": place[1], "code": "en"}
     change = TextChange(ChangeKind.reword, place, 0, 0, "Now, ")
     at = {"revision_id": revision_id, "language": "en"}
-    for act in acts:
-        things = result.of[act.member_id or ""]
-        for name, readers in (
+    for actor in actors:
+        ids = result.of[actor.member_id or ""]
+        for name, audience in (
             ("", visibility.Audience.staff),
             ("waiting_", visibility.Audience.participants),
         ):
             comment = db.run(
-                comments.add_comment, act, **at, place=place, quote="", text="Why?", audience=readers
+                comments.add_comment, actor, **at, place=place, quote="", text="Why?", audience=audience
             )
             (proposal,) = db.run(
-                proposals.create_proposals, act, **at, changes=[change], reason="", audience=readers
+                proposals.create_proposals, actor, **at, changes=[change], reason="", audience=audience
             )
-            things |= {f"{name}comment_id": comment.id, f"{name}proposal_id": proposal.id}
+            ids |= {f"{name}comment_id": comment.id, f"{name}proposal_id": proposal.id}
         done = db.run(
             comments.add_comment,
-            act,
+            actor,
             **at,
             place=place,
             quote="",
@@ -219,7 +224,7 @@ def _discussed(result: CampaignIds, staff: Actor, acts: list[Actor]) -> None:
             audience=visibility.Audience.staff,
         )
         db.run(comments.resolve_thread, staff, comment_id=done.id)
-        things["resolved_comment_id"] = done.id
+        ids["resolved_comment_id"] = done.id
 
 
 def _change(staff: Actor, letter_id: str, more: str) -> None:
@@ -238,37 +243,49 @@ def _open(staff: Actor, letter_id: str) -> signoffs.RoundView:
     return db.run(signoffs.open_round, staff, letter_id=letter_id, rule="1", deadline=deadline)
 
 
-def _sign(act: Actor, round_id: str, decision: str, **more: Any) -> signoffs.ReceiptView:
-    ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
-    db.run(drafting.confirm_read, act, revision_id=ballot.round.revision_id)
+def _sign(actor: Actor, round_id: str, decision: str, **more: Any) -> signoffs.ReceiptView:
+    ballot = db.read(signoffs.get_ballot, actor, round_id=round_id)
+    db.run(drafting.confirm_read, actor, revision_id=ballot.round.revision_id)
     return db.run(
-        signoffs.submit_signoff, act, round_id=round_id, decision=decision, shown=scenario.get_displayed_digests(ballot, act), key=new_id(),
-        consents=CONSENTS, **more,
-    )  # fmt: skip
+        signoffs.submit_signoff,
+        actor,
+        round_id=round_id,
+        decision=decision,
+        shown=scenario.get_displayed_digests(ballot, actor),
+        key=new_id(),
+        consents=CONSENTS,
+        **more,
+    )
 
 
 def _voting(
-    result: CampaignIds, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief
+    result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
 ) -> None:
     """Add a letter with an open vote, which every member has approved with a reservation."""
-    revision = _publish(staff, campaign_id, facts)
+    revision = _publish(staff, campaign_id, brief)
     round_ = _open(staff, revision.letter_id)
     section = next(iter(revision.document.sections.values()))[0].id
-    for act in acts:
+    for actor in actors:
         _sign(
-            act,
+            actor,
             round_.id,
             "approve_with_reservation",
             reservation={"section_id": section, "text": "Name the release."},
         )
-        own = result.of[act.member_id or ""]
-        signed = _first("signoff", round_id=round_.id, member_id=act.member_id)
+        own = result.of[actor.member_id or ""]
+        signed = _first("signoff", round_id=round_.id, member_id=actor.member_id)
         own |= {"signoff_id": signed, "reservation_id": _first("reservation", signoff_id=signed)}
         data = WORKS.format(n=3).encode()
         db.run(
-            works.save_upload, act, campaign_id=campaign_id, member_id=act.member_id, file_name="works.csv",
-            data=data, result=works.read_works_file(data), allow_submitted=True,
-        )  # fmt: skip
+            works.save_upload,
+            actor,
+            campaign_id=campaign_id,
+            member_id=actor.member_id,
+            file_name="works.csv",
+            data=data,
+            result=works.read_works_file(data),
+            allow_submitted=True,
+        )
     result.shared |= {"round_id": round_.id, "voting_letter_id": revision.letter_id}
 
 
@@ -279,9 +296,13 @@ def request_signature(staff: Actor, round_id: str, member_id: str) -> str:
     """
     email = f"signer-{member_id.lower()}@company.example"
     db.run(
-        requests.request_signature, refresh_actor(staff), round_id=round_id, member_id=member_id, name="Signer",
+        requests.request_signature,
+        refresh_actor(staff),
+        round_id=round_id,
+        member_id=member_id,
+        name="Signer",
         email=email,
-    )  # fmt: skip
+    )
     message = db.Base.metadata.tables["message"].c
     with db.get_database().readers() as session:
         secret = session.scalar(sa.select(message.secret).where(message.recipient == email))
@@ -289,23 +310,30 @@ def request_signature(staff: Actor, round_id: str, member_id: str) -> str:
 
 
 def _offline_answers(
-    result: CampaignIds, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, house: Any
+    result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief, house: Any
 ) -> None:
     """Add two open votes with offline answers: confirmed in one, awaiting confirmation in the other."""
     colleague = scenario.actor_for_seat(_staff(f"colleague-{campaign_id[-6:]}"), datetime.now(UTC))
     for name, confirmed in (("heard_id", True), ("waiting_heard_id", False)):
-        round_ = _open(staff, _publish(staff, campaign_id, facts).letter_id)
+        round_ = _open(staff, _publish(staff, campaign_id, brief).letter_id)
         if confirmed:
             result.shared["heard_round_id"] = round_.id
-        for act in acts:
-            now, ballot = refresh_actor(staff), db.read(signoffs.get_ballot, act, round_id=round_.id)
+        for actor in actors:
+            now, ballot = refresh_actor(staff), db.read(signoffs.get_ballot, actor, round_id=round_.id)
             entered = db.run(
-                offline.record_offline_answer, now, round_id=round_.id, member_id=act.member_id or "", decision="approve",
-                heard=OfflineAnswerSource("Somebody", "Director", By.telephone, now.at), shown=scenario.get_displayed_digests(ballot, act),
-                uploads=[members.EvidenceUpload("note.txt", b"They approve.")], files=house.files, key=new_id(),
+                offline.record_offline_answer,
+                now,
+                round_id=round_.id,
+                member_id=actor.member_id or "",
+                decision="approve",
+                heard=OfflineAnswerSource("Somebody", "Director", By.telephone, now.at),
+                shown=scenario.get_displayed_digests(ballot, actor),
+                uploads=[members.EvidenceUpload("note.txt", b"They approve.")],
+                files=house.files,
+                key=new_id(),
                 consents=CONSENTS,
-            )  # fmt: skip
-            result.of[act.member_id or ""][name] = entered.id
+            )
+            result.of[actor.member_id or ""][name] = entered.id
             if confirmed:
                 db.run(
                     offline.confirm_offline_answer,
@@ -316,14 +344,14 @@ def _offline_answers(
 
 
 def _corrected(
-    result: CampaignIds, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief
+    result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
 ) -> None:
     """Add a vote with a correction that members may still object to, and another that is pending."""
-    revision = _publish(staff, campaign_id, facts)
+    revision = _publish(staff, campaign_id, brief)
     round_ = _open(staff, revision.letter_id)
-    for act in acts:
-        _sign(act, round_.id, "approve")
-    colleague = replace(staff, person_id=acts[0].person_id)  # The proposer cannot also confirm.
+    for actor in actors:
+        _sign(actor, round_.id, "approve")
+    colleague = replace(staff, person_id=actors[0].person_id)  # The proposer cannot also confirm.
     for reason in ("A comma.", "Another comma."):
         view = db.read(signoffs.get_round, staff, round_id=round_.id)
         texts = corrected_texts(view, reason)
@@ -332,9 +360,14 @@ def _corrected(
         if reason == "A comma.":
             proven = replace(staff, at=datetime.now(UTC))
             db.run(
-                corrections.confirm_correction, proven, round_id=view.id, correction_id=correction.id, shown=correction.digest,
-                accepted=[finding.key for finding in correction.findings], window=timedelta(days=2),
-            )  # fmt: skip
+                corrections.confirm_correction,
+                proven,
+                round_id=view.id,
+                correction_id=correction.id,
+                shown=correction.digest,
+                accepted=[finding.key for finding in correction.findings],
+                window=timedelta(days=2),
+            )
     result.shared["corrected_round_id"] = round_.id
 
 
@@ -347,52 +380,69 @@ def corrected_texts(view: signoffs.RoundView, reason: str) -> dict[str, str]:
     return {"en": texts["en"].replace(longest, longest.replace(" ", ", ", len(reason) // 8), 1)}
 
 
-def _decided(staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> signoffs.RoundView:
-    revision = _publish(staff, campaign_id, facts)
+def _decided(staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief) -> signoffs.RoundView:
+    revision = _publish(staff, campaign_id, brief)
     round_ = _open(staff, revision.letter_id)
-    for act in acts:
-        _sign(act, round_.id, "approve")
+    for actor in actors:
+        _sign(actor, round_.id, "approve")
     return db.run(signoffs.close_round, staff, round_id=round_.id)
 
 
 def _carried(
-    result: CampaignIds, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief
+    result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief
 ) -> None:
     """Add a letter that awaits countersignatures and one that awaits issue."""
-    result.shared["carried_round_id"] = _decided(staff, acts, campaign_id, facts).id
-    result.shared["countersigned_letter_id"] = _countersigned(staff, acts, campaign_id, facts)
+    result.shared["carried_round_id"] = _decided(staff, actors, campaign_id, brief).id
+    result.shared["countersigned_letter_id"] = _countersigned(staff, actors, campaign_id, brief)
 
 
-def _countersigned(staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief) -> str:
-    round_ = _decided(staff, acts, campaign_id, facts)
+def _countersigned(staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief) -> str:
+    round_ = _decided(staff, actors, campaign_id, brief)
     shown = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
     db.run(signoffs.countersign_letter, staff, round_id=round_.id, **shown)
     return round_.letter_id
 
 
 def _issued(
-    result: CampaignIds, staff: Actor, acts: list[Actor], campaign_id: str, facts: briefs.Brief, app: Flask
+    result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief, app: Flask
 ) -> str:
     """Add a published letter and a sealed one that a member could still join. Return the first's ID."""
     house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
-    sealed, out = (
-        scenario.issue_letter(staff, _countersigned(staff, who, campaign_id, facts), house, worker)
-        for who in (acts[:1], acts)
+    sealed, published = (
+        scenario.issue_letter(staff, _countersigned(staff, signers, campaign_id, brief), house, worker)
+        for signers in (actors[:1], actors)
     )
-    db.run(letters.publish_issue, staff, issue_id=out.id)
+    db.run(letters.publish_issue, staff, issue_id=published.id)
     result.shared |= {
-        "sealed_issue_id": sealed.id, "issue_id": out.id, "reference": out.reference,
-        "edition": "public", "file_kind": "letter.pdf", "kind": "csv",
-        "position": "0", "level": "0", "step": "law", "purpose": "statement", "tile": "000.p/1",
-    }  # fmt: skip
-    return out.id
+        "sealed_issue_id": sealed.id,
+        "issue_id": published.id,
+        "reference": published.reference,
+        "edition": "public",
+        "file_kind": "letter.pdf",
+        "kind": "csv",
+        "position": "0",
+        "level": "0",
+        "step": "law",
+        "purpose": "statement",
+        "tile": "000.p/1",
+    }
+    return published.id
 
 
-def _correspondence(result: CampaignIds, staff: Actor, acts: list[Actor], issue_id: str, house: Any) -> None:
+def _correspondence(
+    result: CampaignIds, staff: Actor, actors: list[Actor], issue_id: str, house: Any
+) -> None:
     """Add deliveries in every state, a response, and an inquiry from each member."""
     states = ("delivery_id", "dispatched_id", "confirmed_id")
     for number, name in enumerate(states):
-        delivery = db.run(correspondence.prepare_delivery, staff, issue_id=issue_id, channel=DeliveryChannel.courier, to_text="1 Model Way", note="")  # fmt: skip
+        delivery = db.run(
+            correspondence.prepare_delivery,
+            staff,
+            issue_id=issue_id,
+            channel=DeliveryChannel.courier,
+            to_text="1 Model Way",
+            note="",
+        )
         result.shared[name] = delivery.id
         if number > 0:
             db.run(
@@ -405,22 +455,27 @@ def _correspondence(result: CampaignIds, staff: Actor, acts: list[Actor], issue_
             )
     demands = db.read(correspondence.list_issue_demands, staff, issue_id=issue_id)
     answer = db.run(
-        correspondence.record_response, staff, issue_id=issue_id, received_at=staff.at, from_text="Addressee",
-        summary="In part.", assessed={demand.number: Assessment.refused for demand in demands},
+        correspondence.record_response,
+        staff,
+        issue_id=issue_id,
+        received_at=staff.at,
+        from_text="Addressee",
+        summary="In part.",
+        assessed={demand.number: Assessment.refused for demand in demands},
         file=Attachment("answer.pdf", house.files.put(b"answer")),
-    )  # fmt: skip
+    )
     result.shared["response_id"] = answer.id
-    for act in acts:
+    for actor in actors:
         raised = db.run(
             correspondence.raise_inquiry,
-            act,
+            actor,
             campaign_id=result.shared["campaign_id"],
             text="Our hero.",
             url=None,
             exhibits=[Attachment("clip.mp4", house.files.put(b"clip"))],
         )
-        result.of[act.member_id or ""]["inquiry_id"] = raised.id
-    db.run(mandates.set_mandate, acts[-1], campaign_id=result.shared["campaign_id"], given=True)
+        result.of[actor.member_id or ""]["inquiry_id"] = raised.id
+    db.run(mandates.set_mandate, actors[-1], campaign_id=result.shared["campaign_id"], given=True)
 
 
 def _people(result: CampaignIds, staff: Actor, house: Any) -> None:
@@ -428,9 +483,14 @@ def _people(result: CampaignIds, staff: Actor, house: Any) -> None:
     for number, (member_id, own) in enumerate(result.of.items()):
         key = f"{number}-{result.shared['campaign_id'][-6:]}"
         own["invitation_id"] = db.run(
-            members.invite_person, staff, email=f"new-{key}@company.example", name="", roles=[Role.viewer],
-            member_id=member_id, authority="",
-        ).id  # fmt: skip
+            members.invite_person,
+            staff,
+            email=f"new-{key}@company.example",
+            name="",
+            roles=[Role.viewer],
+            member_id=member_id,
+            authority="",
+        ).id
         own["named_invitation_id"] = _redirected(staff, member_id, key)
         own["seat_id"] = _seat_of(member_id, key)
         own.update(_claim(staff, _seat_of(member_id, f"{key}-claimed"), house))
@@ -439,26 +499,38 @@ def _people(result: CampaignIds, staff: Actor, house: Any) -> None:
 def _redirected(staff: Actor, member_id: str, key: str) -> str:
     """Create an invitation that its recipient has redirected to a colleague."""
     sent = db.run(
-        members.invite_person, staff, email=f"away-{key}@company.example", name="", roles=[Role.viewer],
-        member_id=member_id, authority="",
-    )  # fmt: skip
+        members.invite_person,
+        staff,
+        email=f"away-{key}@company.example",
+        name="",
+        roles=[Role.viewer],
+        member_id=member_id,
+        authority="",
+    )
     message = db.Base.metadata.tables["message"].c
     with db.get_database().readers() as session:
         secret = session.scalar(sa.select(message.secret).where(message.recipient == sent.email))
     token = mailer.get_mailer().decrypt(secret)["path"].rpartition("/")[2]
     db.run(
-        members.redirect_invitation, system_actor(staff.at), token=token, name="Colleague",
+        members.redirect_invitation,
+        system_actor(staff.at),
+        token=token,
+        name="Colleague",
         email=f"colleague-{key}@company.example",
-    )  # fmt: skip
+    )
     return sent.id
 
 
 def _claim(staff: Actor, seat_id: str, house: Any) -> dict[str, str]:
     """Create an authority claim with a document, pending review by another staff user."""
     claim = db.run(
-        members.claim_authority, staff, seat_id=seat_id, basis=_BASIS, files=house.files,
+        members.claim_authority,
+        staff,
+        seat_id=seat_id,
+        basis=_BASIS,
+        files=house.files,
         uploads=[members.EvidenceUpload("extract.pdf", b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n")],
-    )  # fmt: skip
+    )
     return {"authority_id": claim.id, "file_id": _first("authority_file", authority_id=claim.id)}
 
 
@@ -492,24 +564,36 @@ def _staff(name: str) -> members.SeatView:
 
 def create_tasks(app: Flask, person_id: str, member_id: str | None) -> dict[str, str]:
     """Create two background tasks for a user: one queued, and one finished with a file."""
-    act = replace(system_actor(datetime.now(UTC)), person_id=person_id, member_id=member_id)
+    actor = replace(system_actor(datetime.now(UTC)), person_id=person_id, member_id=member_id)
     ids = {}
     for name in ("errand_id", "done_errand_id"):
         ids[name] = db.run(
-            tasks.enqueue_task, act, kind="test", key=name, title=msg("Read “%(name)s”", name="works.csv"), payload={},
+            tasks.enqueue_task,
+            actor,
+            kind="test",
+            key=name,
+            title=msg("Read “%(name)s”", name="works.csv"),
+            payload={},
             steps=(tasks.TaskStep(msg("Read the file"), 1),),
-        )  # fmt: skip
+        )
     file = {
         "digest": app.extensions["rensho-passing"].put(b"made"),
         "id": ids["done_errand_id"],
-        "at": act.at,
+        "at": actor.at,
     }
     table = db.Base.metadata.tables["errand"]
     with db.transaction() as session:
         session.execute(
-            sa.update(table).where(table.c.id == file["id"]).values(
-                state="done", ended_at=act.at, said=msg("Done.").as_json(), file_digest=file["digest"],
-                file_name="works.csv", file_type="text/csv", file_size=4,
+            sa.update(table)
+            .where(table.c.id == file["id"])
+            .values(
+                state="done",
+                ended_at=actor.at,
+                said=msg("Done.").as_json(),
+                file_digest=file["digest"],
+                file_name="works.csv",
+                file_type="text/csv",
+                file_size=4,
             )
-        )  # fmt: skip
+        )
     return ids

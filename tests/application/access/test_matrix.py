@@ -1,294 +1,170 @@
-"""Every route × everybody × every ownership is answered as the table says; and the table as the policy says."""
+"""matrix.csv lists every route and agrees with the permission policy. These tests send no requests."""
 
 from __future__ import annotations
 
-import html
-import re
-from collections import defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass, field
-from functools import partial
-from hashlib import sha256
+from pathlib import Path
 
 import pytest
-import sqlalchemy as sa
-from werkzeug.test import TestResponse
 
-from portal.core.permissions import POLICY, SELF_SERVICE_PERMISSIONS, Permission, Role
-from portal.db import Base
-from portal.web import responses
-from tests.application.access import walk
+from portal.core.permissions import SELF_SERVICE_PERMISSIONS
+from tests.application.access import responses, walk
 from tests.application.access.bodies import BODIES
 from tests.application.access.walk import MatrixRow
-from tests.application.access.world import MEMBER_PERSONAS, PERSONAS, STAFF_PERSONAS, World, sign_in, world
-from tests.application.crawl import SimilarUrlFilter, resolve_local_url
-from tests.conftest import empty_postgres
-from tests.support.tiers import SOAK
+from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, World, open_app
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(1800)]
-STRANGERS = {"anonymous", "disabled"}
+pytestmark = pytest.mark.integration
+SIGNED_OUT = {"anonymous", "disabled"}
 SEATLESS = {"no seat", "ended seat"}
-EXEMPT = {"session": {"last_seen_at"}, "api_token": {"last_used_at"}}
-EXEMPT_TABLES = {"throttle", "letter_editor"}
-"""What a GET may change (invariant 9). No sign-in with a company's account is begun here: its provider is silent."""
-
-
-@dataclass
-class Walked:
-    """What was answered, and which rows a look has changed."""
-
-    lines: dict[tuple[str, str, str], MatrixRow] = field(default_factory=dict)
-    changed: list[str] = field(default_factory=list)
-    heads: list[str] = field(default_factory=list)
-    access: dict[str, str] = field(default_factory=dict)
-    led_to: dict[tuple[str, str], str] = field(default_factory=dict)
-    """By persona and address, the page that led there."""
-    alike: defaultdict[str, SimilarUrlFilter] = field(
-        default_factory=lambda: defaultdict(lambda: SimilarUrlFilter(2))
-    )
-    answered: dict[tuple[str, str], int] = field(default_factory=dict)
-    """The statuses of own pages, by persona and address."""
-    dead: list[str] = field(default_factory=list)
-
-
-def digests(made: World) -> dict[str, str]:
-    """By table, a digest over all its rows, without what a GET may change."""
-    found = {}
-    with made.database.read.connect() as connection:
-        for table in Base.metadata.sorted_tables:
-            if table.name not in EXEMPT_TABLES:
-                columns = [one for one in table.columns if one.name not in EXEMPT.get(table.name, ())]
-                rows = sorted(repr(tuple(row)) for row in connection.execute(sa.select(*columns)))
-                found[table.name] = sha256("\n".join(rows).encode()).hexdigest()
-    return found
-
-
-def _version(watch: sa.Connection) -> object:
-    """Another than before if any other connection has written anything."""
-    ask = "PRAGMA data_version" if watch.dialect.name == "sqlite" else "SELECT pg_current_snapshot()::text"
-    with watch.begin():  # within one transaction SQLite's stays the same
-        return watch.exec_driver_sql(ask).scalar_one()
-
-
-@pytest.fixture(scope="module", params=["sqlite", "postgres"] if SOAK else ["sqlite"])
-def walked(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Walked]:
-    """The whole walk, once. What a GET or HEAD writes stays written, and is noticed; a POST is taken back."""
-    found, url = Walked(), empty_postgres(request, "access") if request.param == "postgres" else ""
-    with (
-        world(tmp_path_factory.mktemp("access"), url) as made,
-        made.database.read.connect() as watch,
-        pytest.MonkeyPatch.context() as patch,
-    ):
-        # Half of all answers are refusals, of which the status alone is asked; tests/browser looks at their page.
-        patch.setattr(responses, "render_template", lambda *_, **__: "")
-        before, version = digests(made), _version(watch)
-        for rule, method in walk.routes(made):
-            found.access[rule.endpoint] = walk.access(made, rule.endpoint)
-            if method == "POST":
-                with walk.roll_back_transactions():
-                    one = walk.build_matrix_row(made, rule, method)
-            else:
-                one = walk.build_matrix_row(made, rule, method, partial(_gather_links, found))
-                found.heads += _heads(made, rule, one)
-            found.lines[one.key] = one
-            if version != (version := _version(watch)):
-                after = digests(made)
-                found.changed += [
-                    f"{method} {rule.rule}: {name}" for name in before if before[name] != after[name]
-                ]
-                before = after
-        found.dead = _dead_ends(made, found)
-        yield found
-
-
-def _gather_links(found: Walked, persona: str, address: str, answer: TestResponse) -> None:
-    """Where somebody's own page leads: of addresses that differ in ids only, the first two."""
-    if persona not in {*MEMBER_PERSONAS, *STAFF_PERSONAS} or address == "/styleguide":
-        return  # the style guide's links are examples
-    found.answered[persona, address] = answer.status_code
-    if answer.status_code != 200 or answer.mimetype != "text/html":
-        return
-    for href in re.findall(r'<a [^>]*?href="([^"]*)"', answer.text):
-        target = resolve_local_url(address, html.unescape(href))
-        if target and found.alike[persona].takes(target):
-            found.led_to[persona, target] = address
-
-
-def _dead_ends(made: World, found: Walked) -> list[str]:
-    """Links that lead somebody to a refusal, or to nothing."""
-    dead = []
-    for (persona, target), page in found.led_to.items():
-        status = found.answered.get((persona, target)) or sign_in(made, persona).get(target).status_code
-        if status >= 400:
-            dead.append(f"{persona} on {page}: {target} → {status}")
-    return dead
-
-
-def _heads(made: World, rule: walk.Rule, one: MatrixRow) -> list[str]:
-    """Where HEAD is answered differently from GET, as a stranger, a company's person and staff to their own."""
-    wrong = []
-    for persona in ("anonymous", MEMBER_PERSONAS[0], STAFF_PERSONAS[0]):
-        (address,) = walk.build_urls(made, rule, persona, "own")
-        answer = walk.send_request(made, rule, "HEAD", persona, address)
-        if str(answer.status_code) != one.cells[persona]["own"] or answer.data:
-            wrong.append(f"HEAD {rule.rule} as {persona} → {answer.status_code}")
-    return wrong
 
 
 @pytest.fixture(scope="module")
-def table() -> dict[tuple[str, str, str], MatrixRow]:
-    return {one.key: one for one in walk.read_matrix()}
+def empty_world(tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
+    with open_app(tmp_path_factory.mktemp("routes")) as world:
+        yield world
 
 
-# --- the walk -------------------------------------------------------------------------------------
+@pytest.fixture(scope="module")
+def matrix() -> list[MatrixRow]:
+    return list(walk.read_matrix())
 
 
-@pytest.mark.asvs("8.2.1", "8.2.2", "8.3.1")
-def test_everybody_is_answered_as_the_table_says(
-    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
+@pytest.fixture(scope="module")
+def protected_rows(empty_world: World, matrix: list[MatrixRow]) -> list[tuple[MatrixRow, str]]:
+    """Return the rows of the routes that need a permission, each with that permission."""
+    declared = [(row, walk.access(empty_world, row.endpoint)) for row in matrix]
+    rows = [(row, access) for row, access in declared if access not in {"", "public"}]
+    assert len(rows) > 300
+    return rows
+
+
+# --- Completeness ---
+
+
+def test_matrix_lists_exactly_the_application_routes(empty_world: World, matrix: list[MatrixRow]) -> None:
+    routes = {(rule.endpoint, method, rule.rule) for rule, method in walk.routes(empty_world)}
+    listed = {row.key for row in matrix}
+    assert sorted(routes - listed) == [], "add a row: python -m tests.application.access"
+    assert sorted(listed - routes) == [], "remove the row"
+
+
+def test_matrix_lists_every_ownership_of_every_route(empty_world: World, matrix: list[MatrixRow]) -> None:
+    rules = {(rule.endpoint, rule.rule): rule for rule, _method in walk.routes(empty_world)}
+    assert sum(len(cells) for row in matrix for cells in row.cells.values()) > 5_000
+    for row in matrix:
+        assert tuple(row.cells["viewer"]) == walk.ownerships(rules[row.endpoint, row.address]), row.key
+        if "_id>" in row.address:
+            assert "none" in row.cells["viewer"], row.address
+
+
+def test_every_blueprint_is_requested_by_exactly_one_test_module(matrix: list[MatrixRow]) -> None:
+    assigned = [blueprint for blueprints in responses.BLUEPRINTS.values() for blueprint in blueprints]
+    assert sorted(assigned) == sorted({responses.get_blueprint(row.endpoint) for row in matrix})
+    assert set(responses.BLUEPRINTS) == {path.stem for path in Path(__file__).parent.glob("test_*_routes.py")}
+
+
+def test_request_sample_has_every_permitted_role_and_each_kind_of_outsider(
+    protected_rows: list[tuple[MatrixRow, str]],
 ) -> None:
-    wrong = [
-        f"{key[1]} {one.address} as {persona}: {one.cells[persona]} and not {table[key].cells[persona]}"
-        for key, one in walked.lines.items()
-        if key in table
-        for persona in PERSONAS
-        if one.cells[persona] != table[key].cells[persona]
-    ]
-    assert wrong == [], "\n".join(wrong)
+    roles = {*MEMBER_PERSONAS, *STAFF_PERSONAS}
+    for row, permission in protected_rows:
+        sample, permitted = responses.sample_cells(row, permission), walk.permitted_roles(permission) & roles
+        assert all("own" in sample[persona] for persona in ("anonymous", *permitted)), row.key
+        rejected = {role for role in roles - permitted if row.cells[role]["own"] in responses.REJECTED}
+        assert not rejected or rejected & set(sample), row.key
+        members = (permitted & set(MEMBER_PERSONAS)) or MEMBER_PERSONAS
+        assert any(sample.get(member) == tuple(row.cells[member]) for member in members), row.key
 
 
-def test_the_table_has_every_route_and_no_other(
-    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
-) -> None:
-    assert sorted(set(walked.lines) - set(table)) == [], "add a row: python -m tests.application.access"
-    assert sorted(set(table) - set(walked.lines)) == [], "take the row out"
-
-
-def test_the_walk_is_whole(walked: Walked) -> None:
-    """100 % of routes and methods, everybody, and at least one other's thing wherever an address names one."""
-    cells = sum(len(one.cells[persona]) for one in walked.lines.values() for persona in PERSONAS)
-    print(f"{len(walked.lines)} routes × methods, {cells} cells")
-    assert cells > 5_000
-    for one in walked.lines.values():
-        assert set(one.cells) == set(PERSONAS)
-        if "_id>" in one.address:
-            assert "none" in one.cells["viewer"], one.address
-
-
-def test_every_post_is_sent_with_what_does_it(walked: Walked) -> None:
-    """A refusal proves nothing where the same body would be refused to everybody."""
-    posts = [one for one in walked.lines.values() if one.method == "POST"]
-    assert {one.endpoint for one in posts} == set(BODIES)
-    useless = [
-        one.endpoint
-        for one in posts
-        if not any(cell["own"] in {"200", "204", "303"} for cell in one.cells.values())
-    ]
-    assert useless == [
+def test_every_post_body_is_accepted_for_some_persona(matrix: list[MatrixRow]) -> None:
+    """A rejection proves nothing about access if the same body is rejected for everyone."""
+    posts = [row for row in matrix if row.method == "POST"]
+    assert {row.endpoint for row in posts} == set(BODIES)
+    never_accepted = sorted(
+        row.endpoint
+        for row in posts
+        if not any(cell["own"] in {"200", "204", "303"} for cell in row.cells.values())
+    )
+    assert never_accepted == [
         "demo.sign_in",  # there are no demo accounts here; see tests/rehearsal/test_demo_sign_in.py
-        "identity.company_link",  # nobody answers at the provider's address
-        "identity.new_address",  # by a link that is none
-        "identity.passkey",  # signing in, with nothing given
-        "identity.passkey_options",  # asked for where nobody signs in
-        "identity.recovery_text",  # of a page that is not open
-        "identity.remove_app",  # nobody here has one
-        "identity.reset",  # by a link that is none
+        "identity.company_link",  # nothing listens at the provider's URL
+        "identity.new_address",  # the link is invalid
+        "identity.passkey",  # no credential is sent
+        "identity.passkey_options",  # no sign-in is in progress
+        "identity.recovery_text",  # no recovery codes are being displayed
+        "identity.remove_app",  # no persona has an authenticator app
+        "identity.reset",  # the link is invalid
         "identity.second",
         "identity.second_factor",
         "identity.sign_in",
         "members.officer",  # Strict forbids self-appointment: tests/members/setup covers it.
-        "members.seats",  # nobody has seat 000…
+        "members.seats",  # the seat does not exist
         "members.setup",  # The installation is set up: tests/members/setup covers it.
         "settings.email",  # This is a demo. tests/ops/settings covers these four.
         "settings.seal",
         "settings.test_email",
         "settings.test_timestamps",
-        "v1.access_token",  # of no client
-        "v1.verify",  # of no digest
+        "v1.access_token",  # no client is named
+        "v1.verify",  # no digest is sent
     ]
 
 
-@pytest.mark.asvs("3.5.3", "7.6.2")
-def test_get_and_head_change_nothing(walked: Walked) -> None:
-    assert walked.changed == []
+# --- Agreement with the policy ---
 
 
-def test_head_is_answered_as_get(walked: Walked) -> None:
-    assert walked.heads == []
-
-
-def test_everybody_may_follow_every_link_that_they_are_shown(walked: Walked) -> None:
-    """Menus and pages lead no role to a 403 or a 404."""
-    assert len(walked.led_to) > 500
-    assert walked.dead == [], "\n".join(walked.dead)
-
-
-# --- the table itself -----------------------------------------------------------------------------
-
-
-def rules(
-    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
-) -> Iterator[tuple[MatrixRow, str, frozenset[str]]]:
-    """The lines that need a permission, that permission, and the personas whose role has it."""
-    for one in table.values():
-        access = walked.access[one.endpoint]
-        if access not in {"", "public"}:
-            roles = POLICY[Permission(access)].roles
-            yield one, access, frozenset(role.value for role in Role if role in roles)
-
-
-def _associations(one: MatrixRow) -> bool:
-    """Whether the thing in the address is the association's, and no member's."""
-    return any(part in one.address for part in ("endpoint_id", "token_id", "position"))
+def _names_association_object(row: MatrixRow) -> bool:
+    """Return True if the object in the URL belongs to the association, and not to a member."""
+    return any(part in row.address for part in ("endpoint_id", "token_id", "position"))
 
 
 @pytest.mark.asvs("8.2.1", "8.3.1")
-def test_who_may_not_is_refused(walked: Walked, table: dict[tuple[str, str, str], MatrixRow]) -> None:
-    for one, access, allowed in rules(walked, table):
+def test_matrix_rejects_every_role_without_the_permission(
+    protected_rows: list[tuple[MatrixRow, str]],
+) -> None:
+    for row, permission in protected_rows:
+        permitted = walk.permitted_roles(permission)
         for persona in (*MEMBER_PERSONAS, *STAFF_PERSONAS):
-            own = one.cells[persona]["own"]
-            # Not every colleague sees a company's seats, claims and invitations: then there are none.
-            refused = {"403", "404"} if persona in MEMBER_PERSONAS else {"403"}
-            assert persona in allowed or own in refused, f"{one.address} ({access}) as {persona}: {own}"
+            status = row.cells[persona]["own"]
+            # A company's seats, claims and invitations are hidden from some of its users, who get a 404.
+            rejected = {"403", "404"} if persona in MEMBER_PERSONAS else {"403"}
+            assert persona in permitted or status in rejected, (
+                f"{row.address} ({permission}) as {persona}: {status}"
+            )
 
 
 @pytest.mark.asvs("8.2.2", "8.4.1")
-def test_what_is_not_ones_own_is_not_found(
-    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
+def test_matrix_gives_members_404_for_objects_of_other_companies(
+    protected_rows: list[tuple[MatrixRow, str]],
 ) -> None:
-    """404 and never 403, whoever asks, and the same for what does not exist."""
-    for one, _access, _allowed in rules(walked, table):
+    """The status is never 403, whatever the role, and is the same as for an object that does not exist."""
+    for row, _permission in protected_rows:
+        expected = {"403", "404"} if _names_association_object(row) else {"404"}
         for persona in MEMBER_PERSONAS:
-            others = {cell for whose, cell in one.cells[persona].items() if whose != "own"}
-            if _associations(one):
-                assert others <= {"403", "404"}
-            else:
-                assert others <= {"404"}, f"{one.method} {one.address} as {persona}: {one.cells[persona]}"
+            statuses = {status for ownership, status in row.cells[persona].items() if ownership != "own"}
+            assert statuses <= expected, f"{row.method} {row.address} as {persona}: {row.cells[persona]}"
 
 
-def test_what_does_not_exist_is_found_by_nobody(
-    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
-) -> None:
-    for one in table.values():
-        if one.endpoint == "identity.oidc_start":
-            continue  # who is signed in is led home, whatever the address names
-        if one.endpoint.startswith("v1.") and one.cells["administrator"]["own"] == "401":
-            continue  # without a token nothing is looked for
+def test_matrix_rejects_unknown_and_mismatched_ids_for_every_role(matrix: list[MatrixRow]) -> None:
+    for row in matrix:
+        if row.endpoint == "identity.oidc_start":
+            continue  # A signed-in user is redirected to the home page, whatever the URL names.
+        if row.endpoint.startswith("v1.") and row.cells["administrator"]["own"] == "401":
+            continue  # Without a token, nothing is looked up.
         for persona in (*MEMBER_PERSONAS, *STAFF_PERSONAS):
-            for whose in {"none", "mixed"} & set(one.cells[persona]):
-                assert one.cells[persona][whose] in {"403", "404"}, f"{one.address} as {persona}"
+            for ownership in {"none", "mixed"} & set(row.cells[persona]):
+                assert row.cells[persona][ownership] in {"403", "404"}, f"{row.address} as {persona}"
 
 
 @pytest.mark.asvs("7.4.2", "8.2.1")
-def test_who_is_not_signed_in_is_asked_to_sign_in(
-    walked: Walked, table: dict[tuple[str, str, str], MatrixRow]
+def test_matrix_denies_protected_routes_to_anonymous_disabled_and_seatless_users(
+    protected_rows: list[tuple[MatrixRow, str]],
 ) -> None:
-    """Strangers, and whoever is disabled; who has no seat (any more) is asked to choose one."""
-    for one, access, _allowed in rules(walked, table):
-        for persona in STRANGERS:
-            expected = "401" if one.method == "POST" else "303"
-            assert set(one.cells[persona].values()) == {expected}, f"{one.address} as {persona}"
+    """Anonymous and disabled users are asked to sign in, and users without a seat to choose one."""
+    for row, permission in protected_rows:
+        for persona in SIGNED_OUT:
+            expected = "401" if row.method == "POST" else "303"
+            assert set(row.cells[persona].values()) == {expected}, f"{row.address} as {persona}"
         for persona in SEATLESS:
-            if access not in SELF_SERVICE_PERMISSIONS:
-                expected = "409" if one.method == "POST" else "303"
-                assert set(one.cells[persona].values()) == {expected}, f"{one.address} as {persona}"
+            if permission not in SELF_SERVICE_PERMISSIONS:
+                expected = "409" if row.method == "POST" else "303"
+                assert set(row.cells[persona].values()) == {expected}, f"{row.address} as {persona}"

@@ -15,6 +15,7 @@ from werkzeug.test import TestResponse
 
 from portal import db
 from portal.api.v1 import OPERATIONS
+from portal.core.permissions import POLICY, Permission
 from portal.web.access import get_endpoint_access
 from tests.application.access.bodies import body_for
 from tests.application.access.campaign import CHOICE_PARAMETERS
@@ -103,6 +104,7 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     },
     "signoffs.record": {"round_id": "heard_round_id"},
     "signoffs.record_withdrawal": {"round_id": "heard_round_id"},
+    "signoffs.resend": {"letter_id": "voting_letter_id"},
     "signoffs.send_back": {"heard_id": "waiting_heard_id"},
     "signoffs.refuse": {"round_id": "carried_round_id"},
     **dict.fromkeys(("works.mend", "works.take_out", "works.to_mend"), _WITH_INVALID_ROWS),
@@ -149,7 +151,7 @@ class MatrixRow:
         return self.endpoint, self.method, self.address
 
 
-def routes(made: World) -> list[tuple[Rule, str]]:
+def routes(world: World) -> list[tuple[Rule, str]]:
     """Return every route with each of its methods, except HEAD and OPTIONS.
 
     API writes that need a token are left out: they take JSON, not forms, and tests/api covers them.
@@ -161,7 +163,7 @@ def routes(made: World) -> list[tuple[Rule, str]]:
     }
     return [
         (rule, method)
-        for rule in sorted(made.app.url_map.iter_rules(), key=lambda rule: (rule.endpoint, rule.rule))
+        for rule in sorted(world.app.url_map.iter_rules(), key=lambda rule: (rule.endpoint, rule.rule))
         for method in sorted((rule.methods or set()) - {"HEAD", "OPTIONS"})
         if rule.endpoint not in by_token
     ]
@@ -186,22 +188,22 @@ def ownerships(rule: Rule) -> tuple[str, ...]:
     return tuple(ownership for ownership in applicable if ownership)
 
 
-def build_urls(made: World, rule: Rule, persona: str, whose: str) -> list[str]:
-    """Return the URLs of *rule* for the ownership *whose*. Only ``mixed`` gives more than one."""
+def build_urls(world: World, rule: Rule, persona: str, ownership: str) -> list[str]:
+    """Return the URLs of *rule* for the ownership *ownership*. Only ``mixed`` gives more than one."""
     names = {part: IN_STATE.get(rule.endpoint, {}).get(part, part) for part in rule.arguments}
 
-    def given(whose: str) -> dict[str, str]:
-        return {part: made.thing(persona, whose, name) for part, name in names.items()}
+    def get_values(ownership: str) -> dict[str, str]:
+        return {part: world.thing(persona, ownership, name) for part, name in names.items()}
 
-    if whose != "mixed":
-        return [_build_url(made, rule, given(whose))]
-    own, foreign = given("own"), given("elsewhere")
+    if ownership != "mixed":
+        return [_build_url(world, rule, get_values(ownership))]
+    own, foreign = get_values("own"), get_values("elsewhere")
     varied = sorted(rule.arguments & (OWNED_PARAMETERS | {"campaign_id", "revision_id", "since", "round_id"}))
-    return [_build_url(made, rule, {**own, part: foreign[part]}) for part in varied]
+    return [_build_url(world, rule, {**own, part: foreign[part]}) for part in varied]
 
 
-def _build_url(made: World, rule: Rule, values: Mapping[str, str]) -> str:
-    adapter = made.app.url_map.bind("localhost")
+def _build_url(world: World, rule: Rule, values: Mapping[str, str]) -> str:
+    adapter = world.app.url_map.bind("localhost")
     numbers = {
         key: int(value) if value.isdigit() and len(value) < 9 else value for key, value in values.items()
     }
@@ -210,35 +212,44 @@ def _build_url(made: World, rule: Rule, values: Mapping[str, str]) -> str:
 
 
 def send_request(
-    made: World,
+    world: World,
     rule: Rule,
     method: str,
     persona: str,
-    address: str,
+    url: str,
     body: Callable[[str, World], object] = body_for,
 ) -> TestResponse:
     """Send one request as *persona*. A POST gets a valid body."""
-    client, number = sign_in(made, persona), next(_REQUEST_COUNTER)
+    client, number = sign_in(world, persona), next(_REQUEST_COUNTER)
     # Use a different loopback subnet for each request, to avoid rate limits.
     environ = {"REMOTE_ADDR": f"127.{1 + number // 250}.{1 + number % 250}.1"}
     if method != "POST":
-        return client.open(address, method=method, environ_overrides=environ)
-    return client.post(address, data=body(rule.endpoint, made), environ_overrides=environ)
+        return client.open(url, method=method, environ_overrides=environ)
+    return client.post(url, data=body(rule.endpoint, world), environ_overrides=environ)
 
 
-def build_matrix_row(made: World, rule: Rule, method: str, looks: ResponseCheck | None = None) -> MatrixRow:
-    """Request a route as every persona and return its row. *looks* gets each ``own`` response."""
+def build_matrix_row(
+    world: World,
+    rule: Rule,
+    method: str,
+    check_response: ResponseCheck | None = None,
+    selection: Mapping[str, Iterable[str]] | None = None,
+) -> MatrixRow:
+    """Request a route and return its row. *check_response* gets each ``own`` response.
+
+    *selection* gives the ownerships to request, by persona. The default is all of them for every persona.
+    """
     cells: dict[str, dict[str, str]] = {}
-    for persona in PERSONAS:
+    for persona, selected in (selection or dict.fromkeys(PERSONAS, ownerships(rule))).items():
         cells[persona] = {}
-        for whose in ownerships(rule):
-            answers = set()
-            for address in build_urls(made, rule, persona, whose):
-                answer = send_request(made, rule, method, persona, address)
-                answers.add(str(answer.status_code))
-                if looks is not None and whose == "own":
-                    looks(persona, address, answer)
-            cells[persona][whose] = "+".join(sorted(answers))
+        for ownership in selected:
+            statuses = set()
+            for url in build_urls(world, rule, persona, ownership):
+                response = send_request(world, rule, method, persona, url)
+                statuses.add(str(response.status_code))
+                if check_response is not None and ownership == "own":
+                    check_response(persona, url, response)
+            cells[persona][ownership] = "+".join(sorted(statuses))
     return MatrixRow(rule.endpoint, method, rule.rule, cells)
 
 
@@ -248,13 +259,13 @@ class roll_back_transactions:  # noqa: N801
     def __enter__(self) -> Self:
         self._commit = db.transactions._commit
 
-        def take_back(session: Session) -> None:
+        def roll_back(session: Session) -> None:
             session.flush()
             for hook in session.info.get(db.transactions._HOOKS, {}).values():
                 hook(session)
             session.rollback()
 
-        db.transactions._commit = take_back
+        db.transactions._commit = roll_back
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -264,17 +275,17 @@ class roll_back_transactions:  # noqa: N801
 # --- CSV file ---
 
 
-def format_matrix(lines: Iterable[MatrixRow]) -> str:
+def format_matrix(rows: Iterable[MatrixRow]) -> str:
     """Return the matrix as CSV text."""
     import io
 
     text = io.StringIO(newline="")
     writer = csv.writer(text, lineterminator="\n")
     writer.writerow(["endpoint", "method", "address", "whose", *PERSONAS])
-    for row in sorted(lines, key=lambda row: row.key):
-        whose = list(row.cells[PERSONAS[0]])
+    for row in sorted(rows, key=lambda row: row.key):
+        ownership = list(row.cells[PERSONAS[0]])
         cells = ["/".join(row.cells[persona].values()) for persona in PERSONAS]
-        writer.writerow([row.endpoint, row.method, row.address, "/".join(whose), *cells])
+        writer.writerow([row.endpoint, row.method, row.address, "/".join(ownership), *cells])
     return text.getvalue()
 
 
@@ -282,12 +293,19 @@ def read_matrix(path: Path = TABLE) -> Iterator[MatrixRow]:
     """Yield the rows of the checked-in matrix."""
     with path.open(encoding="utf-8", newline="") as file:
         for row in csv.DictReader(file):
-            whose = row["whose"].split("/")
-            cells = {persona: dict(zip(whose, row[persona].split("/"), strict=True)) for persona in PERSONAS}
+            ownership = row["whose"].split("/")
+            cells = {
+                persona: dict(zip(ownership, row[persona].split("/"), strict=True)) for persona in PERSONAS
+            }
             yield MatrixRow(row["endpoint"], row["method"], row["address"], cells)
 
 
-def access(made: World, endpoint: str) -> str:
+def access(world: World, endpoint: str) -> str:
     """Return the access that a route declares: a permission, or ``public``."""
-    with made.app.app_context():
+    with world.app.app_context():
         return str(get_endpoint_access(endpoint) or "")
+
+
+def permitted_roles(permission: str) -> frozenset[str]:
+    """Return the names of the roles that the policy gives this permission."""
+    return frozenset(role.value for role in POLICY[Permission(permission)].roles)

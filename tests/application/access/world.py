@@ -21,6 +21,7 @@ from portal import db
 from portal.app import create_app
 from portal.config import Settings
 from portal.core.actor import Actor, system_actor
+from portal.core.assurance import Assurance
 from portal.core.encryption import create_cipher
 from portal.core.permissions import MEMBER_ROLES, STAFF_ROLES, Role
 from portal.drafting.composition import brief as briefs
@@ -32,6 +33,7 @@ from portal.members import service as members
 from portal.rehearsal import inputs, scenario
 from tests.application.access import campaign
 from tests.application.rows import insert
+from tests.signoffs.requests.helpers import configure
 from tests.support.sessions import bypass_step_up, start_test_session
 
 OWNERSHIPS = ("own", "other", "elsewhere", "none")
@@ -64,19 +66,19 @@ class World:
     personal: dict[str, dict[str, str]] = field(default_factory=dict)
     cookies: dict[str, str] = field(default_factory=dict)
 
-    def thing(self, persona: str, whose: str, name: str) -> str:
-        """Return the value of the URL parameter *name* for the ownership *whose*, relative to *persona*."""
-        if name in self.personal[persona] and whose != "none":
-            return self.personal[persona if whose == "own" else "colleague"][name]
-        return self.things[whose][name]
+    def thing(self, persona: str, ownership: str, name: str) -> str:
+        """Return the value of the URL parameter *name* for the ownership *ownership*, relative to *persona*."""
+        if name in self.personal[persona] and ownership != "none":
+            return self.personal[persona if ownership == "own" else "colleague"][name]
+        return self.things[ownership][name]
 
 
 @contextmanager
-def world(folder: Path, url: str = "") -> Iterator[World]:
+def world(folder: Path, url: str = "", assurance: Assurance = Assurance.strict) -> Iterator[World]:
     """Build the world through the use cases, and make its database (SQLite, or *url*) the current one."""
-    with _open_app(folder, url) as state:
+    with open_app(folder, url) as state:
         db.run_migrations(state.database)
-        _fill(state)
+        _fill(state, assurance)
         _sign_in_personas(state)
         yield state
 
@@ -84,21 +86,21 @@ def world(folder: Path, url: str = "") -> Iterator[World]:
 @contextmanager
 def open_saved_world(folder: Path) -> Iterator[World]:
     """Open the world saved in *folder*, building it first if necessary. Sessions are always new."""
-    notes = folder / "world.json"
-    if not notes.exists():
+    ids_file = folder / "world.json"
+    if not ids_file.exists():
         folder.mkdir(parents=True, exist_ok=True)
         with world(folder) as state:
             personas = {name: asdict(persona) for name, persona in state.personas.items()}
-            notes.write_text(json.dumps([personas, state.things, state.personal]))
-    with _open_app(folder) as state:
-        personas, state.things, state.personal = json.loads(notes.read_text())
+            ids_file.write_text(json.dumps([personas, state.things, state.personal]))
+    with open_app(folder) as state:
+        personas, state.things, state.personal = json.loads(ids_file.read_text())
         state.personas = {name: Persona(**persona) for name, persona in personas.items()}
         _sign_in_personas(state)
         yield state
 
 
 @contextmanager
-def _open_app(folder: Path, url: str = "") -> Iterator[World]:
+def open_app(folder: Path, url: str = "") -> Iterator[World]:
     """Open the application on the data in *folder*."""
     settings = Settings(
         data_dir=folder,
@@ -118,10 +120,12 @@ def _open_app(folder: Path, url: str = "") -> Iterator[World]:
         state.database.dispose()
 
 
-def _sign_in_personas(made: World) -> None:
+def _sign_in_personas(test_world: World) -> None:
     """Sign in every persona that has an account."""
-    made.cookies = {
-        name: _cookie(made, persona) for name, persona in made.personas.items() if persona.person_id
+    test_world.cookies = {
+        name: build_cookie(test_world, _session(persona).token)
+        for name, persona in test_world.personas.items()
+        if persona.person_id
     }
 
 
@@ -129,17 +133,18 @@ def _skip_csrf_check(**_options: bool) -> None:
     g.csrf_valid = True
 
 
-def sign_in(made: World, name: str) -> FlaskClient:
+def sign_in(test_world: World, name: str) -> FlaskClient:
     """Return a new test client with the persona's existing session."""
-    client = made.app.test_client()
-    if made.personas[name].person_id is not None:
-        client.set_cookie("rensho", made.cookies[name])
+    client = test_world.app.test_client()
+    if test_world.personas[name].person_id is not None:
+        client.set_cookie("rensho", test_world.cookies[name])
     return client
 
 
-def _cookie(made: World, persona: Persona) -> str:
-    signer = made.app.session_interface.get_signing_serializer(made.app)  # type: ignore[attr-defined]
-    return str(signer.dumps({"_user_id": _session(persona).token, "_fresh": True}))
+def build_cookie(test_world: World, session_token: str) -> str:
+    """Return the value of the session cookie for a session token."""
+    signer = test_world.app.session_interface.get_signing_serializer(test_world.app)  # type: ignore[attr-defined]
+    return str(signer.dumps({"_user_id": session_token, "_fresh": True}))
 
 
 def _session(persona: Persona) -> identity.SessionGrant:
@@ -147,10 +152,10 @@ def _session(persona: Persona) -> identity.SessionGrant:
     disabled = persona.name == "disabled"
     if disabled:
         _set_disabled(persona.person_id, None)
-    entered = start_test_session(persona.person_id, persona.seat_id)
+    session_grant = start_test_session(persona.person_id, persona.seat_id)
     if disabled:
         _set_disabled(persona.person_id, datetime.now(UTC))
-    return entered
+    return session_grant
 
 
 def _set_disabled(person_id: str, at: datetime | None) -> None:
@@ -162,9 +167,9 @@ def _set_disabled(person_id: str, at: datetime | None) -> None:
 # --- Fixture data ---
 
 
-def _fill(made: World) -> None:
-    begin = datetime.now(UTC) - timedelta(days=20)
-    system = system_actor(begin)
+def _fill(test_world: World, assurance: Assurance) -> None:
+    start = datetime.now(UTC) - timedelta(days=20)
+    system = system_actor(start)
     db.run(
         members.set_association,
         system,
@@ -173,31 +178,33 @@ def _fill(made: World) -> None:
         address={"en": ["1 Example Street"], "ja": ["東京都架空区一丁目"]},
         contact="office@fca.example",
     )
+    if assurance is not Assurance.strict:
+        configure(assurance=assurance.value)
     pictures = {part: (inputs.EXAMPLE / f"{part}.png").read_bytes() for part in letterhead.SIZES}
-    files = made.app.extensions["rensho-house"].files
+    files = test_world.app.extensions["rensho-house"].files
     db.run(letterhead.update_letterhead, system, given=pictures, removed=frozenset(), files=files)
-    staff = scenario.actor_for_seat(_seat(system, None, "staff", sorted(STAFF_ROLES)), begin)
+    staff = scenario.actor_for_seat(_seat(system, None, "staff", sorted(STAFF_ROLES)), start)
     companies = {
         name: _company(staff, name, number) for number, name in enumerate(("own", "other", "elsewhere"), 1)
     }
     logo = members.prepare_logo(pictures["logo"])
     for member_id in companies.values():
         db.run(members.set_member_logo, staff, member_id=member_id, png=logo, files=files)
-    acting = {
-        name: scenario.actor_for_seat(_seat(system, member_id, name, sorted(MEMBER_ROLES)), begin)
+    actors = {
+        name: scenario.actor_for_seat(_seat(system, member_id, name, sorted(MEMBER_ROLES)), start)
         for name, member_id in companies.items()
     }
-    _people(made, system, companies["own"])
-    facts = briefs.brief_from_toml(
+    _people(test_world, system, companies["own"])
+    brief = briefs.brief_from_toml(
         examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml"
     )
-    first = campaign.build_campaign(made.app, staff, [acting["own"], acting["other"]], facts)
-    second = campaign.build_campaign(made.app, staff, [acting["other"], acting["elsewhere"]], facts)
-    for ids, whose in ((first, "own"), (second, "other")):
+    first = campaign.build_campaign(test_world.app, staff, [actors["own"], actors["other"]], brief)
+    second = campaign.build_campaign(test_world.app, staff, [actors["other"], actors["elsewhere"]], brief)
+    for ids, ownership in ((first, "own"), (second, "other")):
         ids.shared["signing_token"] = campaign.request_signature(
-            staff, ids.shared["round_id"], companies[whose]
+            staff, ids.shared["round_id"], companies[ownership]
         )
-    made.things = {
+    test_world.things = {
         "own": {**first.shared, **first.of[companies["own"]], "member_id": companies["own"]},
         "other": {**first.shared, **first.of[companies["other"]], "member_id": companies["other"]},
         "elsewhere": {
@@ -206,38 +213,47 @@ def _fill(made: World) -> None:
             "member_id": companies["elsewhere"],
         },
     }
-    for whose in ("own", "other", "elsewhere"):
-        things = made.things[whose]
-        things["provider_id"] = _provider(things["member_id"], whose)
+    for ownership in ("own", "other", "elsewhere"):
+        things = test_world.things[ownership]
+        things["provider_id"] = _provider(things["member_id"], ownership)
         things["person_id"] = _person_of(things["seat_id"])
-        things["seatless_person_id"] = _seatless(system, whose)
+        things["seatless_person_id"] = _seatless(system, ownership)
         things["mailed_token"] = "no-such-token"
-    made.things["own"]["twin_id"] = _company(staff, "twin", 4)  # Is in no campaign.
+    test_world.things["own"]["twin_id"] = _company(staff, "twin", 4)  # Is in no campaign.
     fixed = {
-        **_files(made),
-        **campaign.create_api_credentials(made.app, campaign.refresh_actor(staff), acting["own"]),
+        **_files(test_world),
+        **campaign.create_api_credentials(test_world.app, campaign.refresh_actor(staff), actors["own"]),
     }
-    for whose in ("own", "other", "elsewhere"):
-        made.things[whose] |= fixed
-    made.things["own"]["token"], made.things["other"]["token"] = _tokens(made, first)
-    made.things["none"] = {
+    for ownership in ("own", "other", "elsewhere"):
+        test_world.things[ownership] |= fixed
+    test_world.things["own"]["token"], test_world.things["other"]["token"] = _tokens(test_world, first)
+    test_world.things["none"] = {
         name: "4242" if value.isdigit() else "NONE-2000-0001" if name == "reference" else UNKNOWN_ID
-        for name, value in made.things["own"].items()
+        for name, value in test_world.things["own"].items()
     }
-    made.things["none"] |= {
-        name: value for name, value in made.things["own"].items() if name in campaign.CHOICE_PARAMETERS
+    test_world.things["none"] |= {
+        name: value for name, value in test_world.things["own"].items() if name in campaign.CHOICE_PARAMETERS
     }
-    _personal(made)
+    _personal(test_world)
 
 
-def _files(made: World) -> dict[str, str]:
+def _files(test_world: World) -> dict[str, str]:
     """Return URL parameters for log files, static files and inbox messages."""
-    outbox = made.app.extensions["rensho-settings"].outbox_dir
+    outbox = test_world.app.extensions["rensho-settings"].outbox_dir
     return {
-        "position": "0", "level": "0", "step": "law", "tile": "000.p/1", "filename": "vendor/VENDOR.toml", "figure": "quorum",
-        "name": min(made.app.extensions["rensho-assets"]), "message_id": min(outbox.glob("*.eml")).stem,
-        "clause_id": next(clause.id for clause in load_builtin_clauses() if clause.citation and not clause.verified_on), "outgoing_id": _bounce_message(),
-    }  # fmt: skip
+        "position": "0",
+        "level": "0",
+        "step": "law",
+        "tile": "000.p/1",
+        "filename": "vendor/VENDOR.toml",
+        "figure": "quorum",
+        "name": min(test_world.app.extensions["rensho-assets"]),
+        "message_id": min(outbox.glob("*.eml")).stem,
+        "clause_id": next(
+            clause.id for clause in load_builtin_clauses() if clause.citation and not clause.verified_on
+        ),
+        "outgoing_id": _bounce_message(),
+    }
 
 
 def _bounce_message() -> str:
@@ -250,10 +266,10 @@ def _bounce_message() -> str:
     return message_id
 
 
-def _tokens(made: World, here: campaign.CampaignIds) -> tuple[str, str]:
+def _tokens(test_world: World, campaign_ids: campaign.CampaignIds) -> tuple[str, str]:
     """Return the tokens that were emailed in a campaign's two invitations."""
-    mailed = scenario._read_invitation_tokens(made.app.extensions["rensho-settings"].outbox_dir)
-    key = here.shared["campaign_id"][-6:]
+    mailed = scenario._read_invitation_tokens(test_world.app.extensions["rensho-settings"].outbox_dir)
+    key = campaign_ids.shared["campaign_id"][-6:]
     first, second = (mailed[f"new-{number}-{key}@company.example"][-1] for number in range(2))
     return first, second
 
@@ -296,56 +312,68 @@ def _seat(system: Actor, member_id: str | None, name: str, roles: Iterable[Role]
     )
 
 
-def _people(made: World, system: Actor, own: str) -> None:
+def _people(test_world: World, system: Actor, own: str) -> None:
     """Create the `PERSONAS`, and a colleague whose personal objects they must not see."""
-    made.personas["anonymous"] = Persona("anonymous")
+    test_world.personas["anonymous"] = Persona("anonymous")
     for name in ("no seat", "ended seat", "disabled", *MEMBER_PERSONAS, "colleague"):
         roles = [Role(name)] if name in MEMBER_PERSONAS else [Role.viewer]
         seat = _seat(system, own, name, roles)
-        made.personas[name] = Persona(name, seat.person_id, None if name == "no seat" else seat.id)
+        test_world.personas[name] = Persona(name, seat.person_id, None if name == "no seat" else seat.id)
         if name in {"no seat", "ended seat"}:
             db.run(members.end_seat, system, seat_id=seat.id)
     for name in STAFF_PERSONAS:
         seat = _seat(system, None, name, [Role(name)])
-        made.personas[name] = Persona(name, seat.person_id, seat.id)
+        test_world.personas[name] = Persona(name, seat.person_id, seat.id)
         if name == Role.officer:
-            officer, house = scenario.actor_for_seat(seat, system.at), made.app.extensions["rensho-house"]
+            officer, house = (
+                scenario.actor_for_seat(seat, system.at),
+                test_world.app.extensions["rensho-house"],
+            )
             scenario.add_signature(officer, house, {"signature": "signature.png"})
 
 
-def _personal(made: World) -> None:
+def _personal(test_world: World) -> None:
     """Create each user's personal objects: a session, a passkey, an SSO link and background tasks."""
-    for name, persona in made.personas.items():
-        made.personal[name] = dict.fromkeys(PERSONAL, UNKNOWN_ID)
+    for name, persona in test_world.personas.items():
+        test_world.personal[name] = dict.fromkeys(PERSONAL, UNKNOWN_ID)
         if persona.person_id is not None:
-            made.personal[name] = {
+            test_world.personal[name] = {
                 "session_id": _session(persona).session_id,
                 "passkey_id": _passkey(persona.person_id),
-                "link_id": _link(made.things["own"]["provider_id"], persona.person_id),
-                **campaign.create_tasks(made.app, persona.person_id, _member_of(persona.seat_id)),
+                "link_id": _link(test_world.things["own"]["provider_id"], persona.person_id),
+                **campaign.create_tasks(test_world.app, persona.person_id, _member_of(persona.seat_id)),
             }
-    nothing = dict.fromkeys(PERSONAL, UNKNOWN_ID)
-    for things in made.things.values():
-        things.update(nothing)
+    unknown_ids = dict.fromkeys(PERSONAL, UNKNOWN_ID)
+    for things in test_world.things.values():
+        things.update(unknown_ids)
 
 
 def _provider(member_id: str, name: str) -> str:
     """Create an identity provider for a company. Nothing listens at its URL."""
     with db.transaction() as session:
         row = insert(
-            session, "oidc_provider", member_id=member_id, name=name, issuer=f"https://127.0.0.1:1/{name}",
-            domains=[f"{name}.example"], disabled_at=None,
+            session,
+            "oidc_provider",
+            member_id=member_id,
+            name=name,
+            issuer=f"https://127.0.0.1:1/{name}",
+            domains=[f"{name}.example"],
+            disabled_at=None,
             secret=create_cipher("s" * 40, "oidc").encrypt(b"secret"),
-        )  # fmt: skip
+        )
         return str(row["id"])
 
 
 def _link(provider_id: str, person_id: str) -> str:
     with db.transaction() as session:
         row = insert(
-            session, "oidc_identity", provider_id=provider_id, person_id=person_id, issuer="https://127.0.0.1:1/own",
+            session,
+            "oidc_identity",
+            provider_id=provider_id,
+            person_id=person_id,
+            issuer="https://127.0.0.1:1/own",
             subject=person_id,
-        )  # fmt: skip
+        )
         return str(row["id"])
 
 
