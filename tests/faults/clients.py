@@ -18,11 +18,11 @@ from tests.faults.coalition import SeatedUser
 from tests.support.sessions import next_code, start_test_session
 
 
-def cookie_for(app: Flask, who: SeatedUser) -> str:
-    """Open a two-factor session for *who* and return its cookie value."""
-    entered = start_test_session(who.person_id, who.seat_id)
+def cookie_for(app: Flask, user: SeatedUser) -> str:
+    """Open a two-factor session for *user* and return its cookie value."""
+    session = start_test_session(user.person_id, user.seat_id)
     signer = app.session_interface.get_signing_serializer(app)  # type: ignore[attr-defined]
-    return str(signer.dumps({"_user_id": entered.token, "_fresh": True}))
+    return str(signer.dumps({"_user_id": session.token, "_fresh": True}))
 
 
 @dataclass(frozen=True)
@@ -44,51 +44,54 @@ class Browser:
     seconds: float = 30
     address: str = ""
     """The local source IP address, or empty for any."""
-    _line: http.client.HTTPSConnection | None = None
+    _connection: http.client.HTTPSConnection | None = None
 
     def get(self, path: str) -> PortalResponse:
         """Load a page."""
-        return self._ask("GET", path)
+        return self._request("GET", path)
 
     def post(self, path: str, fields: Mapping[str, str]) -> PortalResponse:
         """Send a form."""
-        return self._ask("POST", path, urlencode(fields).encode())
+        return self._request("POST", path, urlencode(fields).encode())
 
     def verify(self, letter: bytes) -> PortalResponse:
         """Upload a file for verification, as a recipient of a letter would."""
-        given = {**hidden_fields(self.get("/verify").text), "file": FileStorage(io.BytesIO(letter), "a.pdf")}
-        mark, body = encode_multipart(given)
-        return self._ask("POST", "/verify", body, f"multipart/form-data; boundary={mark}")
+        values = {**hidden_fields(self.get("/verify").text), "file": FileStorage(io.BytesIO(letter), "a.pdf")}
+        boundary, body = encode_multipart(values)
+        return self._request("POST", "/verify", body, f"multipart/form-data; boundary={boundary}")
 
-    def _ask(
+    def _request(
         self,
         method: str,
         path: str,
         body: bytes | None = None,
         kind: str = "application/x-www-form-urlencoded",
     ) -> PortalResponse:
-        if self._line is None:
+        if self._connection is None:
             parts = urlsplit(self.url)
             assert parts.hostname
-            self._line = http.client.HTTPSConnection(
-                parts.hostname, parts.port, timeout=self.seconds, context=self.trust,
+            self._connection = http.client.HTTPSConnection(
+                parts.hostname,
+                parts.port,
+                timeout=self.seconds,
+                context=self.trust,
                 source_address=(self.address, 0) if self.address else None,
-            )  # fmt: skip
+            )
         headers = {"Cookie": f"__Host-rensho={self.cookie}", "Origin": self.url, "Referer": self.url + path}
         if body is not None:
             headers["Content-Type"] = kind
         try:
-            self._line.request(method, path, body, headers)
-            answer = self._line.getresponse()
-            text = answer.read().decode()
+            self._connection.request(method, path, body, headers)
+            response = self._connection.getresponse()
+            text = response.read().decode()
         except (OSError, http.client.HTTPException) as error:
-            self._line.close()
-            self._line = None
+            self._connection.close()
+            self._connection = None
             raise ConnectionError(f"{method} {path}: {error!r}") from error
-        for given in answer.headers.get_all("Set-Cookie") or ():
-            if match := re.match(r"__Host-rensho=([^;]+)", given):
+        for header in response.headers.get_all("Set-Cookie") or ():
+            if match := re.match(r"__Host-rensho=([^;]+)", header):
                 self.cookie = match[1]
-        return PortalResponse(answer.status, urlsplit(answer.getheader("Location") or "").path, text)
+        return PortalResponse(response.status, urlsplit(response.getheader("Location") or "").path, text)
 
 
 def hidden_fields(page: str) -> dict[str, str]:
@@ -126,15 +129,15 @@ class Signatory:
             if page.status != 200:
                 raise Unacknowledged(page)
             self.fields = hidden_fields(page.text)
-        given, before = {**self.fields, **APPROVE, "key": key or new_id()}, self.browser.cookie
+        values, before = {**self.fields, **APPROVE, "key": key or new_id()}, self.browser.cookie
         self.was_told_to_wait = False
-        answer = self.browser.post(path, given | ({"code": code} if code else {}))
-        self.was_told_to_wait = answer.status == 503
+        response = self.browser.post(path, values | ({"code": code} if code else {}))
+        self.was_told_to_wait = response.status == 503
         if code is None:  # The redirect is not followed, so drop the flash message from the cookie.
             self.browser.cookie = before
-        match = re.fullmatch(r"/signoffs/(\w+)", answer.location)
-        if answer.status != 303 or match is None:
-            raise Unacknowledged(answer)
+        match = re.fullmatch(r"/signoffs/(\w+)", response.location)
+        if response.status != 303 or match is None:
+            raise Unacknowledged(response)
         return match[1]
 
     def prove(self) -> str:
@@ -145,12 +148,12 @@ class Signatory:
 def issue(staff: Browser, letter_id: str, code: str) -> str:
     """Issue a carried letter and return the issue's ID. Raises `Unacknowledged`."""
     path = f"/letters/{letter_id}/issue"
-    answer = staff.get(path)
-    if answer.status == 200:  # Otherwise it is already issued, and the earlier response was lost.
-        answer = staff.post(path, {**hidden_fields(answer.text), "code": code})
-    match = re.fullmatch(r"/issues/(\w+)", answer.location)
-    if answer.status != 303 or match is None:
-        raise Unacknowledged(answer)
+    response = staff.get(path)
+    if response.status == 200:  # Otherwise it is already issued, and the earlier response was lost.
+        response = staff.post(path, {**hidden_fields(response.text), "code": code})
+    match = re.fullmatch(r"/issues/(\w+)", response.location)
+    if response.status != 303 or match is None:
+        raise Unacknowledged(response)
     return match[1]
 
 

@@ -69,11 +69,11 @@ def open_portal(environment: Mapping[str, str]) -> Iterator[Flask]:
         database.dispose()
 
 
-def acting(who: SeatedUser) -> Actor:
-    """Return an actor for *who*, with a fresh step-up proof."""
+def acting(user: SeatedUser) -> Actor:
+    """Return an actor for *user*, with a fresh step-up proof."""
     now = datetime.now(UTC)
     return scenario.actor_for_seat(
-        db.read(lambda session, _act: members.load_seat(session, who.seat_id), system_actor(now)), now
+        db.read(lambda session, _act: members.load_seat(session, user.seat_id), system_actor(now)), now
     )
 
 
@@ -92,10 +92,10 @@ def build_coalition(
     staff = _seat(system, None, "staff", roles)
     officer = _seat(system, None, "officer", [Role.officer])
     seats = [_company(scenario.actor_for_seat(staff, now), number) for number in range(companies)]
-    facts = brief_from_toml(examples.load_example_brief("brief.toml", now.date()).encode(), "brief.toml")
+    brief = brief_from_toml(examples.load_example_brief("brief.toml", now.date()).encode(), "brief.toml")
     waiting = []
     for _ in range(letters):
-        round_ = _vote(staff, seats[:3], facts, now, house, works)
+        round_ = _vote(staff, seats[:3], brief, now, house, works)
         for seat in seats[:3]:
             scenario.approve_round(scenario.actor_for_seat(seat, now), round_.id)
         db.run(signoffs.close_round, scenario.actor_for_seat(staff, now), round_id=round_.id)
@@ -104,7 +104,7 @@ def build_coalition(
             signoffs.countersign_letter, scenario.actor_for_seat(officer, now), round_id=round_.id, **shown
         )
         waiting.append(round_.letter_id)
-    vote = _vote(staff, seats, facts, now, house, works)
+    vote = _vote(staff, seats, brief, now, house, works)
     return Coalition(
         _seated(staff), [_seated(signatory) for signatory in seats], vote.id, waiting, _seated(officer)
     )
@@ -128,9 +128,12 @@ def _seat(act: Actor, member_id: str | None, name: str, roles: Sequence[Role]) -
 
 def _company(staff: Actor, number: int) -> members.SeatView:
     row = members.MemberRow(
-        names={"en": f"Company {number}, Inc.", "ja": f"株式会社第{number}社"}, reading="ダイ", category="anime",
-        slug=f"company-{number}", contact_email=f"legal{number}@faults.example",
-    )  # fmt: skip
+        names={"en": f"Company {number}, Inc.", "ja": f"株式会社第{number}社"},
+        reading="ダイ",
+        category="anime",
+        slug=f"company-{number}",
+        contact_email=f"legal{number}@faults.example",
+    )
     member = db.run(members.create_member, staff, row=row)
     return _seat(staff, member.id, f"signatory{number}", [Role.signatory, Role.contributor])
 
@@ -138,7 +141,7 @@ def _company(staff: Actor, number: int) -> members.SeatView:
 def _vote(
     staff: members.SeatView,
     seats: Sequence[members.SeatView],
-    facts: Brief,
+    brief: Brief,
     now: datetime,
     house: Installation,
     works: Callable[[int], str],
@@ -146,14 +149,14 @@ def _vote(
     """Create a campaign of these companies with their works, and open a round on its draft."""
     act = scenario.actor_for_seat(staff, now - timedelta(hours=1))
     member_ids = [seat.member_id for seat in seats if seat.member_id]
-    campaign = scenario.set_up_campaign(act, facts, member_ids, "alphabetical")
-    scenario.add_exhibits(act, house, campaign.id, facts)
+    campaign = scenario.set_up_campaign(act, brief, member_ids, "alphabetical")
+    scenario.add_exhibits(act, house, campaign.id, brief)
     for number, seat in enumerate(seats):
         own = scenario.actor_for_seat(seat, now - timedelta(hours=1))
         assert seat.member_id
         db.run(campaigns.answer_invitation, own, campaign_id=campaign.id, member_id=seat.member_id, join=True)
         scenario.submit_works_file(own, campaign.id, works(number).encode(), "works.csv")
-    revision = scenario.publish_draft(act, campaign.id, facts, "First.")
+    revision = scenario.publish_draft(act, campaign.id, brief, "First.")
     return db.run(
         signoffs.open_round,
         act,

@@ -61,13 +61,13 @@ class Meter:
 
     def of(self, name: str, times: int, act: Callable[[], object]) -> None:
         """Call *act* repeatedly and print the cost per call."""
-        seconds, size, begun = self.seconds(), self.bytes(), time.monotonic()
+        seconds, size, started = self.seconds(), self.bytes(), time.monotonic()
         for _ in range(times):
             act()
         used = 1000 * (self.seconds() - seconds) / times
         grown = (self.bytes() - size) / times
-        took = time.monotonic() - begun
-        print(f"{name:40} {used:10.1f} ms {grown / 1000:10.1f} kB   ({times} in {took:.0f} s)", flush=True)
+        elapsed = time.monotonic() - started
+        print(f"{name:40} {used:10.1f} ms {grown / 1000:10.1f} kB   ({times} in {elapsed:.0f} s)", flush=True)
 
 
 def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
@@ -88,11 +88,11 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
     meter.of("a page (that of signing off)", 50, get)
     meter.of("a sign-off", 200, lambda: post(data={**fields, "key": new_id()}))
     meter.of("sending 200 receipts, signing the log", 1, worker.drain)
-    head, _, row = WORKS.partition("\n")
-    rows = "\n".join([head, *(row.strip().format(f" {number}") for number in range(TITLES))])
+    header, _, row = WORKS.partition("\n")
+    rows = "\n".join([header, *(row.strip().format(f" {number}") for number in range(TITLES))])
     member, staff = acting(coalition.signatories[1]), acting(coalition.staff)
-    facts = brief_from_toml(examples.load_example_brief("brief.toml", staff.at.date()).encode(), "brief.toml")
-    campaign_id = scenario.set_up_campaign(staff, facts, [str(member.member_id)], "alphabetical").id
+    brief = brief_from_toml(examples.load_example_brief("brief.toml", staff.at.date()).encode(), "brief.toml")
+    campaign_id = scenario.set_up_campaign(staff, brief, [str(member.member_id)], "alphabetical").id
     db.run(
         campaigns.answer_invitation, member, campaign_id=campaign_id, member_id=member.member_id, join=True
     )

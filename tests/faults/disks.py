@@ -33,8 +33,7 @@ from tests.support.sessions import start_test_session
 SECRET: Final = "s" * 40
 WRITE_CALLS: Final = ("posix/io/rw/write", "posix/io/rw/pwrite", "posix/io/rw/ftruncate")
 SYNC_CALLS: Final = ("posix/io/sync/fsync", "posix/io/sync/fdatasync")
-FULL, BROKEN = 28, 5
-"""ENOSPC and EIO."""
+ENOSPC, EIO = 28, 5
 
 
 @dataclass
@@ -54,19 +53,19 @@ class FaultyInstallation:
         pipes = [path.with_suffix("") for path in self.folder.parent.glob("fiu-*.in")]
         return [str(path) for path in pipes if Path(f"/proc/{path.name.rpartition('-')[2]}").exists()]
 
-    def fail(self, names: Sequence[str], probability: float, why: int) -> None:
-        """Make these calls fail with *probability* and the errno *why*, in all processes."""
-        orders = [
+    def fail(self, names: Sequence[str], probability: float, error_number: int) -> None:
+        """Make these calls fail with *probability* and *error_number*, in all processes."""
+        commands = [
             word
             for name in names
-            for word in ("-c", f"enable_random name={name},probability={probability},failinfo={why}")
+            for word in ("-c", f"enable_random name={name},probability={probability},failinfo={error_number}")
         ]
-        subprocess.run([require_program("fiu-ctrl"), *orders, *self._pipes], check=True, timeout=30)
+        subprocess.run([require_program("fiu-ctrl"), *commands, *self._pipes], check=True, timeout=30)
 
-    def mend(self, names: Sequence[str]) -> None:
+    def stop_failing(self, names: Sequence[str]) -> None:
         """Stop injecting failures into these calls."""
-        orders = [word for name in names for word in ("-c", f"disable name={name}")]
-        subprocess.run([require_program("fiu-ctrl"), *orders, *self._pipes], check=True, timeout=30)
+        commands = [word for name in names for word in ("-c", f"disable name={name}")]
+        subprocess.run([require_program("fiu-ctrl"), *commands, *self._pipes], check=True, timeout=30)
 
     def titles(self) -> Counter[str]:
         """Count the exhibits by title."""
@@ -91,16 +90,18 @@ def installed(folder: Path) -> Iterator[FaultyInstallation]:
 
 
 @contextmanager
-def served(place: FaultyInstallation) -> Iterator[FaultyInstallation]:
+def served(installation: FaultyInstallation) -> Iterator[FaultyInstallation]:
     """Run the installation's portal under libfiu."""
     libraries = Path(require_program("fiu-ctrl")).parent.parent / "lib/fiu"
-    own = {
-        "RENSHO_SECRET_KEY": SECRET, "FIU_ENABLE": "", "FIU_CTRL_FIFO": str(place.folder.parent / "fiu"),
+    environment = {
+        "RENSHO_SECRET_KEY": SECRET, "FIU_ENABLE": "", "FIU_CTRL_FIFO": str(installation.folder.parent / "fiu"),
         "LD_PRELOAD": f"{libraries / 'fiu_run_preload.so'} {libraries / 'fiu_posix_preload.so'}",
     }  # fmt: skip
-    with running_portal(place.folder, port=free_port(), seconds=240, workers=1, **own) as running:
-        place.url = running.url
-        yield place
+    with running_portal(
+        installation.folder, port=free_port(), seconds=240, workers=1, **environment
+    ) as running:
+        installation.url = running.url
+        yield installation
 
 
 def seat_of(person_id: str) -> str:
@@ -132,10 +133,10 @@ class Browser:
     _token: str = ""
 
     @classmethod
-    def of(cls, place: FaultyInstallation, person_id: str, seat_id: str) -> Self:
+    def of(cls, installation: FaultyInstallation, person_id: str, seat_id: str) -> Self:
         token = start_test_session(person_id, seat_id).token
-        signer: Any = place.app.session_interface.get_signing_serializer(place.app)  # type: ignore[attr-defined]
-        return cls(place.url, str(signer.dumps({"_user_id": token, "_fresh": True, "language": "en"})))
+        signer: Any = installation.app.session_interface.get_signing_serializer(installation.app)  # type: ignore[attr-defined]
+        return cls(installation.url, str(signer.dumps({"_user_id": token, "_fresh": True, "language": "en"})))
 
     def ask(self, path: str, fields: Mapping[str, str | tuple[str, bytes]] | None = None) -> DiskTestResponse:
         """GET a page, or POST *fields* as multipart/form-data (RFC 7578). A file is ``(name, bytes)``."""
@@ -144,24 +145,24 @@ class Browser:
         headers = {"Cookie": f"rensho={self.cookie}", "Referer": self.url + path, "Accept-Language": "en"}
         body = None
         if fields is not None:
-            mark = new_id()
-            headers["Content-Type"] = f"multipart/form-data; boundary={mark}"
+            boundary = new_id()
+            headers["Content-Type"] = f"multipart/form-data; boundary={boundary}"
             body = (
-                b"".join(_part(mark, name, value) for name, value in fields.items())
-                + f"--{mark}--\r\n".encode()
+                b"".join(_part(boundary, name, value) for name, value in fields.items())
+                + f"--{boundary}--\r\n".encode()
             )
         try:
             connection.request("GET" if fields is None else "POST", path, body, headers)
-            answer = connection.getresponse()
-            text = answer.read().decode("utf-8", "replace")
+            response = connection.getresponse()
+            text = response.read().decode("utf-8", "replace")
         except HTTPException as error:
             raise OSError(f"{path}: {error!r}") from error
         finally:
             connection.close()
-        for given in answer.headers.get_all("Set-Cookie") or ():
-            if match := re.match(r"rensho=([^;]+)", given):
+        for header in response.headers.get_all("Set-Cookie") or ():
+            if match := re.match(r"rensho=([^;]+)", header):
                 self.cookie = match[1]
-        return DiskTestResponse(answer.status, answer.getheader("Location") or "", text)
+        return DiskTestResponse(response.status, response.getheader("Location") or "", text)
 
     def fill(self, path: str, fields: Mapping[str, str | tuple[str, bytes]]) -> DiskTestResponse:
         """Submit the form at *path*, first fetching a CSRF token if there is none yet."""
@@ -174,10 +175,12 @@ class Browser:
         return self.ask(path, {"csrf_token": self._token, **fields})
 
 
-def _part(mark: str, name: str, value: str | tuple[str, bytes]) -> bytes:
+def _part(boundary: str, name: str, value: str | tuple[str, bytes]) -> bytes:
     file, data = ("", value.encode()) if isinstance(value, str) else (f'; filename="{value[0]}"', value[1])
     return (
-        f'--{mark}\r\nContent-Disposition: form-data; name="{name}"{file}\r\n\r\n'.encode() + data + b"\r\n"
+        f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"{file}\r\n\r\n'.encode()
+        + data
+        + b"\r\n"
     )
 
 
@@ -193,22 +196,22 @@ class ExhibitUploaders:
     refused: Counter[str] = field(default_factory=Counter)
     unclear: list[str] = field(default_factory=list)
     """Unexpected or missing responses."""
-    _over: Event = field(default_factory=Event)
+    _stop: Event = field(default_factory=Event)
     _threads: list[Thread] = field(default_factory=list)
 
     def __enter__(self) -> Self:
-        self._threads = [Thread(target=self._go_on, args=(browser,)) for browser in self.browsers]
+        self._threads = [Thread(target=self._keep_uploading, args=(browser,)) for browser in self.browsers]
         for thread in self._threads:
             thread.start()
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._over.set()
+        self._stop.set()
         for thread in self._threads:
             thread.join()
 
-    def _go_on(self, browser: Browser) -> None:
-        while not self._over.is_set():
+    def _keep_uploading(self, browser: Browser) -> None:
+        while not self._stop.is_set():
             self.add(browser)
 
     def add(self, browser: Browser) -> bool:
@@ -216,20 +219,20 @@ class ExhibitUploaders:
         title = new_id()
         at = datetime.now(UTC).strftime("%Y-%m-%dT%H:%M")
         try:
-            answer = browser.fill(
+            response = browser.fill(
                 f"/campaigns/{self.campaign_id}/exhibits/new",
                 {"title_en": title, "captured_at": at, "file": ("a.txt", title.encode() * 100)},
             )
         except OSError as error:
             self.unclear.append(f"no answer: {error!r}")
             return False
-        if answer.status in {302, 303} and answer.location.endswith("/exhibits"):
+        if response.status in {302, 303} and response.location.endswith("/exhibits"):
             self.kept.append(title)
             return True
-        sentence = re.search(r'role="alert"[^>]*>\s*<p>([^<]+)', answer.text)
-        if answer.status < 500 or sentence is None:
-            self.unclear.append(f"{answer.status} {answer.location} {answer.text[:200]!r}")
+        message = re.search(r'role="alert"[^>]*>\s*<p>([^<]+)', response.text)
+        if response.status < 500 or message is None:
+            self.unclear.append(f"{response.status} {response.location} {response.text[:200]!r}")
         else:
-            self.refused[f"{answer.status} {sentence[1]}"] += 1
+            self.refused[f"{response.status} {message[1]}"] += 1
             self.not_kept.append(title)
         return False

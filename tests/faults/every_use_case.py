@@ -52,7 +52,7 @@ def use_cases() -> set[str]:
     from portal.members.views.accounts import _ACTIONS
 
     names = {name_of(operation.function) for operation in OPERATIONS.values() if operation.writes}
-    names |= {name_of(deed) for deed, _told in _ACTIONS.values()}
+    names |= {name_of(use_case) for use_case, _message in _ACTIONS.values()}
     for path in (ROOT / "portal").rglob("*.py"):
         text, module = path.read_text("utf-8"), ".".join(path.relative_to(ROOT).with_suffix("").parts)
         if "db.run(" in text:
@@ -122,7 +122,7 @@ class Attempt:
 
     use_case: str
     twin: db.Database | None
-    asked: Counter[str] = field(default_factory=Counter)
+    executed: Counter[str] = field(default_factory=Counter)
     failed: str = ""
     commits: int = 0
 
@@ -140,19 +140,22 @@ class FaultInjector:
         name, do = name_of(use_case), partial(self.real, use_case, act, *args, **kw)
         repeatable = not any(isinstance(argument, Iterator) for argument in (*args, *kw.values()))
         # Leave other threads alone: they belong to race tests, which synchronise on barriers.
-        in_turn = threading.current_thread() is threading.main_thread() or has_request_context()
-        if not (self.is_on and name.startswith("portal.") and repeatable and in_turn) or self._mine():
+        is_sequential = threading.current_thread() is threading.main_thread() or has_request_context()
+        if (
+            not (self.is_on and name.startswith("portal.") and repeatable and is_sequential)
+            or self._current_attempt()
+        ):
             return do()
         needs_twin = self.needs_twin and db.get_database().is_sqlite
         while True:
-            failed, answer = self._attempt(Attempt(name, None), do)
+            failed, result = self._attempt(Attempt(name, None), do)
             if not failed:
-                return answer
+                return result
             if needs_twin:
-                self._on_the_twin(name, do)
+                self._repeat_on_twin(name, do)
                 needs_twin = False
 
-    def _on_the_twin(self, name: str, do: Callable[[], object]) -> None:
+    def _repeat_on_twin(self, name: str, do: Callable[[], object]) -> None:
         from tests.faults.routes import digests
 
         with self._twin_in_use:
@@ -166,34 +169,38 @@ class FaultInjector:
     def _attempt(self, attempt: Attempt, do: Callable[[], object]) -> tuple[str, object]:
         self.attempts[threading.get_ident()] = attempt
         try:
-            answer = do()
+            result = do()
         except DATABASE_ERRORS:
             if not attempt.failed:
                 raise
-            self._require(not attempt.commits, attempt.use_case, f"half done at {attempt.failed}")
+            self._require(not attempt.commits, attempt.use_case, f"partly committed at {attempt.failed}")
             return attempt.failed, None
         finally:
             del self.attempts[threading.get_ident()]
-        self._require(not attempt.failed, attempt.use_case, f"done without {attempt.failed}")
-        return "", answer
+        self._require(
+            not attempt.failed, attempt.use_case, f"succeeded despite the failure of {attempt.failed}"
+        )
+        return "", result
 
-    def _require(self, holds: bool, use_case: str, otherwise: str) -> None:
+    def _require(self, condition: bool, use_case: str, violation: str) -> None:
         """Record a violation instead of raising, since a worker or view would catch the exception."""
-        if not holds:
-            self.ledger.is_new(use_case, "violations", otherwise)
+        if not condition:
+            self.ledger.is_new(use_case, "violations", violation)
 
-    def _mine(self) -> Attempt | None:
+    def _current_attempt(self) -> Attempt | None:
         return self.attempts.get(threading.get_ident())
 
-    def _meet(self, statement: str, connection: Any) -> None:
-        if (attempt := self._mine()) is None or attempt.failed:
+    def _intercept(self, statement: str, connection: Any) -> None:
+        if (attempt := self._current_attempt()) is None or attempt.failed:
             return
         if getattr(connection, "read_only", False):
             return  # A page's read transaction ends after the use case.
-        self._require(getattr(connection, "autocommit", 0) is not True, attempt.use_case, "in no transaction")
+        self._require(
+            getattr(connection, "autocommit", 0) is not True, attempt.use_case, "ran outside a transaction"
+        )
         text = _LISTS.sub("", " ".join(statement.split()))
-        attempt.asked[text] += 1
-        turn = min(attempt.asked[text], 3)  # Only the first three iterations of a loop.
+        attempt.executed[text] += 1
+        turn = min(attempt.executed[text], 3)  # Only the first three iterations of a loop.
         kind = KINDS[isinstance(connection, psycopg.Connection)]
         if self.ledger.is_new(attempt.use_case, kind, f"{turn}. {text}") or (
             attempt.twin and text == "COMMIT"
@@ -202,16 +209,16 @@ class FaultInjector:
             fail(connection)
 
     def _committed(self) -> None:
-        if attempt := self._mine():
+        if attempt := self._current_attempt():
             attempt.commits += 1
 
     def _database(self) -> db.Database:
-        attempt = self._mine()
+        attempt = self._current_attempt()
         return (attempt and attempt.twin) or db.get_database()
 
     @contextmanager
-    def standing_in(self) -> Iterator[None]:
-        with pytest.MonkeyPatch.context() as patch, intercept_statements(self._meet, self._committed):
+    def installed(self) -> Iterator[None]:
+        with pytest.MonkeyPatch.context() as patch, intercept_statements(self._intercept, self._committed):
             patch.setattr(transactions, "_run_with_retry", self.run)
             patch.setattr(transactions, "get_database", self._database)
             yield
@@ -230,7 +237,7 @@ def campaign(request):
     from tests.conftest import _postgres
 
     injector = FaultInjector(_ledger(request.config), _postgres(request))
-    with injector.standing_in():
+    with injector.installed():
         yield injector
     injector.twin.dispose()
 
@@ -249,20 +256,25 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
     if hasattr(session.config, "workerinput"):
         return
     ledger = _ledger(session.config)
-    every = use_cases()  # Tests also run helpers that are not use cases.
-    failed = {kind: {name: of for name, of in ledger.failed(kind).items() if name in every} for kind in KINDS}
-    wrong = [
+    all_use_cases = use_cases()  # Tests also run helpers that are not use cases.
+    failed = {
+        kind: {name: of for name, of in ledger.failed(kind).items() if name in all_use_cases}
+        for kind in KINDS
+    }
+    problems = [
         f"{name}: {violation}"
         for name, entries in ledger.failed("violations").items()
         for violation in entries
     ]
-    summary = [f"{len(wrong)} times half done"]
+    summary = [f"{len(problems)} violations"]
     for kind, entries in failed.items():
-        whole = {name for name, statements in entries.items() if "1. COMMIT" in statements}
+        completed = {name for name, statements in entries.items() if "1. COMMIT" in statements}
         summary.append(
-            f"{kind}: {sum(map(len, entries.values()))} statements failed; {len(whole)} of {len(every)} use cases"
+            f"{kind}: {sum(map(len, entries.values()))} statements failed; {len(completed)} of {len(all_use_cases)} use cases"
         )
-        wrong += [f"{name}: never at its COMMIT on {kind}" for name in sorted(every - whole)]
-    print("", *wrong, *summary, sep="\n")
-    if wrong:
+        problems += [
+            f"{name}: never reached its COMMIT on {kind}" for name in sorted(all_use_cases - completed)
+        ]
+    print("", *problems, *summary, sep="\n")
+    if problems:
         session.exitstatus = pytest.ExitCode.TESTS_FAILED

@@ -45,21 +45,21 @@ class Outage:
 
     def __str__(self) -> str:
         return (
-            f"without the standby {self.refused} sign-offs were refused in words; three pages and the check of a "
+            f"without the standby {self.refused} sign-offs were rejected with a clear error; three pages and the check of a "
             f"letter took {self.reading:.1f} s\neverybody had signed again {self.away:.1f} s after the promotion"
         )
 
 
-def lose_the_standby(people: SimulatedUsers) -> tuple[int, float]:
+def lose_the_standby(users: SimulatedUsers) -> tuple[int, float]:
     """Kill and rebuild the standby. Return the number of rejections and the seconds that reads took."""
-    topology, read = people.topology, people.reader()
+    topology, read = users.topology, users.reader()
     topology.kill("standby")
-    refused, seconds = people.await_refusals("because of a database problem"), read()
+    rejected, seconds = users.await_refusals("because of a database problem"), read()
     wait_until("the alarm", lambda: not topology.answers())
     (topology.folder / "standby" / "copied.whole").unlink()
     topology.start_standby()
-    people.await_everybody()
-    return refused, seconds
+    users.await_everybody()
+    return rejected, seconds
 
 
 def run_failover(
@@ -75,24 +75,24 @@ def run_failover(
         open_node_app(topology) as app,
     ):
         coalition = build_coalition(app.extensions["rensho-house"], companies=8, letters=letters)
-        people = SimulatedUsers(topology, app, coalition)
-        with people.working(pause=0.3, between_letters=None) as work:
-            people.await_everybody()
-            refused, reading = lose_the_standby(people)
-            people.issue_the_rest()
+        users = SimulatedUsers(topology, app, coalition)
+        with users.working(pause=0.3, between_letters=None) as work:
+            users.await_everybody()
+            rejected, reading = lose_the_standby(users)
+            users.issue_the_rest()
             time.sleep(0.3)  # Let a letter get under way.
             with topology.cut("data") if isinstance(topology, Hosts) else nullcontext():
                 topology.kill("primary")
                 time.sleep(noticed)
                 topology.promote()
-                away = people.await_everybody()
+                downtime = users.await_everybody()
             wait_until("the portal", topology.answers, 90)
-            people.await_the_worker()
+            users.await_the_worker()
         for node in NODES:
             topology.kill(node)
         finish_pending_jobs(app)
         return (
-            Outage(refused, reading, away),
+            Outage(rejected, reading, downtime),
             work,
             audit_work(app, coalition, work, count_delivered_files(topology.folder)),
         )
@@ -107,12 +107,12 @@ def main() -> int:
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     logging.getLogger("portal.db").setLevel(logging.ERROR)  # Database outages are expected here.
-    fine = True
+    passed = True
     for _ in range(options.times):
         outage, work, audit = run_failover(options.letters, silent=options.silent)
         print(outage, work, audit, sep="\n", flush=True)
-        fine &= audit.is_clean and outage.away <= MAX_DOWNTIME
-    return 0 if fine else 1
+        passed &= audit.is_clean and outage.away <= MAX_DOWNTIME
+    return 0 if passed else 1
 
 
 if __name__ == "__main__":

@@ -30,22 +30,22 @@ class StatementFailer:
 
     nth: int = 0
     lasting: bool = False
-    asked: int = 0
+    executed: int = 0
     commits: int = 0
     failed: list[str] = field(default_factory=list)
 
     def begin(self, nth: int, *, lasting: bool = False) -> None:
         """Reset the counters and fail the *nth* statement from now. 0 fails none."""
-        self.nth, self.lasting, self.asked, self.commits = nth, lasting, 0, 0
+        self.nth, self.lasting, self.executed, self.commits = nth, lasting, 0, 0
         self.failed.clear()
 
-    def meet(self, what: str, connection: Any) -> None:
+    def intercept(self, statement: str, connection: Any) -> None:
         """Count a statement, and fail it if it is due."""
         if threading.current_thread() is not threading.main_thread():
             return
-        self.asked += 1
-        if self.nth and (self.asked == self.nth or (self.lasting and self.asked > self.nth)):
-            self.failed.append(" ".join(what.split())[:120])
+        self.executed += 1
+        if self.nth and (self.executed == self.nth or (self.lasting and self.executed > self.nth)):
+            self.failed.append(" ".join(statement.split())[:120])
             fail(connection)
 
     def committed(self) -> None:
@@ -61,30 +61,30 @@ def fail(connection: Any) -> NoReturn:
 
 
 @contextmanager
-def intercept_statements(meet: Callable[[str, Any], None], committed: Callable[[], None]) -> Iterator[None]:
-    """Intercept the database drivers. *meet* is called before each statement, with its connection."""
+def intercept_statements(before: Callable[[str, Any], None], committed: Callable[[], None]) -> Iterator[None]:
+    """Intercept the database drivers. *before* is called before each statement, with its connection."""
     copy = psycopg.Cursor.copy
 
-    def asking(ask: Callable[..., None]) -> Callable[..., None]:
-        def met(dialect: Any, cursor: Any, statement: str, *more: Any, **kw: Any) -> None:
-            meet(statement, cursor.connection)
-            ask(dialect, cursor, statement, *more, **kw)
+    def wrap(execute: Callable[..., None]) -> Callable[..., None]:
+        def intercepted(dialect: Any, cursor: Any, statement: str, *args: Any, **kw: Any) -> None:
+            before(statement, cursor.connection)
+            execute(dialect, cursor, statement, *args, **kw)
 
-        return met
+        return intercepted
 
     def commit(_dialect: Any, connection: Any) -> None:
-        meet("COMMIT", connection.driver_connection)
+        before("COMMIT", connection.driver_connection)
         connection.commit()
         if not getattr(connection.driver_connection, "read_only", False):
             committed()
 
     def copying(cursor: Any, statement: str) -> Any:
-        meet(statement, cursor.connection)
+        before(statement, cursor.connection)
         return copy(cursor, statement)
 
     with pytest.MonkeyPatch.context() as patch:
         for name in _EXECUTE_METHODS:
-            patch.setattr(DefaultDialect, name, asking(getattr(DefaultDialect, name)))
+            patch.setattr(DefaultDialect, name, wrap(getattr(DefaultDialect, name)))
         patch.setattr(DefaultDialect, "do_commit", commit)
         patch.setattr(psycopg.Cursor, "copy", copying)
         yield
@@ -94,21 +94,21 @@ def intercept_statements(meet: Callable[[str, Any], None], committed: Callable[[
 def inject_failures() -> Iterator[StatementFailer]:
     """Yield an injector. Nothing fails until its ``begin`` method is called."""
     injector = StatementFailer()
-    with intercept_statements(injector.meet, injector.committed):
+    with intercept_statements(injector.intercept, injector.committed):
         yield injector
 
 
-def fail_each(fault, act):
-    """Call *act* repeatedly, failing each statement in turn. Return their number and the final result."""
+def fail_each(failer, action):
+    """Call *action* repeatedly, failing each statement in turn. Return their number and the final result."""
     for nth in range(1, 2_000):
-        fault.begin(nth)
+        failer.begin(nth)
         try:
-            answer = act()
+            result = action()
         except DATABASE_ERRORS:
-            if not fault.failed:
+            if not failer.failed:
                 raise
-            assert fault.commits == 0, f"half done: {fault.failed}"
+            assert failer.commits == 0, f"partly committed: {failer.failed}"
         else:
-            assert not fault.failed, f"done without {fault.failed}"
-            return nth - 1, answer
-    raise AssertionError("it has no end")
+            assert not failer.failed, f"succeeded despite the failure of {failer.failed}"
+            return nth - 1, result
+    raise AssertionError("the action executes statements endlessly")

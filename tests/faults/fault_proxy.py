@@ -15,9 +15,9 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-SLOW: Final = 30.0
+SILENT_SECONDS: Final = 30.0
 """Seconds for which the proxy stays silent."""
-TROUBLES: Final = ("refusing", "silent", "slow", "garbage", "another's certificate")
+FAILURES: Final = ("refusing", "silent", "slow", "garbage", "wrong certificate")
 """Failure modes: connection refused, no handshake, no response, garbage, and a wrong certificate."""
 
 
@@ -43,82 +43,83 @@ def certificate(folder: Path, name: str) -> Path:
 
 
 class FaultProxy:
-    """A proxy at ``localhost:port`` that forwards to the port *behind*, unless `be` sets a failure.
+    """A proxy at ``localhost:port`` that forwards to *upstream_port*, unless a failure is set.
 
     ``pause`` is the delay in seconds before the TLS handshake.
     """
 
-    def __init__(self, behind: int, folder: Path) -> None:
-        self.behind, self.trouble = behind, ""
+    def __init__(self, upstream_port: int, folder: Path) -> None:
+        self.upstream_port, self.failure = upstream_port, ""
         self.pause = 0.0
         self.trusted = certificate(folder, "localhost")
         self._contexts = {}
-        for trouble, path in ("", self.trusted), (TROUBLES[-1], certificate(folder, "elsewhere.example")):
-            self._contexts[trouble] = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-            self._contexts[trouble].load_cert_chain(path)
-        self._over = Event()
-        self._guests: list[socket.socket] = []
-        self._door = socket.create_server(("127.0.0.1", 0))
-        self.port: int = self._door.getsockname()[1]
+        for failure, path in ("", self.trusted), (FAILURES[-1], certificate(folder, "elsewhere.example")):
+            self._contexts[failure] = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            self._contexts[failure].load_cert_chain(path)
+        self._stop = Event()
+        self._clients: list[socket.socket] = []
+        self._listener = socket.create_server(("127.0.0.1", 0))
+        self.port: int = self._listener.getsockname()[1]
 
     def __enter__(self) -> Self:
-        Thread(target=self._receive, args=(self._door,), daemon=True).start()
+        Thread(target=self._receive, args=(self._listener,), daemon=True).start()
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._over.set()
-        self._shut()
+        self._stop.set()
+        self._close_sockets()
 
-    def be(self, trouble: str = "") -> None:
-        """Switch to one of `TROUBLES`, or back to normal operation by default."""
-        self._shut()
-        self.trouble = trouble
-        if trouble != "refusing":
-            self._door = socket.create_server(("127.0.0.1", self.port))
-            Thread(target=self._receive, args=(self._door,), daemon=True).start()
+    def set_failure(self, failure: str = "") -> None:
+        """Switch to one of `FAILURES`, or back to normal operation by default."""
+        self._close_sockets()
+        self.failure = failure
+        if failure != "refusing":
+            self._listener = socket.create_server(("127.0.0.1", self.port))
+            Thread(target=self._receive, args=(self._listener,), daemon=True).start()
 
-    def _shut(self) -> None:
+    def _close_sockets(self) -> None:
         with suppress(OSError):
-            self._door.shutdown(socket.SHUT_RDWR)  # Otherwise the thread blocked in accept() keeps it open.
-        self._door.close()
-        while self._guests:  # Existing connections would be unaffected otherwise.
+            # Otherwise the thread blocked in accept() keeps it open.
+            self._listener.shutdown(socket.SHUT_RDWR)
+        self._listener.close()
+        while self._clients:  # Existing connections would be unaffected otherwise.
             with suppress(OSError):
-                self._guests[-1].shutdown(socket.SHUT_RDWR)
-            self._guests.pop().close()
+                self._clients[-1].shutdown(socket.SHUT_RDWR)
+            self._clients.pop().close()
 
-    def _receive(self, door: socket.socket) -> None:
+    def _receive(self, listener: socket.socket) -> None:
         while True:
             try:
-                guest, _address = door.accept()
+                client, _address = listener.accept()
             except OSError:
                 return
-            self._guests.append(guest.dup())
-            Thread(target=self._serve, args=(guest, self.trouble), daemon=True).start()
+            self._clients.append(client.dup())
+            Thread(target=self._serve, args=(client, self.failure), daemon=True).start()
 
-    def _serve(self, guest: socket.socket, trouble: str) -> None:
-        with suppress(OSError), guest:
-            if trouble == "silent":
-                self._over.wait(SLOW)
+    def _serve(self, client: socket.socket, failure: str) -> None:
+        with suppress(OSError), client:
+            if failure == "silent":
+                self._stop.wait(SILENT_SECONDS)
                 return
-            self._over.wait(self.pause)
-            context = self._contexts.get(trouble, self._contexts[""])
-            with context.wrap_socket(guest, server_side=True) as line:
-                if trouble == "slow":
-                    self._over.wait(SLOW)
-                elif trouble == "garbage":
-                    line.sendall(b"\x00\xff\r\n<>%s\r\n\r\n" * 20)
-                    line.settimeout(1)
-                    while line.recv(4096):
+            self._stop.wait(self.pause)
+            context = self._contexts.get(failure, self._contexts[""])
+            with context.wrap_socket(client, server_side=True) as connection:
+                if failure == "slow":
+                    self._stop.wait(SILENT_SECONDS)
+                elif failure == "garbage":
+                    connection.sendall(b"\x00\xff\r\n<>%s\r\n\r\n" * 20)
+                    connection.settimeout(1)
+                    while connection.recv(4096):
                         pass
                 else:
-                    self._pass_on(line)
+                    self._relay(connection)
 
-    def _pass_on(self, line: ssl.SSLSocket) -> None:
+    def _relay(self, connection: ssl.SSLSocket) -> None:
         """Relay data in both directions."""
-        with socket.create_connection(("127.0.0.1", self.behind)) as upstream:
-            back = Thread(target=_copy, args=(upstream, line), daemon=True)
+        with socket.create_connection(("127.0.0.1", self.upstream_port)) as upstream:
+            back = Thread(target=_copy, args=(upstream, connection), daemon=True)
             back.start()
-            _copy(line, upstream)
+            _copy(connection, upstream)
             back.join(5)
 
 

@@ -71,23 +71,23 @@ def run_full_disk(database: str, times: int) -> tuple[int, AcknowledgedWork, Wor
         open_node_app(topology) as app,
     ):
         coalition = build_coalition(app.extensions["rensho-house"], companies=8, letters=2)
-        people, refused = SimulatedUsers(topology, app, coalition), 0
-        with people.working(pause=0.3, between_letters=None) as work:
-            people.await_everybody()
-            read, processes = people.reader(), topology.living()
+        users, rejected = SimulatedUsers(topology, app, coalition), 0
+        with users.working(pause=0.3, between_letters=None) as work:
+            users.await_everybody()
+            read, processes = users.reader(), topology.living()
             for _ in range(times):
                 with fill_disk(disk):
-                    people.issue_the_rest()
-                    refused += people.await_refusals("storage is full")
+                    users.issue_the_rest()
+                    rejected += users.await_refusals("storage is full")
                     read()
-                people.await_everybody()
+                users.await_everybody()
                 wait_until("the portal", topology.answers)
-                people.await_the_worker()
+                users.await_the_worker()
             assert topology.living() == processes, "a process has died"
         for node in NODES:
             topology.kill(node)
         finish_pending_jobs(app)
-        return refused, work, audit_work(app, coalition, work, count_delivered_files(disk))
+        return rejected, work, audit_work(app, coalition, work, count_delivered_files(disk))
 
 
 def main() -> int:
@@ -98,9 +98,11 @@ def main() -> int:
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     logging.getLogger("portal.db").setLevel(logging.CRITICAL)  # Disk-full errors are expected here.
-    refused, work, audit = run_full_disk(options.database, options.times)
-    print(f"full {options.times} times on {options.database}: {refused} sign-offs refused in words, pages and the check "
-          f"of a letter answered, nothing started anew\n{work}\n{audit}")  # fmt: skip
+    rejected, work, audit = run_full_disk(options.database, options.times)
+    print(
+        f"full {options.times} times on {options.database}: {rejected} sign-offs rejected clearly; pages and verification "
+        f"kept working; no process restarted\n{work}\n{audit}"
+    )
     return 0 if audit.is_clean else 1
 
 

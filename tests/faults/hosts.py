@@ -31,16 +31,20 @@ from tests.faults.workload import (
 
 NODES = ("web1", "web2", "worker1")
 HOSTS: Final[Mapping[str, str]] = {
-    "web1": "web", "web2": "web", "worker1": "worker", "primary": "data", "bucket": "data",
-}  # fmt: skip
+    "web1": "web",
+    "web2": "web",
+    "worker1": "worker",
+    "primary": "data",
+    "bucket": "data",
+}
 """The host of each process. Other processes run outside the namespaces."""
 NETWORKS = ("198.51.100", "203.0.113", "192.0.2")
 """The /24 prefixes to choose from, reserved for documentation by RFC 5737."""
 
 
-def ip(*words: str) -> None:
+def ip(*arguments: str) -> None:
     """Run ``ip`` with these arguments. Raises `subprocess.CalledProcessError`."""
-    subprocess.run([find_program("ip"), *words], check=True, capture_output=True)
+    subprocess.run([find_program("ip"), *arguments], check=True, capture_output=True)
 
 
 def _free_network() -> str:
@@ -89,31 +93,31 @@ class Hosts(Topology):
 
     def __enter__(self) -> Self:
         """Create the network, then start all processes."""
-        self._end.callback(self._clear)
+        self._end.callback(self._remove_network)
         try:
-            self._lay()
+            self._create_network()
         except BaseException:
             self._end.close()
             raise
         return super().__enter__()
 
-    def _lay(self) -> None:
+    def _create_network(self) -> None:
         ip("link", "add", self.mark, "type", "bridge")
         ip("addr", "add", f"{self.network}.1/24", "dev", self.mark)
         ip("link", "set", self.mark, "up")
         for host, number in self.numbers.items():
-            space = f"{self.mark}-{host}"
-            ip("netns", "add", space)
-            ip("link", "add", self._cable(host), "type", "veth", "peer", "name", "eth0", "netns", space)
+            namespace = f"{self.mark}-{host}"
+            ip("netns", "add", namespace)
+            ip("link", "add", self._cable(host), "type", "veth", "peer", "name", "eth0", "netns", namespace)
             ip("link", "set", self._cable(host), "master", self.mark, "up")
-            ip("-n", space, "addr", "add", f"{self.network}.{number}/24", "dev", "eth0")
-            ip("-n", space, "link", "set", "eth0", "up")
-            ip("-n", space, "link", "set", "lo", "up")
+            ip("-n", namespace, "addr", "add", f"{self.network}.{number}/24", "dev", "eth0")
+            ip("-n", namespace, "link", "set", "eth0", "up")
+            ip("-n", namespace, "link", "set", "lo", "up")
 
     def _cable(self, host: str) -> str:
         return f"{self.mark}{host[0]}{self.numbers[host]}"
 
-    def _clear(self) -> None:
+    def _remove_network(self) -> None:
         for host in self.numbers:
             subprocess.run(
                 [find_program("ip"), "netns", "del", f"{self.mark}-{host}"], check=False, capture_output=True
@@ -134,30 +138,30 @@ def run_partitions(
     cuts: int, *, seconds: float, letters: int, seed: int = 0
 ) -> tuple[list[str], AcknowledgedWork, WorkloadAudit]:
     """Cause network partitions of up to *seconds*. Return them, the acknowledged work and its audit."""
-    dice = random.Random(seed)
+    rng = random.Random(seed)
     with (
         tempfile.TemporaryDirectory(prefix="rensho-") as name,
         Hosts(Path(name)) as topology,
         open_node_app(topology) as app,
     ):
         coalition = build_coalition(app.extensions["rensho-house"], companies=8, letters=letters)
-        people, pulled = SimulatedUsers(topology, app, coalition), list[str]()
-        with people.working(pause=0.05) as work:
+        users, partitions = SimulatedUsers(topology, app, coalition), list[str]()
+        with users.working(pause=0.05) as work:
             wait_until("the first sign-offs", lambda: len(work.signed) >= 8)
             for number in range(cuts):
                 host = sorted(topology.numbers)[number % 3]
-                length = dice.uniform(0.3, 1) * seconds
+                length = rng.uniform(0.3, 1) * seconds
                 with topology.cut(host):
                     time.sleep(length)
-                pulled.append(f"{host} {length:.0f} s")
-                pulled[-1] += f" (everybody had signed {people.await_everybody():.1f} s later)"
+                partitions.append(f"{host} {length:.0f} s")
+                partitions[-1] += f" (everybody had signed {users.await_everybody():.1f} s later)"
                 wait_until("the portal", topology.answers, 90)
-                people.await_staff()
-                people.await_the_worker()
+                users.await_staff()
+                users.await_the_worker()
         for node in NODES:
             topology.kill(node)
         finish_pending_jobs(app)
-        return pulled, work, audit_work(app, coalition, work, count_delivered_files(topology.folder))
+        return partitions, work, audit_work(app, coalition, work, count_delivered_files(topology.folder))
 
 
 def main() -> int:
@@ -169,8 +173,8 @@ def main() -> int:
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
     logging.getLogger("portal.db").setLevel(logging.ERROR)  # Database outages are expected here.
-    pulled, work, audit = run_partitions(options.cuts, seconds=options.seconds, letters=options.letters)
-    print(f"{len(pulled)} cables pulled: {', '.join(pulled)}\n{work}\n{audit}")
+    partitions, work, audit = run_partitions(options.cuts, seconds=options.seconds, letters=options.letters)
+    print(f"{len(partitions)} partitions: {', '.join(partitions)}\n{work}\n{audit}")
     return 0 if audit.is_clean else 1
 
 

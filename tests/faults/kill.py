@@ -32,39 +32,39 @@ NODES = ("web1", "web2", "worker1")
 
 
 def kill_at_random(
-    topology: Topology, work: AcknowledgedWork, kills: int, dice: random.Random
+    topology: Topology, work: AcknowledgedWork, kills: int, rng: random.Random
 ) -> Counter[str]:
     """Kill a node or one of its web workers *kills* times, and return the counts by name.
 
     Only processes that have started working are killed, and only while sign-offs are being acknowledged.
     Killing a process that is still loading would prove nothing.
     """
-    done, before, started = Counter[str](), 0, time.monotonic()
-    while done.total() < kills and not work.broken:
+    counts, before, started = Counter[str](), 0, time.monotonic()
+    while counts.total() < kills and not work.broken:
         ended = [name for name in NODES if topology.processes[name].poll() is not None]
-        assert not ended, f"{ended} ended without being killed, after {done.total()} kills"
+        assert not ended, f"{ended} ended without being killed, after {counts.total()} kills"
         wait_until("a sign-off", lambda before=before: len(work.signed) > before, RETRY_TIMEOUT)
-        time.sleep(dice.uniform(0, 0.5))
-        (name,) = dice.choices(NODES, weights=(2, 2, 1))
+        time.sleep(rng.uniform(0, 0.5))
+        (name,) = rng.choices(NODES, weights=(2, 2, 1))
         pid = topology.processes[name].pid
-        at_work = [
+        active = [
             process
             for process in (list_child_pids(pid) if name.startswith("web") else [pid])
             if _has_threads(process)
         ]
-        if not at_work:
+        if not active:
             continue
-        if name.startswith("web") and dice.random() < 0.9:  # Its master starts a replacement.
-            os.kill(dice.choice(at_work), signal.SIGKILL)
-            done[f"a process of {name}"] += 1
+        if name.startswith("web") and rng.random() < 0.9:  # Its master starts a replacement.
+            os.kill(rng.choice(active), signal.SIGKILL)
+            counts[f"a process of {name}"] += 1
         else:
             topology.kill(name)
             _expire_job_leases(pid)
             topology.start(name)
-            done[name] += 1
+            counts[name] += 1
         before = len(work.signed)
-        print(f"{time.monotonic() - started:4.0f} s: kill {done.total()} ({name}); {work}", file=sys.stderr)
-    return done
+        print(f"{time.monotonic() - started:4.0f} s: kill {counts.total()} ({name}); {work}", file=sys.stderr)
+    return counts
 
 
 def _expire_job_leases(pid: int) -> None:
@@ -99,12 +99,12 @@ def run_kills(
     ):  # fmt: skip
         coalition = build_coalition(app.extensions["rensho-house"], companies=3)
         use_standard_assurance()
-        people = LinkSigners(topology, app, coalition, mailboxes=mailboxes)
-        with people.working() as work:
+        users = LinkSigners(topology, app, coalition, mailboxes=mailboxes)
+        with users.working() as work:
             wait_until("the first letter", lambda: bool(work.issued or work.broken), RETRY_TIMEOUT)
             killed = kill_at_random(topology, work, kills, random.Random(seed))
             wait_until("the portal", topology.answers, 90)
-            people.await_the_worker()
+            users.await_the_worker()
         for node in NODES:
             topology.kill(node)
         finish_pending_jobs(app)

@@ -40,7 +40,7 @@ from tests.faults.workload import (
 )
 
 NODES = ("web1", "web2", "worker1")
-WARM = 5.0
+WARM_UP_SECONDS = 5.0
 """Warm-up seconds before measuring."""
 MIN_SHARE_OF_BASELINE = 0.03
 """The goal for sign-offs a second, as a share of `measure_baseline`."""
@@ -99,33 +99,35 @@ class SignoffLoadResult:
 
 
 def sign_offs(
-    people: SimulatedUsers, seconds: float
+    users: SimulatedUsers, seconds: float
 ) -> tuple[SignoffLoadResult, AcknowledgedWork, WorkloadAudit]:
     """Measure whole visits for a third of *seconds*, then repeated sign-offs for *seconds*."""
 
     def measured(seconds: float) -> ResponseTimes:
-        time.sleep(min(WARM, seconds))
+        time.sleep(min(WARM_UP_SECONDS, seconds))
         work.seconds.clear()
-        begun = time.monotonic()
+        started = time.monotonic()
         time.sleep(seconds)
-        return ResponseTimes(time.monotonic() - begun, list(work.seconds))
+        return ResponseTimes(time.monotonic() - started, list(work.seconds))
 
     def waiting() -> int:
         return db.read(outbox.get_mail_backlog, system_actor(datetime.now(UTC))).waiting
 
-    people.visits = True  # Visits first: later, each company's page would read hundreds of answers.
-    with people.working() as work:
-        wait_until("everybody’s first", lambda: len(work.signed) >= len(people.coalition.signatories))
+    users.visits = True  # Visits first: later, each company's page would read hundreds of answers.
+    with users.working() as work:
+        wait_until(
+            "every signatory’s first sign-off", lambda: len(work.signed) >= len(users.coalition.signatories)
+        )
         visits = measured(seconds / 3)
-        people.visits = False
+        users.visits = False
         forms = measured(seconds)
-    carried = SignoffLoadResult(
+    result = SignoffLoadResult(
         forms, visits, waiting(), wait_until("the mail", lambda: not waiting(), 60 + 10 * seconds)
     )
     return (
-        carried,
+        result,
         work,
-        audit_work(people.app, people.coalition, work, count_delivered_files(people.topology.folder)),
+        audit_work(users.app, users.coalition, work, count_delivered_files(users.topology.folder)),
     )
 
 
@@ -133,8 +135,8 @@ def measure_baseline() -> float:
     """Return the requests per second of "hello world" on two gunicorn workers. Requires ``wrk``."""
     wrk = find_program("wrk")
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        words = f"-m gunicorn -w 2 -b fd://{listener.fileno()} --no-control-socket --log-level warning"
-        command = [sys.executable, *words.split(), "tests.bench.baseline_app:hello()"]
+        arguments = f"-m gunicorn -w 2 -b fd://{listener.fileno()} --no-control-socket --log-level warning"
+        command = [sys.executable, *arguments.split(), "tests.bench.baseline_app:hello()"]
         url = f"http://127.0.0.1:{listener.getsockname()[1]}/"
         with subprocess.Popen(command, cwd=ROOT, pass_fds=[listener.fileno()]) as server:
             try:
@@ -150,45 +152,45 @@ def measure_baseline() -> float:
 
 
 def verify_page(
-    people: SimulatedUsers, seconds: float, *, slow: int, flood: int
+    users: SimulatedUsers, seconds: float, *, slow: int, flood: int
 ) -> tuple[ResponseTimes, Counter[int]]:
     """Time repeated loads of ``/verify``. Also return the status counts of the sign-in flood.
 
     Meanwhile *slow* connections send one byte per second, and *flood* clients guess passwords as fast as they
     can.
     """
-    over, answers = threading.Event(), Counter[int]()
-    topology = people.topology
+    stop, statuses = threading.Event(), Counter[int]()
+    topology = users.topology
 
     def guess(number: int) -> None:
         browser = Browser(topology.url, topology.trust, "")
-        while not over.is_set():
+        while not stop.is_set():
             page = browser.get("/sign-in")
-            given = {
+            fields = {
                 **hidden_fields(page.text),
                 "email": f"nobody{number}@faults.example",
                 "password": "x" * 12,
             }
-            answers[browser.post("/sign-in", given).status] += 1
+            statuses[browser.post("/sign-in", fields).status] += 1
 
     with ExitStack() as stack:
-        lines = [stack.enter_context(_open_connection(topology)) for _ in range(slow)]
-        threads = [threading.Thread(target=_trickle, args=(lines, over), daemon=True)]
+        connections = [stack.enter_context(_open_connection(topology)) for _ in range(slow)]
+        threads = [threading.Thread(target=_trickle, args=(connections, stop), daemon=True)]
         threads += [threading.Thread(target=guess, args=(index,), daemon=True) for index in range(flood)]
         for thread in threads:
             thread.start()
         visitor, times = Browser(topology.url, topology.trust, ""), []
-        begun = time.monotonic()
-        while (now := time.monotonic()) < begun + seconds:
+        started = time.monotonic()
+        while (now := time.monotonic()) < started + seconds:
             assert visitor.get("/verify").status == 200
             times.append(time.monotonic() - now)
             time.sleep(0.05)
         if flood:
-            wait_until("somebody who guesses to be held up", lambda: answers[429] > 0)
-        over.set()
+            wait_until("password guessing to be rate limited", lambda: statuses[429] > 0)
+        stop.set()
         for thread in threads:
             thread.join(60)
-    return ResponseTimes(seconds, times), answers
+    return ResponseTimes(seconds, times), statuses
 
 
 def _open_connection(topology: Topology) -> ssl.SSLSocket:
@@ -196,16 +198,16 @@ def _open_connection(topology: Topology) -> ssl.SSLSocket:
     return topology.trust.wrap_socket(plain, server_hostname="localhost")
 
 
-def _trickle(lines: Sequence[ssl.SSLSocket], over: threading.Event) -> None:
+def _trickle(connections: Sequence[ssl.SSLSocket], stop: threading.Event) -> None:
     """Send an endless request on each connection, dropping those that the server closes."""
-    open_ = list(lines)
+    open_ = list(connections)
     for byte in b"GET /verify HTTP/1.1\r\nHost: localhost\r\nX-Slow: " + b"x" * 100_000:
-        for line in list(open_):
+        for connection in list(open_):
             try:
-                line.send(bytes([byte]))
+                connection.send(bytes([byte]))
             except OSError:
-                open_.remove(line)
-        if over.wait(1):
+                open_.remove(connection)
+        if stop.wait(1):
             return
 
 
@@ -216,21 +218,23 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=30)
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # Stop the child processes on SIGTERM too.
-    with portal(options.clients) as people:
+    with portal(options.clients) as users:
         baseline = measure_baseline()
         print(f"Flask’s “hello” on this machine: {baseline:.0f}/s", flush=True)
-        carried, work, audit = sign_offs(people, options.seconds)
-        print(f"{options.clients} people at once\n{carried}\n{work}\n{audit}", flush=True)
-        alone, _ = verify_page(people, options.seconds / 3, slow=0, flood=0)
+        result, work, audit = sign_offs(users, options.seconds)
+        print(f"{options.clients} people at once\n{result}\n{work}\n{audit}", flush=True)
+        alone, _ = verify_page(users, options.seconds / 3, slow=0, flood=0)
         print(f"/verify: {alone}", flush=True)
-        troubled, answers = verify_page(people, options.seconds, slow=200, flood=8)
-        print(f"/verify with 200 slow connections and 8 guessing passwords ({dict(answers)}): {troubled}")
+        under_attack, statuses = verify_page(users, options.seconds, slow=200, flood=8)
+        print(
+            f"/verify with 200 slow connections and 8 guessing passwords ({dict(statuses)}): {under_attack}"
+        )
     goals = {
-        f"sign-offs at {MIN_SHARE_OF_BASELINE:.0%} of “hello”": carried.forms.rate
+        f"sign-offs at {MIN_SHARE_OF_BASELINE:.0%} of “hello”": result.forms.rate
         >= MIN_SHARE_OF_BASELINE * baseline,
         "no error": not work.again,
-        "nothing lost or doubled": audit.is_clean,
-        "/verify within a second, 19 of 20": troubled.ms(0.95) < 1000,
+        "nothing lost or duplicated": audit.is_clean,
+        "/verify within a second at p95": under_attack.ms(0.95) < 1000,
     }
     for goal, is_met in goals.items():
         print(f"{'met' if is_met else 'MISSED':7} {goal}")

@@ -27,7 +27,7 @@ NOTHING_CHANGED = ("nothing was changed", "no changes were made", "your changes 
 RESULT_UNKNOWN = ("check whether your action took effect", "check whether it was processed")
 ACTORS = (*MEMBER_PERSONAS, *STAFF_PERSONAS, "no seat", "anonymous")
 SEPARATELY_COMMITTED = {
-    "throttle": "attempts are counted before they are looked at",
+    "throttle": "attempts are counted before they are checked",
 }
 """Tables that are written in a separate transaction, with the reason."""
 MAX_STATEMENTS = 2_000
@@ -83,58 +83,58 @@ Send = Callable[[], TestResponse]
 """A function that submits a form as an authorised user, with a new body each time."""
 
 
-def find_sender(made: World, rule: Rule, snapshot: Snapshot, failing: StatementFailer) -> Send | None:
+def find_sender(world: World, rule: Rule, snapshot: Snapshot, failer: StatementFailer) -> Send | None:
     """Return a sender for the first persona who can use the route, or None. Changes are undone."""
     for persona in ACTORS:
-        (address,) = walk.build_urls(made, rule, persona, "own")
-        send = partial(walk.send_request, made, rule, "POST", persona, address, partial(_build_body, failing))
-        failing.begin(0)
+        (url,) = walk.build_urls(world, rule, persona, "own")
+        send = partial(walk.send_request, world, rule, "POST", persona, url, partial(_build_body, failer))
+        failer.begin(0)
         status = send().status_code
-        if failing.commits:
+        if failer.commits:
             snapshot.restore()
         if status in {200, 204, 303}:
             return send
     return None
 
 
-def _build_body(failing: StatementFailer, endpoint: str, made: World) -> object:
+def _build_body(failer: StatementFailer, endpoint: str, world: World) -> object:
     """Build the form's body, with fault injection suspended for the test's own queries."""
-    nth = failing.nth
-    failing.begin(0)
-    body = body_for(endpoint, made)
-    failing.begin(nth)
+    nth = failer.nth
+    failer.begin(0)
+    body = body_for(endpoint, world)
+    failer.begin(nth)
     return body
 
 
 def fail_each(
-    name: str, send: Send, snapshot: Snapshot, failing: StatementFailer, found: RouteFaultResults
+    name: str, send: Send, snapshot: Snapshot, failer: StatementFailer, results: RouteFaultResults
 ) -> None:
-    """Call *send* repeatedly, failing each statement in turn, and record violations in *found*."""
-    failing.begin(0)
+    """Call *send* repeatedly, failing each statement in turn, and record violations in *results*."""
+    failer.begin(0)
     send()
-    wanted = list_changed_tables(snapshot)
+    expected = list_changed_tables(snapshot)
     snapshot.restore()
-    found.acts += 1
+    results.acts += 1
     for nth in range(1, MAX_STATEMENTS):
-        failing.begin(nth)
+        failer.begin(nth)
         try:
-            answer, trouble = send(), ""
+            response, crash = send(), ""
         except Exception as error:  # A server would show only "Internal Server Error".
-            answer, trouble = None, f"no page: {type(error).__name__}"
-        at, failing.nth = "".join(failing.failed[:1]), 0
-        now = list_changed_tables(snapshot) if failing.commits else set()
-        if failing.commits:
+            response, crash = None, f"no page: {type(error).__name__}"
+        statement, failer.nth = "".join(failer.failed[:1]), 0
+        changed = list_changed_tables(snapshot) if failer.commits else set()
+        if failer.commits:
             snapshot.restore()
-        if not at:
-            if answer is None or answer.status_code >= 400 or now != wanted:
-                found.violations.append(f"{name}: it does not go on afterwards")
+        if not statement:
+            if response is None or response.status_code >= 400 or changed != expected:
+                results.violations.append(f"{name}: does not succeed without a failure")
             return
-        found.failed += 1
-        found.violations += [
-            f"{name}, {nth}. {at}: {problem}"
-            for problem in find_response_problems(answer, now, wanted, trouble)
+        results.failed += 1
+        results.violations += [
+            f"{name}, {nth}. {statement}: {problem}"
+            for problem in find_response_problems(response, changed, expected, crash)
         ]
-    raise AssertionError(f"{name} has no end")
+    raise AssertionError(f"{name} executes statements endlessly")
 
 
 def list_changed_tables(snapshot: Snapshot) -> set[str]:
@@ -143,25 +143,25 @@ def list_changed_tables(snapshot: Snapshot) -> set[str]:
 
 
 def find_response_problems(
-    answer: TestResponse | None, now: set[str], wanted: set[str], trouble: str
+    response: TestResponse | None, changed: set[str], expected: set[str], crash: str
 ) -> Iterator[str]:
-    """Yield the problems with a response after a failure, given the changed tables *now*."""
-    if answer is None:
-        yield trouble
-    elif answer.status_code >= 500:
-        text = answer.text.lower()
+    """Yield the problems with a response after a failure, given the changed tables."""
+    if response is None:
+        yield crash
+    elif response.status_code >= 500:
+        text = response.text.lower()
         clear = any(phrase in text for phrase in (*NOTHING_CHANGED, *RESULT_UNKNOWN))
         if "traceback" in text or not clear:
-            yield f"{answer.status_code} without a clear sentence"
-    elif answer.status_code >= 400:
-        yield f"answered {answer.status_code}, as if the request were wrong"
-    elif now != wanted:
-        yield f"said to be done, but changed were {sorted(now)} and not {sorted(wanted)}"
+            yield f"{response.status_code} without a clear message"
+    elif response.status_code >= 400:
+        yield f"answered {response.status_code}, as if the request were wrong"
+    elif changed != expected:
+        yield f"reported success, but changed {sorted(changed)} and not {sorted(expected)}"
     if (
-        answer is not None
-        and now == wanted
-        and any(phrase in answer.text.lower() for phrase in RESULT_UNKNOWN)
+        response is not None
+        and changed == expected
+        and any(phrase in response.text.lower() for phrase in RESULT_UNKNOWN)
     ):
         return  # Fully committed. Only the following page failed, and it allows for that.
-    if now and (answer is None or answer.status_code >= 400):
-        yield f"refused, but changed were {sorted(now)}"
+    if changed and (response is None or response.status_code >= 400):
+        yield f"reported an error, but changed {sorted(changed)}"

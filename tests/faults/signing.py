@@ -59,9 +59,14 @@ def use_standard_assurance() -> None:
     system = system_actor(datetime.now(UTC))
     old = db.read(lambda session, _act: members.get_association(session), system)
     db.run(
-        members.set_association, system, names=old.names, code=old.code, address=old.address,
-        contact=old.contact, choices={"assurance": "standard"},
-    )  # fmt: skip
+        members.set_association,
+        system,
+        names=old.names,
+        code=old.code,
+        address=old.address,
+        contact=old.contact,
+        choices={"assurance": "standard"},
+    )
 
 
 @dataclass
@@ -79,31 +84,31 @@ class LinkSigners(SimulatedUsers):
     def list_jobs(self, pause: float, between_letters: float | None) -> list[Callable[[], None]]:
         """Return what each thread does. Letters follow each other as fast as they are signed."""
         signers = [partial(self._sign_letters, index) for index in range(COMPANIES)]
-        return [self._send_letters, *signers, self._issue_letters, self._watches]
+        return [self._send_letters, *signers, self._issue_letters, self._monitor_log]
 
     def _send_letters(self) -> None:
         """Send a letter whenever a signer is about to run out of links."""
-        staff, begun = self.browser(), time.monotonic()
-        while not self._over.wait(0.1):
+        staff, started = self.browser(), time.monotonic()
+        while not self._stop.wait(0.1):
             number = len(self._letter_ids)
             signed = Counter(index for signers in list(self._answered.values()) for index in list(signers))
-            if number > max(signed.values(), default=0) + 1 and time.monotonic() < begun + EMAIL_TIMEOUT:
+            if number > max(signed.values(), default=0) + 1 and time.monotonic() < started + EMAIL_TIMEOUT:
                 continue
-            begun = time.monotonic()
-            letter_id = self._patiently(begun, partial(_create_letter, staff, number))
-            self._patiently(begun, partial(_save_signers, staff, letter_id))
-            self.work.sent[letter_id] = self._patiently(begun, partial(_send_letter, staff, letter_id))
+            started = time.monotonic()
+            letter_id = self._retry(started, partial(_create_letter, staff, number))
+            self._retry(started, partial(_save_signers, staff, letter_id))
+            self.work.sent[letter_id] = self._retry(started, partial(_send_letter, staff, letter_id))
             self._letter_ids.append(letter_id)
 
     def _sign_letters(self, index: int) -> None:
-        while not self._over.is_set():
+        while not self._stop.is_set():
             try:
                 number, link = self.mailboxes.links[EMAILS[index]].get(timeout=0.2)
             except Empty:
                 continue
-            key, begun = new_id(), time.monotonic()
-            self._patiently(begun, partial(self._sign, index, link, key))
-            self.work.seconds.append(time.monotonic() - begun)
+            key, started = new_id(), time.monotonic()
+            self._retry(started, partial(self._sign, index, link, key))
+            self.work.seconds.append(time.monotonic() - started)
             self._answered[number].add(index)
 
     def _sign(self, index: int, link: str, key: str) -> str:
@@ -130,11 +135,11 @@ class LinkSigners(SimulatedUsers):
         return signoff_id
 
     def _issue_letters(self) -> None:
-        while not self._over.wait(0.1):
+        while not self._stop.wait(0.1):
             for number, letter_id in enumerate(list(self._letter_ids)):
                 if letter_id not in self.work.issued and len(self._answered[number]) == COMPANIES:
                     issue = partial(self._countersign_and_issue, self.work.sent[letter_id])
-                    self.work.issued[letter_id] = self._patiently(time.monotonic(), issue)
+                    self.work.issued[letter_id] = self._retry(time.monotonic(), issue)
 
     def _countersign_and_issue(self, round_id: str) -> str:
         officer = self.coalition.officer

@@ -1,7 +1,7 @@
-"""Each server that the portal relies on, on a bad day: nothing is taken for done, nothing lost, nobody waits long.
+"""When an external service fails, no work is marked as done or lost, and no caller waits long.
 
-One table: five neighbours, each with every trouble of `TROUBLES`, and then well again. In the short form the
-time-outs are shortened; with RENSHO_SOAK=yes they are the real ones.
+Each of five services goes through every failure in `FAILURES` and then recovers. Timeouts are shortened,
+except with RENSHO_SOAK=yes.
 """
 
 import time
@@ -25,7 +25,7 @@ from portal.lib.storage.backend import StorageUnavailableError
 from portal.lib.storage.store import FileStore
 from portal.notifications.delivery import SmtpMailer, deliver_due
 from tests.api.webhooks.test_delivery import KEY, accepts, receiver, registered, write
-from tests.faults.fault_proxy import TROUBLES, FaultProxy
+from tests.faults.fault_proxy import FAILURES, FaultProxy
 from tests.identity.sso import mock_provider
 from tests.identity.sso.world import REACH, SsoWorld, count_sign_in_rows
 from tests.letters.authorities import FakeAuthorities
@@ -35,83 +35,84 @@ from tests.notifications.test_delivery import add, rows, smtp, use
 from tests.support.tiers import SOAK
 
 __all__ = ["inbox", "receiver", "smtp"]
-SHORT = 0.5
-"""Seconds of each time-out in the short form."""
+SHORT_TIMEOUT = 0.5
+"""Seconds of each timeout outside the soak."""
 SLACK = 3.0
 """Seconds by which a busy machine may be late."""
 NOW = datetime.now(UTC)
 LATER = NOW + timedelta(hours=2)
 
 
-class Neighbour:
-    """What is asked of one of them: `begin`, and while it is well `prepare`; in trouble `try_it`; in the end `go_on`.
+class ExternalService:
+    """A service under test. After `start`, each failure calls `prepare` and `assert_fails`.
 
-    ``seconds`` is how long it may take to see that it does not answer; ``limit`` how long it may now.
+    `assert_recovers` is called last. ``seconds`` is the real time allowed for detecting that the service does
+    not respond, and ``limit`` the time allowed for the current failure.
     """
 
     seconds = limit = 0.0
 
     def prepare(self):
-        """What has to be done before the trouble begins."""
+        """Do what is needed while the service still works, before each failure."""
 
 
-class Mail(Neighbour):
-    """A message is queued; it is sent once the mail server takes it."""
+class Mail(ExternalService):
+    """A queued message is sent once the mail server accepts it."""
 
     seconds = 10.0
 
     def __init__(self, request):
         request.getfixturevalue("inbox")
         self.server = request.getfixturevalue("smtp")
-        self.behind = urlsplit(self.server.url).port
+        self.upstream_port = urlsplit(self.server.url).port
 
-    def begin(self, port):
+    def start(self, port):
         self.url = f"smtps://localhost:{port}"
         add(at=NOW)
 
-    def try_it(self, at):
+    def assert_fails(self, at):
         use(SmtpMailer(self.url, timeout=self.limit))
         assert deliver_due(at) == 0
         (row,) = rows()
         assert (row.state.value, row.secret is not None, row.last_error is not None) == ("queued", True, True)
 
-    def go_on(self):
+    def assert_recovers(self):
         use(SmtpMailer(self.url))
         assert deliver_due(LATER) == 1
         assert len(self.server.messages) == 1
 
 
-class Webhook(Neighbour):
-    """An endpoint is told of an entry, once it listens."""
+class Webhook(ExternalService):
+    """An endpoint is notified of a log entry once it is reachable."""
 
     seconds = delivery.TIMEOUT
 
     def __init__(self, request):
         self.server = request.getfixturevalue("receiver")
-        self.behind = self.server.server_port
+        self.upstream_port = self.server.server_port
         self.worker = Worker({delivery.WEBHOOK_JOB: delivery.make_webhook_handler(KEY, loopback=True)})
 
-    def begin(self, port):
+    def start(self, port):
         self.secret = registered(f"https://localhost:{port}/hook", "letters:")
         db.run(write, system_actor(NOW))
         db.run(delivery.enqueue_webhooks, system_actor(NOW))
 
-    def try_it(self, at):
+    def assert_fails(self, at):
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(delivery, "TIMEOUT", self.limit)
-            patch.setattr(delivery, "WEBHOOK_RETRY_DELAYS", [timedelta(minutes=1)] * len(TROUBLES))
+            patch.setattr(delivery, "WEBHOOK_RETRY_DELAYS", [timedelta(minutes=1)] * len(FAILURES))
             assert self.worker.run_once(at)
-            assert not self.worker.run_once(at), "it is not tried again at once"
+            assert not self.worker.run_once(at), "the delivery was retried immediately"
 
-    def go_on(self):
+    def assert_recovers(self):
         assert self.worker.run_once(LATER)
         assert not self.worker.run_once(LATER)
-        ((headers, body),) = self.server.calls  # told once, whatever was tried before
+        ((headers, body),) = self.server.calls  # Delivered once, despite the earlier attempts.
         assert accepts(self.secret, headers, body, LATER)
 
 
-class TimeStamp(Neighbour):
-    """An authority that gives no time stamp is none; what the letter then says is in tests/letters/seal/test_timestamps.py."""
+class TimeStamp(ExternalService):
+    """A failing authority is unavailable. tests/letters/seal/test_timestamps.py covers the letter."""
 
     seconds = timestamps.TSA_TIMEOUT_SECONDS
 
@@ -119,72 +120,72 @@ class TimeStamp(Neighbour):
         self.server = FakeAuthorities()
         self.server.__enter__()
         request.addfinalizer(self.server.__exit__)
-        self.behind = urlsplit(self.server.url).port
+        self.upstream_port = urlsplit(self.server.url).port
 
-    def begin(self, port):
+    def start(self, port):
         self.url = f"https://localhost:{port}/tsa"
 
-    def try_it(self, _at):
+    def assert_fails(self, _at):
         assert list(timestamps.iter_available_authorities([self.url], self.limit)) == []
 
-    def go_on(self):
+    def assert_recovers(self):
         assert len(list(timestamps.iter_available_authorities([self.url], 10))) == 1
 
 
-class SignIn(Neighbour):
-    """Nobody is signed in by a company's provider that does not say who it is: neither when asked first nor at the end."""
+class SignIn(ExternalService):
+    """A failing identity provider signs nobody in, whether it fails at the start or at the callback."""
 
-    seconds = 2 * discovery.REQUEST_TIMEOUT  # both are tried
+    seconds = 2 * discovery.REQUEST_TIMEOUT  # The callback and the start are both tried.
 
     def __init__(self, request):
-        made = mock_provider.run_mock_provider()
-        self.server = made.__enter__()
-        request.addfinalizer(lambda: made.__exit__(None, None, None))
-        self.behind = self.server.server_port
+        provider = mock_provider.run_mock_provider()
+        self.server = provider.__enter__()
+        request.addfinalizer(lambda: provider.__exit__(None, None, None))
+        self.upstream_port = self.server.server_port
 
-    def begin(self, port):
+    def start(self, port):
         self.server.issuer = f"https://localhost:{port}"
         self.world = SsoWorld(
             self.server, identity.SsoConfig("http://localhost:8000", "k" * 40, REACH)
         ).fill()
 
     def prepare(self):
-        self.on_the_way = self.server.authorize(self.world.begin())
+        self.callback = self.server.authorize(self.world.begin())
 
-    def try_it(self, _at):
+    def assert_fails(self, _at):
         discovery._cache.pop(f"{self.server.issuer}/jwks", None)
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(discovery, "REQUEST_TIMEOUT", self.limit / 2)
             with pytest.raises(OidcError, match="could not be reached, or its URL is not allowed"):
-                self.world.back(self.on_the_way)
+                self.world.back(self.callback)
             discovery.clear_discovery_cache()
             with pytest.raises(OidcError, match="could not be reached, or its URL is not allowed"):
                 self.world.begin()
         assert count_sign_in_rows() == self.world.before
 
-    def go_on(self):
+    def assert_recovers(self):
         self.world.come()
         assert count_sign_in_rows()["session"] == self.world.before["session"] + 1
 
 
-class Files(Neighbour):
-    """A file is kept or refused, and one that cannot be read is not said to be missing."""
+class Files(ExternalService):
+    """A file is either stored or rejected, and an unreadable file is not reported as missing."""
 
     seconds = 25.0
 
     def __init__(self, request):
         running = s3.run_minio()
-        self.behind = urlsplit(running.__enter__()).port
+        self.upstream_port = urlsplit(running.__enter__()).port
         request.addfinalizer(lambda: running.__exit__(None, None, None))
 
-    def begin(self, port):
+    def start(self, port):
         self.address = f"https://localhost:{port}/{s3.BUCKET}"
         self.store = FileStore(s3.open_test_bucket(self.address))
         self.known = self.store.put(b"known")
 
-    def try_it(self, _at):
+    def assert_fails(self, _at):
         store = self.store
-        if self.limit < self.seconds:  # its time-outs are given to it when it is opened
+        if self.limit < self.seconds:  # A bucket's timeouts are set when it is opened.
             with pytest.MonkeyPatch.context() as patch:
                 patch.setattr(buckets, "REQUEST_TIMEOUT", timedelta(seconds=self.limit / 2))
                 patch.setattr(buckets, "RETRY_TIMEOUT", timedelta(seconds=self.limit / 2))
@@ -192,48 +193,50 @@ class Files(Neighbour):
         with pytest.raises(StorageUnavailableError):
             store.put(b"new")
 
-    def go_on(self):
+    def assert_recovers(self):
         assert self.store.get(self.known) == b"known"
         assert list(self.store.digests()) == [self.known]
         assert self.store.put(b"new") == digest_bytes(b"new")
 
 
 @pytest.mark.parametrize(
-    "neighbour", [Mail, Webhook, TimeStamp, SignIn, pytest.param(Files, marks=pytest.mark.integration)]
+    "service_class", [Mail, Webhook, TimeStamp, SignIn, pytest.param(Files, marks=pytest.mark.integration)]
 )
-def test_a_neighbour_on_a_bad_day(neighbour, request, sqlite_database, tmp_path, monkeypatch):
-    """Every trouble in turn, then well again, without a restart in between."""
-    one = neighbour(request)
-    with FaultProxy(one.behind, tmp_path) as door:
-        monkeypatch.setenv("SSL_CERT_FILE", str(door.trusted))
-        one.begin(door.port)
-        for number, trouble in enumerate(TROUBLES):
-            one.prepare()
-            # Only where nothing is said: elsewhere a short time-out could hide that something was believed.
-            one.limit = SHORT if trouble in {"silent", "slow"} and not SOAK else one.seconds
-            door.be(trouble)
-            begun = time.monotonic()
-            one.try_it(NOW + number * timedelta(minutes=10))
-            took = time.monotonic() - begun
-            print(f"{neighbour.__name__}, {trouble}: not taken for done, {took:.1f} s")
-            assert took < one.limit + SLACK, trouble
-            door.be()
-        one.go_on()
+def test_external_service_failures_are_detected_in_time_and_work_resumes(
+    service_class, request, sqlite_database, tmp_path, monkeypatch
+):
+    """Apply every failure in turn and then recover, without a restart in between."""
+    service = service_class(request)
+    with FaultProxy(service.upstream_port, tmp_path) as proxy:
+        monkeypatch.setenv("SSL_CERT_FILE", str(proxy.trusted))
+        service.start(proxy.port)
+        for number, failure in enumerate(FAILURES):
+            service.prepare()
+            # Shorten only for silence. Otherwise a timeout could hide that a bad response was accepted.
+            service.limit = SHORT_TIMEOUT if failure in {"silent", "slow"} and not SOAK else service.seconds
+            proxy.set_failure(failure)
+            started = time.monotonic()
+            service.assert_fails(NOW + number * timedelta(minutes=10))
+            elapsed = time.monotonic() - started
+            print(f"{service_class.__name__}, {failure}: detected, {elapsed:.1f} s")
+            assert elapsed < service.limit + SLACK, failure
+            proxy.set_failure()
+        service.assert_recovers()
 
 
-def test_a_call_has_one_time_out_for_all_of_it(tmp_path, monkeypatch):
-    """Who answers TLS at the last moment and then says nothing does not get the same time once more."""
-    with FaultProxy(0, tmp_path) as door:
-        monkeypatch.setenv("SSL_CERT_FILE", str(door.trusted))
-        door.pause = 1.5
-        door.be("slow")
-        begun = time.monotonic()
+def test_http_timeout_covers_the_tls_handshake_and_response_together(tmp_path, monkeypatch):
+    """A server that completes the handshake late and then stays silent does not restart the timeout."""
+    with FaultProxy(0, tmp_path) as proxy:
+        monkeypatch.setenv("SSL_CERT_FILE", str(proxy.trusted))
+        proxy.pause = 1.5
+        proxy.set_failure("slow")
+        started = time.monotonic()
         with pytest.raises(TimeoutError):
             http_client.send_request(
                 "GET",
-                f"https://localhost:{door.port}/",
+                f"https://localhost:{proxy.port}/",
                 headers={},
                 reach=http_client.EgressPolicy(loopback=True),
                 seconds=2,
             )
-        assert time.monotonic() - begun < 3.2
+        assert time.monotonic() - started < 3.2

@@ -1,7 +1,7 @@
-"""Every statement of an act fails once in turn, COMMIT included: the act is done whole, or not at all.
+"""An action is atomic when each of its statements, including COMMIT, fails in turn.
 
-Here are the acts that a letter is made of, as use cases. With RENSHO_SOAK=yes it is every form of the portal
-that anybody can send, as a request, on both databases.
+These tests cover the use cases that produce a letter, one form, and the plugin behind ``make faults``.
+In the soak, test_every_form.py covers every form on both databases.
 """
 
 import io
@@ -29,91 +29,107 @@ from tests.support.sessions import client_for
 __all__ = ["house", "stage_of"]
 
 
-def test_the_acts_of_a_letter(database, stage_of, house):
-    """A text, a vote, sign-offs, the officer, the number: each as if nothing had happened, after everything did."""
+def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(database, stage_of, house):
+    """Each use case commits nothing while its statements fail in turn, and then succeeds."""
     now = datetime.now(UTC)
     stage = stage_of(2, officers=1, at=now)
     staff, counts = stage.staff, {}
-    with inject_failures() as fault:
+    with inject_failures() as failer:
 
-        def each(name, use_case, act, **given):
-            counts[name], answer = fail_each(fault, lambda: db.run(use_case, act, **given))
-            return answer
+        def run_with_failures(name, use_case, act, **arguments):
+            counts[name], result = fail_each(failer, lambda: db.run(use_case, act, **arguments))
+            return result
 
-        stage.round = each(
-            "open a vote", signoffs.open_round, staff, letter_id=stage.letter_id, rule="1/2",
+        stage.round = run_with_failures(
+            "open a vote",
+            signoffs.open_round,
+            staff,
+            letter_id=stage.letter_id,
+            rule="1/2",
             deadline=now + timedelta(days=14),
-        )  # fmt: skip
+        )
         for member in stage.member_ids[:1]:
-            each(
-                "sign off", signoffs.submit_signoff, stage.signatories[member], round_id=stage.round.id, decision="approve",
-                shown=stage.shown(member), key=new_id(), consents=CONSENTS,
-            )  # fmt: skip
-        stage.round = each("close the vote", signoffs.close_round, staff, round_id=stage.round.id)
-        seen = {"revision_digest": stage.round.revision_digest, "frame_digest": stage.round.frame_digest}
-        each("countersign", signoffs.countersign_letter, stage.officers[0], round_id=stage.round.id, **seen)
-        each("reserve", issuance.reserve_issue, staff, letter_id=stage.letter_id, house=house)
-    print(f"{sum(counts.values())} statements failed, 0 acts half done: {counts}")
+            run_with_failures(
+                "sign off",
+                signoffs.submit_signoff,
+                stage.signatories[member],
+                round_id=stage.round.id,
+                decision="approve",
+                shown=stage.shown(member),
+                key=new_id(),
+                consents=CONSENTS,
+            )
+        stage.round = run_with_failures(
+            "close the vote", signoffs.close_round, staff, round_id=stage.round.id
+        )
+        digests = {"revision_digest": stage.round.revision_digest, "frame_digest": stage.round.frame_digest}
+        run_with_failures(
+            "countersign", signoffs.countersign_letter, stage.officers[0], round_id=stage.round.id, **digests
+        )
+        run_with_failures("reserve", issuance.reserve_issue, staff, letter_id=stage.letter_id, house=house)
+    print(f"{sum(counts.values())} statements failed, no partial commits: {counts}")
     assert all(count > 10 for count in counts.values())
 
 
-def test_a_form(tmp_path, stage_of):
-    """What is answered: a refusal in words, or what was done; also where the database says nothing any more."""
-    with disks.installed(tmp_path / "portal") as place:
+def test_exhibit_form_is_atomic_with_a_clear_error_when_any_statement_fails(tmp_path, stage_of):
+    """The response is a clear error or a true success, even if the database stays unreachable."""
+    with disks.installed(tmp_path / "portal") as installation:
         stage = stage_of(1, officers=1, at=datetime.now(UTC))
         client, at = (
-            client_for(place.app, stage.staff.person_id, disks.seat_of(stage.staff.person_id)),
+            client_for(installation.app, stage.staff.person_id, disks.seat_of(stage.staff.person_id)),
             "2026-11-01T09:00",
         )
-        place.app.config["WTF_CSRF_ENABLED"] = False  # the forms' token has tests of its own
+        installation.app.config["WTF_CSRF_ENABLED"] = False  # CSRF has its own tests.
 
         def send():
             fields = {"title_en": "Hero", "captured_at": at, "file": (io.BytesIO(b"hero"), "a.txt")}
             return client.post(f"/campaigns/{stage.campaign_id}/exhibits/new", data=fields)
 
-        found, snapshot = routes.RouteFaultResults(), routes.Snapshot.of(place.database)
-        with inject_failures() as fault:
-            routes.fail_each("a new exhibit", send, snapshot, fault, found)
-            for nth in range(1, found.failed - 1, 7):  # the last two are for the cookie, when it is done
-                fault.begin(nth, lasting=True)
-                found.violations += routes.find_response_problems(send(), set(), {"exhibit"}, "")
-    print(f"{found.failed} statements failed, {len(found.violations)} violations")
-    assert found.failed > 15
-    assert found.violations == []
+        results, snapshot = routes.RouteFaultResults(), routes.Snapshot.of(installation.database)
+        with inject_failures() as failer:
+            routes.fail_each("a new exhibit", send, snapshot, failer, results)
+            for nth in range(1, results.failed - 1, 7):  # The last two are for the cookie, after the commit.
+                failer.begin(nth, lasting=True)
+                results.violations += routes.find_response_problems(send(), set(), {"exhibit"}, "")
+    print(f"{results.failed} statements failed, {len(results.violations)} violations")
+    assert results.failed > 15
+    assert results.violations == []
 
 
 @pytest.mark.postgres
 @pytest.mark.parametrize(
-    ("flaw", "told"), [(None, None), ("commits", "half done"), ("goes on", "done without")]
+    ("flaw", "violation"), [(None, None), ("commits", "partly committed"), ("swallows", "succeeded despite")]
 )
-def test_the_campaign_over_all_use_cases_notices_a_flaw(sqlite_database, request, tmp_path, flaw, told):
+def test_fault_injector_reports_early_commits_and_swallowed_database_errors(
+    sqlite_database, request, tmp_path, flaw, violation
+):
     def use_case(session, _act):
         session.execute(sa.text("INSERT INTO log_head VALUES (1, 0) ON CONFLICT DO NOTHING"))
         if flaw == "commits":
             session.commit()
-        with suppress(DBAPIError if flaw == "goes on" else ()):
+        with suppress(DBAPIError if flaw == "swallows" else ()):
             session.execute(sa.text("UPDATE log_head SET size = size + 1"))
 
     use_case.__module__ = "portal.made_up"
     ledger = Ledger(tmp_path / "ledger")
-    campaign = FaultInjector(ledger, _postgres(request))
-    campaign.needs_twin = flaw is None
-    with campaign.standing_in():
+    injector = FaultInjector(ledger, _postgres(request))
+    injector.needs_twin = flaw is None
+    with injector.installed():
         db.run(use_case, system_actor(datetime.now(UTC)))
-    campaign.twin.dispose()
+    injector.twin.dispose()
     if flaw:
-        assert told in str(ledger.failed("violations"))
+        assert violation in str(ledger.failed("violations"))
         return
     assert not ledger.failed("violations")
     for kind in KINDS:
         (failed,) = ledger.failed(kind).values()
-        assert {"INSERT", "UPDATE", "COMMIT"} <= {one.split()[1] for one in failed}
+        assert {"INSERT", "UPDATE", "COMMIT"} <= {statement.split()[1] for statement in failed}
 
 
-def test_the_campaign_knows_the_use_cases_of_pages_worker_and_api():
-    known = {one.removeprefix("portal.") for one in use_cases()}
+def test_fault_injector_discovers_use_cases_of_pages_worker_and_api():
+    names = {name.removeprefix("portal.") for name in use_cases()}
     assert {
         "signoffs.answers.service.submit_signoff",
         "api.webhooks.delivery.enqueue_webhooks",
         "api.v1.rounds.open_round",
-    } <= known
+    } <= names

@@ -56,7 +56,7 @@ class AcknowledgedWork:
     """Exceptions that ended a thread early."""
 
     def __str__(self) -> str:
-        again = ", ".join(f"{count} × {why}" for why, count in self.again.most_common()) or "nothing"
+        again = ", ".join(f"{count} × {reason}" for reason, count in self.again.most_common()) or "nothing"
         longest = max(self.seconds, default=0)
         return (
             f"acknowledged: {len(self.sent)} letters sent, {len(self.issued)} issued, "
@@ -75,7 +75,7 @@ class SimulatedUsers:
     work: AcknowledgedWork = field(default_factory=AcknowledgedWork)
     visits: bool = False
     """If true, each sign-off is a whole visit: new connection and session, page, TOTP code, receipt."""
-    _over: threading.Event = field(default_factory=threading.Event)
+    _stop: threading.Event = field(default_factory=threading.Event)
     _hurry: threading.Event = field(default_factory=threading.Event)
 
     def browser(self, who: int | None = None) -> Browser:
@@ -91,8 +91,10 @@ class SimulatedUsers:
 
     def list_jobs(self, pause: float, between_letters: float | None) -> list[Callable[[], None]]:
         """Return what each thread does."""
-        signers = [partial(self._signs, number, pause) for number in range(len(self.coalition.signatories))]
-        return [*signers, partial(self._issues, between_letters), self._watches]
+        signers = [
+            partial(self._keep_signing, number, pause) for number in range(len(self.coalition.signatories))
+        ]
+        return [*signers, partial(self._keep_issuing, between_letters), self._monitor_log]
 
     @contextmanager
     def working(
@@ -104,25 +106,25 @@ class SimulatedUsers:
         is None, only one letter is issued until `issue_the_rest` is called.
         """
         jobs = self.list_jobs(pause, between_letters)
-        threads = [threading.Thread(target=self._noting, args=(job,), daemon=True) for job in jobs]
+        threads = [threading.Thread(target=self._record_errors, args=(job,), daemon=True) for job in jobs]
         for thread in threads:
             thread.start()
         try:
             yield self.work
         except (TimeoutError, AssertionError, KeyboardInterrupt) as error:
-            error.add_note(self._how_it_stands())
+            error.add_note(self._describe_state())
             raise
         finally:
-            self._over.set()
+            self._stop.set()
             self.issue_the_rest()
             for thread in threads:
                 thread.join(2 * RETRY_TIMEOUT)
             if self.work.broken:  # Raise the root cause, even if the block timed out because of it.
-                self.work.broken[0].add_note(self._how_it_stands())
+                self.work.broken[0].add_note(self._describe_state())
                 raise self.work.broken[0]
-            assert not any(thread.is_alive() for thread in threads), "somebody waits without end"
+            assert not any(thread.is_alive() for thread in threads), "a simulated user is still blocked"
 
-    def _how_it_stands(self) -> str:
+    def _describe_state(self) -> str:
         """Summarise the work and each node's last errors, since the logs are deleted afterwards."""
         report = [str(self.work)]
         for name in self.topology.nodes:
@@ -151,8 +153,8 @@ class SimulatedUsers:
 
     def await_staff(self) -> None:
         """Wait until one more letter is issued, if any remain."""
-        wanted = min(len(self.work.issued) + 1, len(self.coalition.letters))
-        wait_until("staff", lambda: len(self.work.issued) >= wanted, RETRY_TIMEOUT)
+        expected = min(len(self.work.issued) + 1, len(self.coalition.letters))
+        wait_until("staff", lambda: len(self.work.issued) >= expected, RETRY_TIMEOUT)
 
     def reader(self) -> Callable[[], float]:
         """Return a function that times read-only use: loading pages as staff and verifying a letter.
@@ -163,95 +165,98 @@ class SimulatedUsers:
         staff, letter = self.browser(), _editions(self.app)[0]
 
         def read() -> float:
-            begun = time.monotonic()
+            started = time.monotonic()
             for path in ("/", f"/rounds/{self.coalition.vote}", "/log/checkpoint"):
                 assert staff.get(path).status == 200, path
             assert "This file is genuine" in Browser(staff.url, staff.trust, "").verify(letter).text
-            return time.monotonic() - begun
+            return time.monotonic() - started
 
         return read
 
-    def await_refusals(self, words: str) -> int:
-        """Wait for as many new errors containing *words* as there are signatories. Return their number."""
+    def await_refusals(self, text: str) -> int:
+        """Wait for as many new errors containing *text* as there are signatories. Return their number."""
 
         def count_matches() -> int:
-            return sum(times for why, times in self.work.again.copy().items() if words in why)
+            return sum(times for reason, times in self.work.again.copy().items() if text in reason)
 
         before = count_matches()
         wait_until(
-            f"“{words}”",
+            f"“{text}”",
             lambda: count_matches() - before >= len(self.coalition.signatories) or bool(self.work.broken),
         )
         return count_matches() - before
 
-    def _noting(self, job: Callable[[], None]) -> None:
+    def _record_errors(self, job: Callable[[], None]) -> None:
         try:
             job()
         except BaseException as error:
             self.work.broken.append(error)
 
-    def _signs(self, number: int, pause: float) -> None:
+    def _keep_signing(self, number: int, pause: float) -> None:
         email, who, code = self.coalition.signatories[number].email, None, None
-        while not self._over.is_set():
-            key, begun = new_id(), time.monotonic()
+        while not self._stop.is_set():
+            key, started = new_id(), time.monotonic()
             while key not in self.work.signed:
                 if who is None:  # At first, and after a lost response, which may have held a new cookie.
-                    browser = self._patiently(begun, partial(self.browser, number))
+                    browser = self._retry(started, partial(self.browser, number))
                     who = Signatory(browser, email, self.coalition.vote)
-                    code = self._patiently(begun, partial(next_code, email))
-                given = self._once(begun, partial(who.sign, key, code))
-                if given is None:
+                    code = self._retry(started, partial(next_code, email))
+                acknowledged_id = self._try_once(started, partial(who.sign, key, code))
+                if acknowledged_id is None:
                     who = who if who.was_told_to_wait and code is None else None
                 else:
-                    self.work.signed[key], code = given, None  # The code stays valid for five minutes.
+                    self.work.signed[key], code = (
+                        acknowledged_id,
+                        None,
+                    )  # The code stays valid for five minutes.
             if self.visits:
-                assert browser.get(f"/signoffs/{given}").status == 200
+                assert browser.get(f"/signoffs/{acknowledged_id}").status == 200
                 who = None
             self.work.heard[number] = time.monotonic()
-            self.work.seconds.append(time.monotonic() - begun)
-            self._over.wait(pause)
+            self.work.seconds.append(time.monotonic() - started)
+            self._stop.wait(pause)
 
-    def _issues(self, pause: float | None) -> None:
+    def _keep_issuing(self, pause: float | None) -> None:
         """Issue the letters one by one, waiting *pause* seconds after each."""
         email = self.coalition.staff.email
         for letter_id in self.coalition.letters:
-            begun = time.monotonic()
+            started = time.monotonic()
             while letter_id not in self.work.issued:
-                staff = self._patiently(begun, self.browser)
-                code = self._patiently(begun, partial(next_code, email))
-                given = self._once(begun, partial(issue, staff, letter_id, code))
-                if given is not None:
-                    self.work.issued[letter_id] = given
+                staff = self._retry(started, self.browser)
+                code = self._retry(started, partial(next_code, email))
+                acknowledged_id = self._try_once(started, partial(issue, staff, letter_id, code))
+                if acknowledged_id is not None:
+                    self.work.issued[letter_id] = acknowledged_id
             self._hurry.wait(pause)
 
-    def _watches(self) -> None:
+    def _monitor_log(self) -> None:
         browser = self.browser()
-        while not self._over.wait(0.5):
-            answer = self._once(time.monotonic(), partial(browser.get, "/log/checkpoint"))
-            if answer is not None and answer.status == 200:
-                self.work.checkpoints.add(answer.text)
+        while not self._stop.wait(0.5):
+            response = self._try_once(time.monotonic(), partial(browser.get, "/log/checkpoint"))
+            if response is not None and response.status == 200:
+                self.work.checkpoints.add(response.text)
 
-    def _once(self, begun: float, ask: Callable[[], T]) -> T | None:
-        """Return the result of *ask*, or None after a retryable error and a short wait.
+    def _try_once(self, started: float, request: Callable[[], T]) -> T | None:
+        """Return the result of *request*, or None after a retryable error and a short wait.
 
-        Raises `TimeoutError` once `RETRY_TIMEOUT` has passed since *begun*.
+        Raises `TimeoutError` once `RETRY_TIMEOUT` has passed since *started*.
         """
         try:
-            return ask()
+            return request()
         except (OSError, DatabaseBusyError) as error:
-            why = type(error.__cause__ or error).__name__
+            reason = type(error.__cause__ or error).__name__
         except Unacknowledged as error:
             if error.answer.status not in {409, 422, 502, 503, 504}:
                 raise
-            why = str(error)
-        self.work.again[why] += 1
-        if time.monotonic() - begun > RETRY_TIMEOUT:
-            raise TimeoutError(f"not acknowledged within {RETRY_TIMEOUT:g} seconds: {why}")
+            reason = str(error)
+        self.work.again[reason] += 1
+        if time.monotonic() - started > RETRY_TIMEOUT:
+            raise TimeoutError(f"not acknowledged within {RETRY_TIMEOUT:g} seconds: {reason}")
         time.sleep(random.uniform(0.1, 0.5))
         return None
 
-    def _patiently(self, begun: float, ask: Callable[[], T]) -> T:
-        while (result := self._once(begun, ask)) is None:
+    def _retry(self, started: float, request: Callable[[], T]) -> T:
+        while (result := self._try_once(started, request)) is None:
             pass
         return result
 
@@ -329,7 +334,7 @@ def audit_work(
     Call `finish_pending_jobs` first.
     """
     house: Installation = app.extensions["rensho-house"]
-    lost, doubled, broken = list[str](), list[str](), list[str]()
+    lost, duplicated, broken = list[str](), list[str](), list[str]()
     with db.get_database().read.connect() as connection:
 
         def rows(statement: str) -> list[tuple[str, ...]]:
@@ -365,35 +370,42 @@ def audit_work(
         ("request", requested),
         ("answer", [row[:2] for row in answers if row[0] in sent]),
     ):
-        doubled += [f"{what} {key}" for key, times in Counter(keys).items() if times > 1]
+        duplicated += [f"{what} {key}" for key, times in Counter(keys).items() if times > 1]
     by_key = dict(placed)
     lost += [f"sign-off {row_id}" for key, row_id in work.signed.items() if by_key.get(key) != row_id]
     lost += [
         f"message {key}: {state}" for row_id, key, state in messages if state != "sent" or not arrived[row_id]
     ]
-    doubled += [f"message {row_id} without a row" for row_id in arrived.keys() - {row[0] for row in messages}]
+    duplicated += [
+        f"message {row_id} without a row" for row_id in arrived.keys() - {row[0] for row in messages}
+    ]
     lost += [f"log entry of {row_id}" for _key, row_id in placed if not logged[row_id]]
     lost += [f"receipt of {row_id}" for _key, row_id in placed if not receipts[row_id]]
-    doubled += [f"sign-off {key}" for key, times in Counter(key for key, _ in placed).items() if times > 1]
-    doubled += [f"{what} of {row_id}" for what, counts in (("log entry", logged), ("receipt", receipts)) for row_id, times in counts.items() if times > 1]  # fmt: skip
+    duplicated += [f"sign-off {key}" for key, times in Counter(key for key, _ in placed).items() if times > 1]
+    duplicated += [
+        f"{what} of {row_id}"
+        for what, counts in (("log entry", logged), ("receipt", receipts))
+        for row_id, times in counts.items()
+        if times > 1
+    ]
     by_letter = {letter_id: (row_id, state) for letter_id, row_id, state, _ in issues}
     lost += [
         f"letter {key}" for key, row_id in work.issued.items() if by_letter.get(key) != (row_id, "sealed")
     ]
-    doubled += [f"letter {key}" for key, times in Counter(row[0] for row in issues).items() if times > 1]
+    duplicated += [f"letter {key}" for key, times in Counter(row[0] for row in issues).items() if times > 1]
     numbers = sorted(int(reference.rsplit("-", 1)[1]) for *_, reference in issues)
     if numbers != list(range(1, len(issues) + 1)):
         broken.append(f"letters have the numbers {numbers}")
     act = system_actor(datetime.now(UTC))
-    wanted = db.read(lambda session, _act: list(letters.list_registered_digests(session)), act)
-    lost += [f"file {digest}" for digest in wanted if not house.files.sound(digest)]
-    broken += db.read(partial(_faults, house=house, work=work), act)
+    expected = db.read(lambda session, _act: list(letters.list_registered_digests(session)), act)
+    lost += [f"file {digest}" for digest in expected if not house.files.sound(digest)]
+    broken += db.read(partial(_find_log_problems, house=house, work=work), act)
     return WorkloadAudit(
-        tuple(lost), tuple(doubled), tuple(broken), len(arrived), arrived.total() - len(arrived)
+        tuple(lost), tuple(duplicated), tuple(broken), len(arrived), arrived.total() - len(arrived)
     )
 
 
-def _faults(
+def _find_log_problems(
     session: sa.orm.Session, _act: object, *, house: Installation, work: AcknowledgedWork
 ) -> list[str]:
     """Return the log's integrity problems, and any observed checkpoint that it does not extend."""
@@ -402,5 +414,5 @@ def _faults(
     for text in work.checkpoints:
         point = verify_checkpoint(text, house.log_key.verifier)
         if point.size > size or log._compute_root(session, point.size) != point.root:
-            problems.append(f"the checkpoint over {point.size} entries is of another log")
+            problems.append(f"the checkpoint over {point.size} entries belongs to another log")
     return problems

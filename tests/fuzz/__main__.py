@@ -25,7 +25,7 @@ from tests.fuzz.fixtures import FuzzContext
 from tests.fuzz.runner import FuzzResults, capture_errors, print_results, run, run_case
 
 
-def main(words: list[str] | None = None) -> int:
+def main(arguments: list[str] | None = None) -> int:
     """Run the fuzzer and print the results. Return 1 if there are findings."""
     parser = argparse.ArgumentParser(
         prog="python -m tests.fuzz", description=__doc__, formatter_class=argparse.RawTextHelpFormatter
@@ -35,10 +35,10 @@ def main(words: list[str] | None = None) -> int:
     parser.add_argument("--seconds", type=float, default=1e9)
     parser.add_argument("--only", default="")
     parser.add_argument("--again", default="")
-    where = parser.add_mutually_exclusive_group()
-    where.add_argument("--world", type=Path)
-    where.add_argument("--database", default="")
-    options = vars(parser.parse_args(words))
+    source = parser.add_mutually_exclusive_group()
+    source.add_argument("--world", type=Path)
+    source.add_argument("--database", default="")
+    options = vars(parser.parse_args(arguments))
     load_models()
     with (
         tempfile.TemporaryDirectory() as folder,
@@ -51,21 +51,21 @@ def main(words: list[str] | None = None) -> int:
         if options["again"]:
             return _replay(FuzzContext(test_world, options["only"]), options["again"])
         numbers = range(options["from"], options["from"] + options["requests"])
-        seen = FuzzResults()
+        results = FuzzResults()
         with suppress(KeyboardInterrupt):
-            for seen in run(
+            for results in run(
                 test_world, options["seed"], numbers, seconds=options["seconds"], only=options["only"]
             ):
-                _print_progress(seen)
-    print_results(seen)
-    return int(bool(seen.findings))
+                _print_progress(results)
+    print_results(results)
+    return int(bool(results.findings))
 
 
-def _print_progress(seen: FuzzResults) -> None:
+def _print_progress(results: FuzzResults) -> None:
     """Print the progress, and the first finding of each kind."""
-    if seen.requests % 200 == 0:
-        print(f"{seen.requests:,} requests, {len(seen.findings)} findings", file=sys.stderr, flush=True)
-    for kind, findings in seen.kinds().items():
+    if results.requests % 200 == 0:
+        print(f"{results.requests:,} requests, {len(results.findings)} findings", file=sys.stderr, flush=True)
+    for kind, findings in results.kinds().items():
         if kind not in _REPORTED:
             _REPORTED.add(kind)
             print(
@@ -78,21 +78,21 @@ def _print_progress(seen: FuzzResults) -> None:
 _REPORTED: set[tuple[str, str]] = set()
 
 
-def _replay(ground: FuzzContext, number: str) -> int:
+def _replay(context: FuzzContext, number: str) -> int:
     seed, _, count = number.partition(":")
-    seen = FuzzResults()
-    ground.made.app.testing = False
+    results = FuzzResults()
+    context.made.app.testing = False
     with capture_errors() as errors:
-        case, answer = run_case(ground, int(seed), int(count), errors, seen)
+        case, response = run_case(context, int(seed), int(count), errors, results)
     print(case, f"\n{case.asked.method} {case.asked.target}")
     for name, value in case.asked.headers:
         print(f"{name}: {value}")
-    print(f"\n{case.asked.body[:4_000]!r}\n\n→ {answer.status} in {answer.seconds:.3f} s")
-    for name, value in answer.headers:
+    print(f"\n{case.asked.body[:4_000]!r}\n\n→ {response.status} in {response.seconds:.3f} s")
+    for name, value in response.headers:
         print(f"{name}: {value}")
-    print("\n" + answer.body[:4_000].decode("utf-8", "replace"), answer.error)
-    print_results(seen)
-    return int(bool(seen.findings))
+    print("\n" + response.body[:4_000].decode("utf-8", "replace"), response.error)
+    print_results(results)
+    return int(bool(results.findings))
 
 
 if __name__ == "__main__":

@@ -29,7 +29,7 @@ from tests.conftest import ROOT
 from tests.fuzz.generator import Fields, GeneratorHints, Upload
 from tests.fuzz.restore import create_restore_point
 
-REFUSED: Final = frozenset({"401", "403", "404"})
+REJECTED: Final = frozenset({"401", "403", "404"})
 """Status codes in the access matrix that mean access is denied."""
 DENIED_REDIRECTS: Final = ("/sign-in", "/seats", "/account/second", "/second")
 """Redirect targets for users who are not, or not yet, authorised."""
@@ -59,7 +59,7 @@ class FuzzContext:
         self.database.rows("UPDATE session SET last_seen_at = '2199-01-01T00:00:00.000000Z'")
         self._mark()
         self.database.keep()
-        self._others = {self.made.things[whose]["member_id"] for whose in ("other", "elsewhere")}
+        self._others = {self.made.things[ownership]["member_id"] for ownership in ("other", "elsewhere")}
         self._their_people = self._people(self._others)
         self.rows = self._of_others()
 
@@ -76,8 +76,8 @@ class FuzzContext:
     def ids(self) -> Mapping[str, Sequence[str]]:
         """IDs by parameter name: the own company's, other companies' and a nonexistent one."""
         ids: defaultdict[str, list[str]] = defaultdict(list)
-        for whose in ("own", "other", "elsewhere", "none"):
-            for name, value in self.made.things[whose].items():
+        for ownership in ("own", "other", "elsewhere", "none"):
+            for name, value in self.made.things[ownership].items():
                 ids[name].append(value)
         return ids
 
@@ -111,7 +111,7 @@ class FuzzContext:
             return db.run(
                 tokens.create_token,
                 act,
-                name="Odd",
+                name="Fuzz",
                 valid_for=timedelta(days=9),
                 scopes=list(Scope),
                 client=client,
@@ -139,8 +139,8 @@ class FuzzContext:
 
     def _mark(self) -> None:
         """Append a unique marker to other companies' texts and to their users' names."""
-        for number, whose in enumerate(("other", "elsewhere")):
-            member_id = self.made.things[whose]["member_id"]
+        for number, ownership in enumerate(("other", "elsewhere")):
+            member_id = self.made.things[ownership]["member_id"]
             for table, column, where in MARKED:
                 mark = f"hush{number}{table.replace('_', '')}"
                 theirs = where.replace("?", f"'{member_id}'")
@@ -151,7 +151,7 @@ class FuzzContext:
     @cached_property
     def secrets(self) -> frozenset[str]:
         """The IDs of other companies' objects and users. Member IDs are not secret."""
-        things = (self.made.things[whose] for whose in ("other", "elsewhere"))
+        things = (self.made.things[ownership] for ownership in ("other", "elsewhere"))
         own = set(self.made.things["own"].values()) | {UNKNOWN_ID}
         named = {ids[name] for ids in things for name in walk.OWNED_PARAMETERS - {"member_id"} if name in ids}
         return frozenset(value for value in named - own if len(value) == len(UNKNOWN_ID))
@@ -163,9 +163,9 @@ class FuzzContext:
             seats[person].add(member)
         return {person for person, at in seats.items() if at <= set(members)}
 
-    def seen_of_others(self, answer: bytes) -> list[str]:
-        """Return the other companies' markers and IDs that appear in *answer*."""
-        words = {word.decode() for word in _LEAK_PATTERN.findall(answer)}
+    def seen_of_others(self, body: bytes) -> list[str]:
+        """Return the other companies' markers and IDs that appear in *body*."""
+        words = {word.decode() for word in _LEAK_PATTERN.findall(body)}
         return sorted(word for word in words if word.startswith("hush") or word in self.secrets)
 
     # --- Detection of changes to other companies' rows ---
@@ -177,8 +177,8 @@ class FuzzContext:
             column = next((name for name in ("member_id", "person_id") if name in table.columns), None)
             if column is None or table.name in OPEN_TO_ALL:
                 continue
-            whose = self._others if column == "member_id" else self._their_people
-            query = f"SELECT * FROM {table.name} WHERE {column} IN ({', '.join(map(repr, sorted(whose)))})"
+            owners = self._others if column == "member_id" else self._their_people
+            query = f"SELECT * FROM {table.name} WHERE {column} IN ({', '.join(map(repr, sorted(owners)))})"
             rows = sorted(map(repr, self.database.rows(query)))
             digests[table.name] = sha256("\n".join(rows).encode()).hexdigest()
         return digests
@@ -223,18 +223,24 @@ def _texts(folder: str, pattern: str) -> Iterator[tuple[str, str]]:
 def find_form_fields() -> Mapping[str, Sequence[str]]:
     """Return the names of form fields, by package."""
     by_package: defaultdict[str, set[str]] = defaultdict(set)
-    written = re.compile(
+    pattern = re.compile(
         r"""^    (\w+) = \w*Field\(|form\.get(?:list)?\(\s*"([^"]+)"|\bname="([\w.-]+)\"""", re.MULTILINE
     )
     for package, text in (*_texts("portal", "*.py"), *_texts("templates", "*.html")):
-        by_package[package] |= {name for names in written.findall(text) for name in names if name}
+        by_package[package] |= {name for names in pattern.findall(text) for name in names if name}
     return {package: sorted(names) for package, names in by_package.items() if names}
 
 
 def find_query_parameters() -> set[str]:
     """Return the query parameters that the application reads by name."""
-    asks = re.compile(r'(?:args\.get(?:list)?|whole_number)\(\s*"([^"]+)"|"(\w+)" (?:not )?in request\.args')
+    pattern = re.compile(
+        r'(?:args\.get(?:list)?|whole_number)\(\s*"([^"]+)"|"(\w+)" (?:not )?in request\.args'
+    )
     parameters = {
-        name for _, text in _texts("portal", "*.py") for names in asks.findall(text) for name in names if name
+        name
+        for _, text in _texts("portal", "*.py")
+        for names in pattern.findall(text)
+        for name in names
+        if name
     }
     return parameters | {"sort", "order", "page", "select", "q"}

@@ -85,89 +85,89 @@ def percent_encode(text: str, safe: str = "") -> str:
 # --- Form field mutations ---
 
 
-def _value(draft: Draft, known: GeneratorHints, draw: Random, given: str = "") -> str:
-    kind = draw.random()
+def _value(draft: Draft, hints: GeneratorHints, rng: Random, original: str = "") -> str:
+    kind = rng.random()
     if kind < 0.15:
-        return draw.choice(known.ids[draw.choice(sorted(known.ids))])
-    if kind < 0.35 and given:
-        return values.mutate_text(given, draw)
-    return values.text(draw)
+        return rng.choice(hints.ids[rng.choice(sorted(hints.ids))])
+    if kind < 0.35 and original:
+        return values.mutate_text(original, rng)
+    return values.text(rng)
 
 
-def _mutate_value(draft: Draft, known: GeneratorHints, draw: Random) -> None:
+def _mutate_value(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     if not draft.fields:
-        return _add_field(draft, known, draw)
-    at = draw.randrange(len(draft.fields))
+        return _add_field(draft, hints, rng)
+    at = rng.randrange(len(draft.fields))
     name, value = draft.fields[at]
     if isinstance(value, Upload):
         draft.fields[at] = (
             name,
-            Upload(_file_name(draw, value.name), values.file(draw, value.data), value.type),
+            Upload(_file_name(rng, value.name), values.file(rng, value.data), value.type),
         )
     else:
-        draft.fields[at] = name, _value(draft, known, draw, value)
-    draft.said.append(f"odd {name}")
+        draft.fields[at] = name, _value(draft, hints, rng, value)
+    draft.said.append(f"mutated {name}")
     return None
 
 
-def _file_name(draw: Random, given: str) -> str:
+def _file_name(rng: Random, original: str) -> str:
     return (
-        given
-        if draw.random() < 0.5
-        else draw.choice(
-            (values.text(draw)[:3_000], f"a\r\nb{given}", "a.xlsx", "a.docx", "a.pdf", "a.png", "a.csv")
+        original
+        if rng.random() < 0.5
+        else rng.choice(
+            (values.text(rng)[:3_000], f"a\r\nb{original}", "a.xlsx", "a.docx", "a.pdf", "a.png", "a.csv")
         )
     )
 
 
-def _drop_field(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
+def _drop_field(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
     if draft.fields:
-        name, _ = draft.fields.pop(draw.randrange(len(draft.fields)))
+        name, _ = draft.fields.pop(rng.randrange(len(draft.fields)))
         draft.said.append(f"without {name}")
 
 
-def _duplicate_field(draft: Draft, known: GeneratorHints, draw: Random) -> None:
+def _duplicate_field(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     if draft.fields:
-        name, value = draw.choice(draft.fields)
-        again = _value(draft, known, draw, value) if isinstance(value, str) else value
-        draft.fields.insert(draw.randrange(len(draft.fields) + 1), (name, again))
+        name, value = rng.choice(draft.fields)
+        duplicate = _value(draft, hints, rng, value) if isinstance(value, str) else value
+        draft.fields.insert(rng.randrange(len(draft.fields) + 1), (name, duplicate))
         draft.said.append(f"{name} twice")
 
 
-def _add_field(draft: Draft, known: GeneratorHints, draw: Random) -> None:
+def _add_field(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     """Add a field: an omitted one, one from another page, or a random name."""
-    name = draw.choice(known.names) if known.names and draw.random() < 0.9 else values.text(draw)[:2_000]
-    draft.fields.append((name, _value(draft, known, draw)))
+    name = rng.choice(hints.names) if hints.names and rng.random() < 0.9 else values.text(rng)[:2_000]
+    draft.fields.append((name, _value(draft, hints, rng)))
     draft.said.append(f"more {name[:40]!r}")
 
 
-def _add_many_fields(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
+def _add_many_fields(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
     """Add many fields, in numbers around the limit."""
-    name = draw.choice(draft.fields)[0] if draft.fields and draw.random() < 0.5 else "a"
-    number = draw.choice((50, 990, 1_999, 2_001, 5_000))
-    numbered = draw.random() < 0.5
+    name = rng.choice(draft.fields)[0] if draft.fields and rng.random() < 0.5 else "a"
+    number = rng.choice((50, 990, 1_999, 2_001, 5_000))
+    numbered = rng.random() < 0.5
     draft.fields += [(f"{name}-{n}" if numbered else name, str(n)) for n in range(number)]
     draft.said.append(f"{name} {number} times")
 
 
-def _mutate_field_name(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
+def _mutate_field_name(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
     """Mutate a nested field name such as ``rule.1.kind`` with extreme depth or indices."""
     if not draft.fields:
         return
-    at = draw.randrange(len(draft.fields))
+    at = rng.randrange(len(draft.fields))
     name, value = draft.fields[at]
-    more = draw.choice(
+    suffix = rng.choice(
         (".1" * 400, ".99999999999999999999", ".-1", ".", "..", "[0]", "-0", "-99999999999999999999", "_xx")
     )
-    draft.fields[at] = (name + more if draw.random() < 0.5 else name.replace(".1", more, 1)), value
-    draft.said.append(f"{name}{more[:20]}")
+    draft.fields[at] = (name + suffix if rng.random() < 0.5 else name.replace(".1", suffix, 1)), value
+    draft.said.append(f"{name}{suffix[:20]}")
 
 
-def _text_for_file(draft: Draft, known: GeneratorHints, draw: Random) -> None:
+def _text_for_file(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     if draft.fields:
-        at = draw.randrange(len(draft.fields))
+        at = rng.randrange(len(draft.fields))
         name, value = draft.fields[at]
-        other = Upload("a.csv", encode_utf8(value)) if isinstance(value, str) else _value(draft, known, draw)
+        other = Upload("a.csv", encode_utf8(value)) if isinstance(value, str) else _value(draft, hints, rng)
         draft.fields[at] = name, other
         draft.said.append(f"{name} of another kind")
 
@@ -175,34 +175,34 @@ def _text_for_file(draft: Draft, known: GeneratorHints, draw: Random) -> None:
 # --- Request mutations ---
 
 
-def _query(draft: Draft, known: GeneratorHints, draw: Random) -> None:
-    for _ in range(draw.choice((1, 1, 1, 2, 5, 500))):
-        name = draw.choice(known.queries) if draw.random() < 0.9 else values.text(draw)[:500]
-        draft.query.append((name, _value(draft, known, draw)[:6_000]))
+def _query(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
+    for _ in range(rng.choice((1, 1, 1, 2, 5, 500))):
+        name = rng.choice(hints.queries) if rng.random() < 0.9 else values.text(rng)[:500]
+        draft.query.append((name, _value(draft, hints, rng)[:6_000]))
     draft.said.append(f"query {draft.query[-1][0][:30]!r}")
 
 
-def _path(draft: Draft, known: GeneratorHints, draw: Random) -> None:
+def _path(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     parts = draft.path.split("/")
-    at = draw.randrange(1, len(parts))
-    kind = draw.randrange(5)
+    at = rng.randrange(1, len(parts))
+    kind = rng.randrange(5)
     if kind == 0:
-        parts[at] = values.text(draw)[:4_000]
+        parts[at] = values.text(rng)[:4_000]
     elif kind == 1:
-        parts[at] = values.mutate_text(parts[at], draw)[:4_000]
+        parts[at] = values.mutate_text(parts[at], rng)[:4_000]
     elif kind == 2:
-        parts[at] = draw.choice(known.ids[draw.choice(sorted(known.ids))])
+        parts[at] = rng.choice(hints.ids[rng.choice(sorted(hints.ids))])
     elif kind == 3:
-        parts.insert(at, draw.choice(("", ".", "..", "%2e%2e", "a")))
+        parts.insert(at, rng.choice(("", ".", "..", "%2e%2e", "a")))
     else:
-        parts = [*parts, draw.choice(("", ".pdf", "edit", "..", ";a=b"))]
+        parts = [*parts, rng.choice(("", ".pdf", "edit", "..", ";a=b"))]
     draft.path = "/".join(parts)
     draft.keeps_who = False
-    draft.said.append(f"part {at} of the address")
+    draft.said.append(f"part {at} of the path")
 
 
-def _method(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
-    draft.method = draw.choice(
+def _method(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
+    draft.method = rng.choice(
         ("GET", "POST", "HEAD", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "CONNECT", "get", "PROPFIND")
     )
     draft.keeps_who = False
@@ -242,21 +242,21 @@ HEADERS: Final[Mapping[str, Sequence[str]]] = {
 """Header values that servers pass through, as Latin-1."""
 
 
-def _header(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
-    name = draw.choice(sorted(HEADERS))
-    draft.headers[name] = draw.choice(HEADERS[name])
+def _header(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
+    name = rng.choice(sorted(HEADERS))
+    draft.headers[name] = rng.choice(HEADERS[name])
     draft.said.append(f"{name}: {draft.headers[name][:40]!r}")
 
 
-def _cookie(draft: Draft, known: GeneratorHints, draw: Random) -> None:
+def _cookie(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     """Replace the session cookie with a truncated, re-signed, mutated or invented one."""
-    mine, other = draft.cookie, draw.choice(known.others) if known.others else ""
+    mine, other = draft.cookie, rng.choice(hints.others) if hints.others else ""
     signature = other.rpartition(".")[2]
     variants = (
-        mine[: int(draw.random() * len(mine))], f"{mine.rpartition('.')[0]}.{signature}", values.mutate_text(mine, draw)[:4_000],
+        mine[: int(rng.random() * len(mine))], f"{mine.rpartition('.')[0]}.{signature}", values.mutate_text(mine, rng)[:4_000],
         ".eJw.x.y", "", "a" * 4_000, "{}", '"' + mine + '"',
     )  # fmt: skip
-    draft.cookie = draw.choice(variants)
+    draft.cookie = rng.choice(variants)
     if draft.cookie == other:
         draft.cookie = ""
     draft.keeps_who = False
@@ -271,15 +271,15 @@ BODIES: Final = (
     "no boundary",
     "other boundary",
     "charset",
-    "json said",
+    "mislabelled json",
     "broken json",
     "not closed",
     "nested",
 )
 
 
-def _body(draft: Draft, _known: GeneratorHints, draw: Random) -> None:
-    draft.body = draw.choice(BODIES)
+def _body(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
+    draft.body = rng.choice(BODIES)
     draft.said.append(f"body {draft.body}")
 
 
@@ -290,18 +290,18 @@ REQUEST_MUTATIONS: Final[Sequence[Mutation]] = (_query, _query, _header, _path, 
 RARE_MUTATIONS: Final[Sequence[Mutation]] = (_add_many_fields, _body)
 
 
-def mutate_request(draft: Draft, known: GeneratorHints, draw: Random) -> None:
+def mutate_request(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     """Apply one to four mutations, mostly to the form if there is one."""
-    for _ in range(draw.choice((1, 1, 1, 2, 2, 3, 4))):
-        kind = draw.random()
+    for _ in range(rng.choice((1, 1, 1, 2, 2, 3, 4))):
+        kind = rng.random()
         if draft.method == "POST" and kind < 0.75:
-            draw.choice(FORM_MUTATIONS)(draft, known, draw)
+            rng.choice(FORM_MUTATIONS)(draft, hints, rng)
         elif draft.method == "POST" and kind < 0.82:
-            draw.choice(RARE_MUTATIONS)(draft, known, draw)
+            rng.choice(RARE_MUTATIONS)(draft, hints, rng)
         else:
-            draw.choice(
-                REQUEST_MUTATIONS if draft.method == "POST" else (*REQUEST_MUTATIONS, _query, _query)
-            )(draft, known, draw)
+            rng.choice(REQUEST_MUTATIONS if draft.method == "POST" else (*REQUEST_MUTATIONS, _query, _query))(
+                draft, hints, rng
+            )
 
 
 # --- Wire format ---
@@ -311,9 +311,9 @@ LONGEST_TARGET: Final = 8_190
 """The longest request line that gunicorn can be configured to accept. Its default is half of this."""
 
 
-def serialize_request(draft: Draft, draw: Random) -> RawRequest:
+def serialize_request(draft: Draft, rng: Random) -> RawRequest:
     """Serialise a draft."""
-    kind, body = _encode_body(draft, draw)
+    kind, body = _encode_body(draft, rng)
     query = "&".join(f"{percent_encode(name)}={percent_encode(value)}" for name, value in draft.query)
     target = percent_encode(draft.path, safe="/:@!$&'()*+,;=~") + (f"?{query}" if query else "")
     headers = {"Host": "localhost:8000", **draft.headers}
@@ -325,30 +325,30 @@ def serialize_request(draft: Draft, draw: Random) -> RawRequest:
     return RawRequest(draft.method, target[:LONGEST_TARGET], tuple(headers.items()), body)
 
 
-def _encode_body(draft: Draft, draw: Random) -> tuple[str, bytes]:
+def _encode_body(draft: Draft, rng: Random) -> tuple[str, bytes]:
     """Return the content type and the body."""
     if draft.method in {"GET", "HEAD", "OPTIONS"} and draft.body == "form":
         return "", b""
     has_files = any(isinstance(value, Upload) for _, value in draft.fields)
     if draft.body == "form" and not has_files:
         return "application/x-www-form-urlencoded", encode_urlencoded(draft.fields)
-    if draft.body in {"json", "json said", "broken json", "nested"}:
+    if draft.body in {"json", "mislabelled json", "broken json", "nested"}:
         return "application/json", _json(draft)
     if draft.body == "text":
-        return draw.choice(("text/plain", "application/xml", "", "a", "multipart/mixed")), encode_urlencoded(
+        return rng.choice(("text/plain", "application/xml", "", "a", "multipart/mixed")), encode_urlencoded(
             draft.fields
         )
     if draft.body == "charset":
         return "application/x-www-form-urlencoded; charset=utf-16", encode_urlencoded(draft.fields)
     data = encode_multipart(draft.fields)
     if draft.body == "cut":
-        return f"multipart/form-data; boundary={BOUNDARY}", data[: int(draw.random() * len(data))]
+        return f"multipart/form-data; boundary={BOUNDARY}", data[: int(rng.random() * len(data))]
     if draft.body == "not closed":
         return f"multipart/form-data; boundary={BOUNDARY}", data[: -len(BOUNDARY) - 6]
     if draft.body == "no boundary":
         return "multipart/form-data", data
     if draft.body == "other boundary":
-        return "multipart/form-data; boundary=" + draw.choice(("x", '"', "a" * 300, '"\xff"', "--")), data
+        return "multipart/form-data; boundary=" + rng.choice(("x", '"', "a" * 300, '"\xff"', "--")), data
     return f"multipart/form-data; boundary={BOUNDARY}", data
 
 
@@ -356,7 +356,7 @@ def _json(draft: Draft) -> bytes:
     fields = {name: value if isinstance(value, str) else None for name, value in draft.fields}
     if draft.body == "nested":
         return b"[" * 100_000
-    if draft.body == "json said":
+    if draft.body == "mislabelled json":
         return encode_urlencoded(draft.fields)
     return dumps(fields).encode()[: -1 if draft.body == "broken json" else None]
 
@@ -374,11 +374,11 @@ def encode_multipart(fields: Fields) -> bytes:
     """Encode as ``multipart/form-data`` (RFC 7578), escaping names as browsers do (HTML §4.10.21.8)."""
     parts = []
     for name, value in fields:
-        head = f'Content-Disposition: form-data; name="{_in_quotes(name)}"'
+        header = f'Content-Disposition: form-data; name="{_in_quotes(name)}"'
         data = encode_utf8(value) if isinstance(value, str) else value.data
         if isinstance(value, Upload):
-            head += f"; {_file_name_sent(value.name)}\r\nContent-Type: {value.type}"
-        parts.append(b"--" + BOUNDARY.encode() + b"\r\n" + encode_utf8(head) + b"\r\n\r\n" + data + b"\r\n")
+            header += f"; {_file_name_sent(value.name)}\r\nContent-Type: {value.type}"
+        parts.append(b"--" + BOUNDARY.encode() + b"\r\n" + encode_utf8(header) + b"\r\n\r\n" + data + b"\r\n")
     return b"".join(parts) + b"--" + BOUNDARY.encode() + b"--\r\n"
 
 

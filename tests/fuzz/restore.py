@@ -18,11 +18,11 @@ class RestorePoint(ABC):
     def __init__(self, url: str) -> None:
         self._engine = sa.create_engine(url, poolclass=sa.NullPool, isolation_level="AUTOCOMMIT")
         self._connection = self._engine.connect()
-        self._line: Any = self._connection.connection.driver_connection
+        self._driver: Any = self._connection.connection.driver_connection
 
     def rows(self, statement: str) -> list[tuple[Any, ...]]:
         """Execute a statement and return its rows, if any."""
-        cursor = self._line.execute(statement)
+        cursor = self._driver.execute(statement)
         return cursor.fetchall() if cursor.description else []
 
     @abstractmethod
@@ -51,42 +51,42 @@ def create_restore_point(database: db.Database) -> RestorePoint:
 class _Sqlite(RestorePoint):
     def __init__(self, url: str) -> None:
         super().__init__(url)
-        self._found, self._copy = sqlite3.connect(":memory:"), sqlite3.connect(":memory:")
-        self._line.backup(self._found)
+        self._original, self._copy = sqlite3.connect(":memory:"), sqlite3.connect(":memory:")
+        self._driver.backup(self._original)
 
     def keep(self) -> None:
-        self._line.executescript(";".join(_limits_of_postgresql()))
-        self._line.backup(self._copy)
+        self._driver.executescript(";".join(_build_limit_triggers()))
+        self._driver.backup(self._copy)
         self._version = self.rows("PRAGMA data_version")
 
     def was_changed(self) -> bool:
         return self.rows("PRAGMA data_version") != self._version
 
     def put_back(self) -> None:
-        self._copy.backup(self._line)
+        self._copy.backup(self._driver)
         self._version = self.rows("PRAGMA data_version")
 
     def leave(self) -> None:
         """Restore the original file, so that another run can use it."""
-        self._found.backup(self._line)
-        self._found.close()
+        self._original.backup(self._driver)
+        self._original.close()
         self._copy.close()
         super().leave()
 
 
-def _limits_of_postgresql() -> Iterator[str]:
+def _build_limit_triggers() -> Iterator[str]:
     """Yield SQLite triggers that enforce PostgreSQL's column limits, so that overflows are detected."""
     for table in db.Base.metadata.sorted_tables:
-        beyond = ["0"]
+        violations = ["0"]
         for column in table.columns:
-            if most := getattr(column.type, "length", None):
-                beyond.append(f'length(NEW."{column.name}") > {most}')
+            if max_length := getattr(column.type, "length", None):
+                violations.append(f'length(NEW."{column.name}") > {max_length}')
             elif bits := {sa.SmallInteger: 15, sa.Integer: 31}.get(type(column.type)):
-                beyond.append(f'abs(NEW."{column.name}") >= {1 << bits}')
+                violations.append(f'abs(NEW."{column.name}") >= {1 << bits}')
         for change in ("INSERT", "UPDATE"):
             yield (
                 f'CREATE TRIGGER IF NOT EXISTS fits_{table.name}_{change} BEFORE {change} ON "{table.name}" '
-                f"WHEN {' OR '.join(beyond)} BEGIN SELECT RAISE(ABORT, 'too large for {table.name}'); END"
+                f"WHEN {' OR '.join(violations)} BEGIN SELECT RAISE(ABORT, 'too large for {table.name}'); END"
             )
 
 

@@ -22,10 +22,10 @@ from werkzeug.test import run_wsgi_app
 from tests.application.access import walk
 from tests.application.access.world import MEMBER_PERSONAS, PERSONAS, STAFF_PERSONAS, World
 from tests.fuzz import values
-from tests.fuzz.fixtures import DENIED_REDIRECTS, REFUSED, FuzzContext
+from tests.fuzz.fixtures import DENIED_REDIRECTS, REJECTED, FuzzContext
 from tests.fuzz.generator import Draft, RawRequest, mutate_request, serialize_request
 
-SLOW: Final = 2.0
+MAX_SECONDS: Final = 2.0
 """Maximum wall time of a request in seconds, including waits for locks and subprocesses."""
 
 
@@ -69,19 +69,19 @@ class FuzzResults:
     asked_again: list[str] = field(default_factory=list)
     """Requests that were retried because they were slow, with the duration of both attempts."""
 
-    def note(self, answer: FuzzResponse, said: str) -> None:
+    def note(self, response: FuzzResponse, description: str) -> None:
         """Record a response."""
         self.requests += 1
-        self.statuses[answer.status] += 1
-        self.seconds += answer.seconds
-        self.slowest = sorted([*self.slowest, (answer.seconds, said)], reverse=True)[:12]
+        self.statuses[response.status] += 1
+        self.seconds += response.seconds
+        self.slowest = sorted([*self.slowest, (response.seconds, description)], reverse=True)[:12]
 
     def kinds(self) -> Mapping[tuple[str, str], Sequence[FuzzFinding]]:
         """Return the findings, with duplicates grouped."""
-        alike: defaultdict[tuple[str, str], list[FuzzFinding]] = defaultdict(list)
+        groups: defaultdict[tuple[str, str], list[FuzzFinding]] = defaultdict(list)
         for finding in self.findings:
-            alike[finding.kind, finding.where].append(finding)
-        return alike
+            groups[finding.kind, finding.where].append(finding)
+        return groups
 
 
 class TracebackCollector(logging.Handler):
@@ -112,31 +112,31 @@ def capture_errors() -> Iterator[TracebackCollector]:
             logger.handlers, logger.propagate = handlers, propagate
 
 
-def send(ground: FuzzContext, asked: RawRequest, number: int, errors: TracebackCollector) -> FuzzResponse:
+def send(context: FuzzContext, request: RawRequest, number: int, errors: TracebackCollector) -> FuzzResponse:
     """Call the WSGI application directly (PEP 3333), from a different loopback subnet each time."""
-    path, _, query = asked.target.partition("?")
+    path, _, query = request.target.partition("?")
     environ: dict[str, Any] = {
-        "REQUEST_METHOD": asked.method, "SCRIPT_NAME": "", "PATH_INFO": unquote_to_bytes(path).decode("latin-1"),
+        "REQUEST_METHOD": request.method, "SCRIPT_NAME": "", "PATH_INFO": unquote_to_bytes(path).decode("latin-1"),
         "QUERY_STRING": query, "SERVER_NAME": "localhost", "SERVER_PORT": "8000", "SERVER_PROTOCOL": "HTTP/1.1",
         "REMOTE_ADDR": f"127.{1 + number // 250 % 250}.{1 + number % 250}.{1 + number // 62_500 % 250}",
-        "CONTENT_LENGTH": str(len(asked.body)), "RAW_URI": asked.target, "REQUEST_URI": asked.target,
-        "wsgi.version": (1, 0), "wsgi.url_scheme": "http", "wsgi.input": io.BytesIO(asked.body), "wsgi.errors": io.StringIO(),
+        "CONTENT_LENGTH": str(len(request.body)), "RAW_URI": request.target, "REQUEST_URI": request.target,
+        "wsgi.version": (1, 0), "wsgi.url_scheme": "http", "wsgi.input": io.BytesIO(request.body), "wsgi.errors": io.StringIO(),
         "wsgi.multithread": True, "wsgi.multiprocess": True, "wsgi.run_once": False,
     }  # fmt: skip
-    for name, value in asked.headers:
+    for name, value in request.headers:
         key = name.upper().replace("-", "_")
         environ[key if key == "CONTENT_TYPE" else f"HTTP_{key}"] = value
     errors.texts.clear()
-    begun = time.monotonic()
+    started = time.monotonic()
     try:
         with warnings.catch_warnings():
             warnings.simplefilter("ignore")  # Pytest turns warnings into errors; a server does not.
-            chunks, status, headers = run_wsgi_app(ground.made.app, environ, buffered=True)
+            chunks, status, headers = run_wsgi_app(context.made.app, environ, buffered=True)
             body = b"".join(chunks)
     except Exception:
-        seconds = time.monotonic() - begun
+        seconds = time.monotonic() - started
         return FuzzResponse(599, (), b"", seconds, traceback.format_exc())
-    seconds = time.monotonic() - begun
+    seconds = time.monotonic() - started
     if headers.get("Content-Encoding") == "gzip":
         body = gzip.decompress(body) if body else b""
     return FuzzResponse(
@@ -170,61 +170,69 @@ class FuzzCase:
         return f"{self.number} {self.draft.method} {self.endpoint} as {self.persona} ({self.whose}): {'; '.join(self.draft.said)}"
 
 
-def generate_case(ground: FuzzContext, seed: int, number: int) -> FuzzCase:
+def generate_case(context: FuzzContext, seed: int, number: int) -> FuzzCase:
     """Generate the request with this *seed* and *number*: its persona, route and mutations."""
-    draw = Random(f"{seed}:{number}")
-    rule, method = draw.choice(_weighted_routes(ground))
-    line = ground.table[rule.endpoint, method]
-    may = [persona for persona in PERSONAS if line.cells[persona].get("own") not in {*REFUSED, "409"}]
-    persona = draw.choice(may if may and draw.random() < 0.75 else PERSONAS)
-    whose = "own" if draw.random() < 0.7 else draw.choice(walk.ownerships(rule))
-    address = draw.choice(walk.build_urls(ground.made, rule, persona, whose))
-    fields = ground.body(rule.endpoint) if method == "POST" else []
-    known = ground.known(rule.endpoint, persona)
-    draft = Draft(method, urlsplit(address).path, fields, cookie=known.cookie)
+    rng = Random(f"{seed}:{number}")
+    rule, method = rng.choice(_weighted_routes(context))
+    row = context.table[rule.endpoint, method]
+    permitted = [persona for persona in PERSONAS if row.cells[persona].get("own") not in {*REJECTED, "409"}]
+    persona = rng.choice(permitted if permitted and rng.random() < 0.75 else PERSONAS)
+    ownership = "own" if rng.random() < 0.7 else rng.choice(walk.ownerships(rule))
+    url = rng.choice(walk.build_urls(context.made, rule, persona, ownership))
+    fields = context.body(rule.endpoint) if method == "POST" else []
+    hints = context.known(rule.endpoint, persona)
+    draft = Draft(method, urlsplit(url).path, fields, cookie=hints.cookie)
     if rule.rule.startswith("/api/v1/"):
-        _make_api_request(ground, draft, draw)
-    mutate_request(draft, known, draw)
-    return FuzzCase(f"{seed}:{number}", persona, rule.endpoint, whose, draft, serialize_request(draft, draw))
+        _make_api_request(context, draft, rng)
+    mutate_request(draft, hints, rng)
+    return FuzzCase(
+        f"{seed}:{number}", persona, rule.endpoint, ownership, draft, serialize_request(draft, rng)
+    )
 
 
-def _weighted_routes(ground: FuzzContext) -> list[tuple[walk.Rule, str]]:
+def _weighted_routes(context: FuzzContext) -> list[tuple[walk.Rule, str]]:
     """Return the routes, with POST routes repeated to weight them."""
-    return [route for route in ground.asked for _ in range(3 if route[1] == "POST" else 1)]
+    return [route for route in context.asked for _ in range(3 if route[1] == "POST" else 1)]
 
 
-def _make_api_request(ground: FuzzContext, draft: Draft, draw: Random) -> None:
+def _make_api_request(context: FuzzContext, draft: Draft, rng: Random) -> None:
     """Turn a draft into an API request: usually with a valid or invalid token, and a digest to verify."""
     draft.cookie = ""
-    if draw.random() < 0.7:
-        draft.headers["Authorization"] = f"Bearer {draw.choice(ground.tokens)}"
+    if rng.random() < 0.7:
+        draft.headers["Authorization"] = f"Bearer {rng.choice(context.tokens)}"
     if draft.method == "POST":
         draft.body = "json"
-        draft.fields = [("sha256", draw.choice((values.text(draw), "0" * 64, *ground.files)))]
+        draft.fields = [("sha256", rng.choice((values.text(rng), "0" * 64, *context.files)))]
 
 
-def find_problems(ground: FuzzContext, one: FuzzCase, answer: FuzzResponse) -> Iterator[tuple[str, str, str]]:
+def find_problems(
+    context: FuzzContext, case: FuzzCase, response: FuzzResponse
+) -> Iterator[tuple[str, str, str]]:
     """Yield ``(kind, where, details)`` for each problem in a response."""
-    if answer.error:
-        yield "server error", _locate_error(answer.error), answer.error
-    elif answer.status >= 500:
-        yield f"status {answer.status}", one.endpoint, answer.body[:300].decode("utf-8", "replace")
-    if b"Traceback (most recent call last)" in answer.body:
-        yield "traceback shown", one.endpoint, ""
-    if answer.seconds > SLOW:
-        yield "slow", one.endpoint, f"{answer.seconds:.2f} s"
-    for name, value in answer.headers:
+    if response.error:
+        yield "server error", _locate_error(response.error), response.error
+    elif response.status >= 500:
+        yield f"status {response.status}", case.endpoint, response.body[:300].decode("utf-8", "replace")
+    if b"Traceback (most recent call last)" in response.body:
+        yield "traceback shown", case.endpoint, ""
+    if response.seconds > MAX_SECONDS:
+        yield "slow", case.endpoint, f"{response.seconds:.2f} s"
+    for name, value in response.headers:
         if not value.isprintable() or any(ord(c) > 255 for c in value):
-            yield "header that cannot be sent", one.endpoint, f"{name}: {value!r}"
-    if one.draft.headers.get("Authorization") == f"Bearer {ground.tokens[0]}":
+            yield "header that cannot be sent", case.endpoint, f"{name}: {value!r}"
+    if case.draft.headers.get("Authorization") == f"Bearer {context.tokens[0]}":
         return  # This token may read whatever an auditor may.
-    if _succeeds(one.draft.method, answer) and _is_refused(ground, one) and not _is_idle(ground, one, answer):
-        yield "bypass", one.endpoint, f"{answer.status}, where the table refuses"
-    if one.persona not in STAFF_PERSONAS:
-        for secret in filterfalse(one.names, ground.seen_of_others(answer.body)):
+    if (
+        _succeeds(case.draft.method, response)
+        and _is_denied(context, case)
+        and not _is_idle(context, case, response)
+    ):
+        yield "bypass", case.endpoint, f"{response.status}, where the access matrix denies it"
+    if case.persona not in STAFF_PERSONAS:
+        for secret in filterfalse(case.names, context.seen_of_others(response.body)):
             yield (
                 "another company's",
-                f"{one.endpoint} {secret if secret.startswith('hush') else 'id'}",
+                f"{case.endpoint} {secret if secret.startswith('hush') else 'id'}",
                 secret,
             )
 
@@ -239,148 +247,162 @@ def _locate_error(error: str) -> str:
     return f"{name} at {ours[-1].partition('/portal/')[2]}" if ours else lines[-1][:200]
 
 
-def _succeeds(method: str, answer: FuzzResponse) -> bool:
+def _succeeds(method: str, response: FuzzResponse) -> bool:
     """Return True if the response shows content or reports a completed action."""
-    if method == "OPTIONS" or answer.status >= 400 or answer.status == 304:
+    if method == "OPTIONS" or response.status >= 400 or response.status == 304:
         return False
-    if 300 <= answer.status < 400:
-        where = urlsplit(answer.header("location")).path
+    if 300 <= response.status < 400:
+        where = urlsplit(response.header("location")).path
         return method == "POST" and not where.startswith(DENIED_REDIRECTS)
     return True
 
 
-def _is_idle(ground: FuzzContext, one: FuzzCase, answer: FuzzResponse) -> bool:
+def _is_idle(context: FuzzContext, case: FuzzCase, response: FuzzResponse) -> bool:
     """Return True if a POST wrote nothing and either redirected or showed a page the user may see."""
-    if one.draft.method != "POST" or ground.database.was_changed():
+    if case.draft.method != "POST" or context.database.was_changed():
         return False
-    has_page = ground.match(one.asked.target, "GET") is not None
-    as_page = replace(one, draft=replace(one.draft, method="GET"))
-    return answer.status == 303 or (has_page and not _is_refused(ground, as_page))
+    has_page = context.match(case.asked.target, "GET") is not None
+    as_page = replace(case, draft=replace(case.draft, method="GET"))
+    return response.status == 303 or (has_page and not _is_denied(context, as_page))
 
 
-def _is_refused(ground: FuzzContext, one: FuzzCase) -> bool:
+def _is_denied(context: FuzzContext, case: FuzzCase) -> bool:
     """Return True if the access matrix denies this persona, URL and method."""
-    method = "GET" if one.draft.method == "HEAD" else one.draft.method
-    matched = ground.match(one.asked.target, method)
-    line = ground.table.get((matched[0], method)) if matched else None
-    if line is None:
+    method = "GET" if case.draft.method == "HEAD" else case.draft.method
+    matched = context.match(case.asked.target, method)
+    row = context.table.get((matched[0], method)) if matched else None
+    if row is None:
         return False
-    if method == "GET" and set(line.cells["anonymous"].values()) == {"200"}:
+    if method == "GET" and set(row.cells["anonymous"].values()) == {"200"}:
         return False  # Public, so also open to a user who has just signed out.
-    cells = line.cells[one.persona]
-    if one.draft.keeps_who:
-        return _refuses(cells[one.whose], method, one.persona)
-    who = {one.persona, "anonymous"}
-    return all(_refuses(cell, method, persona) for persona in who for cell in line.cells[persona].values())
+    cells = row.cells[case.persona]
+    if case.draft.keeps_who:
+        return _denies(cells[case.whose], method, case.persona)
+    who = {case.persona, "anonymous"}
+    return all(_denies(cell, method, persona) for persona in who for cell in row.cells[persona].values())
 
 
-def _refuses(cell: str, method: str, persona: str) -> bool:
-    strangers = persona not in {*MEMBER_PERSONAS, *STAFF_PERSONAS}
-    led_away = {"303"} if method == "GET" and strangers else set()
-    return set(cell.split("+")) <= REFUSED | led_away | ({"409"} if strangers else set())
+def _denies(cell: str, method: str, persona: str) -> bool:
+    has_no_role = persona not in {*MEMBER_PERSONAS, *STAFF_PERSONAS}
+    redirects = {"303"} if method == "GET" and has_no_role else set()
+    return set(cell.split("+")) <= REJECTED | redirects | ({"409"} if has_no_role else set())
 
 
 # --- Runs ---
 
 
 def run_case(
-    ground: FuzzContext, seed: int, number: int, errors: TracebackCollector, seen: FuzzResults
+    context: FuzzContext, seed: int, number: int, errors: TracebackCollector, results: FuzzResults
 ) -> tuple[FuzzCase, FuzzResponse]:
     """Send one request, check its response and side effects, and restore the database."""
-    case = generate_case(ground, seed, number)
-    answer = send(ground, case.asked, number, errors)
-    if answer.seconds > SLOW:  # Retry: garbage collection or a cold cache may be the cause.
-        if ground.database.was_changed():  # Otherwise the retry would be rejected at once.
-            ground.database.put_back()
-        second = send(ground, case.asked, number, errors)
-        seen.asked_again.append(f"{answer.seconds:.2f} s, then {second.seconds:.2f} s {case}")
-        answer = replace(answer, seconds=min(answer.seconds, second.seconds))
-    seen.note(answer, str(case))
-    seen.endpoints[case.endpoint] += 1
-    _record_findings(ground, seen, case, answer)
-    if ground.database.was_changed():
+    case = generate_case(context, seed, number)
+    response = send(context, case.asked, number, errors)
+    if response.seconds > MAX_SECONDS:  # Retry: garbage collection or a cold cache may be the cause.
+        if context.database.was_changed():  # Otherwise the retry would be rejected at once.
+            context.database.put_back()
+        second = send(context, case.asked, number, errors)
+        results.asked_again.append(f"{response.seconds:.2f} s, then {second.seconds:.2f} s {case}")
+        response = replace(response, seconds=min(response.seconds, second.seconds))
+    results.note(response, str(case))
+    results.endpoints[case.endpoint] += 1
+    _record_findings(context, results, case, response)
+    if context.database.was_changed():
         if case.persona in MEMBER_PERSONAS:
-            for table in ground.changed_of_others():
-                seen.findings.append(
-                    FuzzFinding("changed of others", f"{case.endpoint} {table}", "", case.number, str(case))
+            for table in context.changed_of_others():
+                results.findings.append(
+                    FuzzFinding(
+                        "changed another company's rows",
+                        f"{case.endpoint} {table}",
+                        "",
+                        case.number,
+                        str(case),
+                    )
                 )
-        if case.draft.method == "POST" and answer.status in {200, 204, 303}:
-            _check_related_pages(ground, case, answer, errors, seen)
-        ground.database.put_back()
-    return case, answer
+        if case.draft.method == "POST" and response.status in {200, 204, 303}:
+            _check_related_pages(context, case, response, errors, results)
+        context.database.put_back()
+    return case, response
 
 
-def _record_findings(ground: FuzzContext, seen: FuzzResults, one: FuzzCase, answer: FuzzResponse) -> None:
-    for kind, where, about in find_problems(ground, one, answer):
-        seen.findings.append(FuzzFinding(kind, where, about, one.number, str(one)))
+def _record_findings(
+    context: FuzzContext, results: FuzzResults, case: FuzzCase, response: FuzzResponse
+) -> None:
+    for kind, where, details in find_problems(context, case, response):
+        results.findings.append(FuzzFinding(kind, where, details, case.number, str(case)))
 
 
 def _check_related_pages(
-    ground: FuzzContext, one: FuzzCase, answer: FuzzResponse, errors: TracebackCollector, seen: FuzzResults
+    context: FuzzContext,
+    case: FuzzCase,
+    response: FuzzResponse,
+    errors: TracebackCollector,
+    results: FuzzResults,
 ) -> None:
     """Check pages that display the stored input, since a fuzzed value may fail only there."""
-    draw = Random(f"{one.number} after")
-    parts = {part for part in one.draft.path.split("/") if len(part) == 32}
-    near = [each for each in ground.addresses if parts & set(each[1].split("/"))] or list(ground.addresses)
-    pages = draw.sample(near, min(2, len(near)))
-    if answer.status == 303:
-        pages.append((one.persona, answer.header("location")))
-    for persona, address in pages:
-        cookie = ground.made.cookies.get(persona, "")
-        draft = Draft("GET", address, [], cookie=cookie, said=[*one.draft.said, f"then {address}"])
+    rng = Random(f"{case.number} after")
+    parts = {part for part in case.draft.path.split("/") if len(part) == 32}
+    related = [each for each in context.addresses if parts & set(each[1].split("/"))] or list(
+        context.addresses
+    )
+    pages = rng.sample(related, min(2, len(related)))
+    if response.status == 303:
+        pages.append((case.persona, response.header("location")))
+    for persona, url in pages:
+        cookie = context.made.cookies.get(persona, "")
+        draft = Draft("GET", url, [], cookie=cookie, said=[*case.draft.said, f"then {url}"])
         headers = (("Host", "localhost:8000"), ("Cookie", f"rensho={cookie}"))
-        matched = ground.match(address, "GET")
-        looked = FuzzCase(
-            one.number,
+        matched = context.match(url, "GET")
+        page_case = FuzzCase(
+            case.number,
             persona,
             matched[0] if matched else "none",
             "own",
             draft,
-            RawRequest("GET", address, headers, b""),
-            one,
+            RawRequest("GET", url, headers, b""),
+            case,
         )
-        shown = send(ground, looked.asked, int(one.number.partition(":")[2]), errors)
-        seen.note(shown, str(looked))
-        _record_findings(ground, seen, looked, shown)
+        page = send(context, page_case.asked, int(case.number.partition(":")[2]), errors)
+        results.note(page, str(page_case))
+        _record_findings(context, results, page_case, page)
 
 
 def run(
-    made: World, seed: int, numbers: Iterable[int], *, seconds: float = 1e9, only: str = ""
+    world: World, seed: int, numbers: Iterable[int], *, seconds: float = 1e9, only: str = ""
 ) -> Iterator[FuzzResults]:
     """Send the requests in *numbers* for at most *seconds*, yielding the results after each.
 
     The world is left unchanged.
     """
-    seen, begun, ground = FuzzResults(), time.monotonic(), FuzzContext(made, only)
-    testing, made.app.testing = made.app.testing, False  # Render error pages as in production.
+    results, started, context = FuzzResults(), time.monotonic(), FuzzContext(world, only)
+    testing, world.app.testing = world.app.testing, False  # Render error pages as in production.
     try:
         with capture_errors() as errors:
             for number in numbers:
-                run_case(ground, seed, number, errors, seen)
-                yield seen
-                if time.monotonic() - begun > seconds:
+                run_case(context, seed, number, errors, results)
+                yield results
+                if time.monotonic() - started > seconds:
                     break
     finally:
-        made.app.testing = testing
-        ground.database.leave()
+        world.app.testing = testing
+        context.database.leave()
 
 
-def print_results(seen: FuzzResults) -> None:
+def print_results(results: FuzzResults) -> None:
     """Print the findings, with duplicates grouped, and then the statistics."""
-    alike = seen.kinds()
-    for (kind, where), some in sorted(alike.items(), key=lambda item: -len(item[1])):
+    groups = results.kinds()
+    for (kind, where), findings in sorted(groups.items(), key=lambda item: -len(item[1])):
         print(
-            f"{len(some)} × {kind}: {where}\n    {some[0].said[:600]}\n    {some[0].about[-1_500:]}".rstrip()
+            f"{len(findings)} × {kind}: {where}\n    {findings[0].said[:600]}\n    {findings[0].about[-1_500:]}".rstrip()
         )
     print(
-        f"\n{seen.requests:,} requests to {len(seen.endpoints)} endpoints; {len(seen.findings)} findings, {len(alike)} kinds"
+        f"\n{results.requests:,} requests to {len(results.endpoints)} endpoints; {len(results.findings)} findings, {len(groups)} kinds"
     )
-    print(" ".join(f"{status}: {count:,}" for status, count in sorted(seen.statuses.items())))
+    print(" ".join(f"{status}: {count:,}" for status, count in sorted(results.statuses.items())))
     print(
-        f"{seen.seconds:.0f} s in requests, {seen.requests / max(seen.seconds, 1e-9):.0f} a second; the slowest:"
+        f"{results.seconds:.0f} s in requests, {results.requests / max(results.seconds, 1e-9):.0f} a second; the slowest:"
     )
-    for seconds, description in seen.slowest:
+    for seconds, description in results.slowest:
         print(f"  {seconds:.2f} s {description[:300]}")
-    print(f"{len(seen.asked_again)} took more than {SLOW:g} s at first, and were asked once more")
-    for description in seen.asked_again:
+    print(f"{len(results.asked_again)} took more than {MAX_SECONDS:g} s at first, and were retried")
+    for description in results.asked_again:
         print(f"  {description[:300]}")

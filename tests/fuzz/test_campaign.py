@@ -1,4 +1,4 @@
-"""Odd requests over all routes and forms find nothing; with RENSHO_SOAK=yes there are 100,000."""
+"""Fuzzing all routes and forms finds no problem. With RENSHO_SOAK=yes it sends 100,000 requests."""
 
 import pytest
 
@@ -11,11 +11,15 @@ pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(14400 if S
 ON_POSTGRES = pytest.param("postgres", marks=pytest.mark.postgres)
 
 
-@pytest.mark.parametrize("kind", ["sqlite", ON_POSTGRES] if SOAK else [ON_POSTGRES])  # it refuses more
-def test_nothing_is_found(request, tmp_path, kind):
-    with world(tmp_path, empty_postgres(request, "odd") if kind == "postgres" else "") as made:
-        *_, seen = run(made, 1, range(100_000 if SOAK else 500))
-    print_results(seen)
-    assert [one for one in seen.findings if SOAK or one.kind != "slow"] == []  # other tests may be running
-    assert len(seen.endpoints) > 150
-    assert {200, 303, 403, 404, 422} <= set(seen.statuses)
+@pytest.mark.parametrize(
+    "dialect", ["sqlite", ON_POSTGRES] if SOAK else [ON_POSTGRES]
+)  # PostgreSQL is stricter.
+def test_fuzzing_all_routes_finds_no_error_bypass_or_leak(request, tmp_path, dialect):
+    with world(tmp_path, empty_postgres(request, "fuzz") if dialect == "postgres" else "") as test_world:
+        *_, results = run(test_world, 1, range(100_000 if SOAK else 500))
+    print_results(results)
+    assert [
+        finding for finding in results.findings if SOAK or finding.kind != "slow"
+    ] == []  # Other tests may be running.
+    assert len(results.endpoints) > 150
+    assert {200, 303, 403, 404, 422} <= set(results.statuses)

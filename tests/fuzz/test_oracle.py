@@ -1,4 +1,4 @@
-"""How odd requests are written and judged: each again from its number, as bytes that a server lets through."""
+"""The fuzzer generates reproducible requests that a server accepts, and detects problems in responses."""
 
 from collections import Counter
 from dataclasses import replace
@@ -9,57 +9,63 @@ import pytest
 
 from tests.fuzz.generator import Draft, GeneratorHints, RawRequest, Upload, mutate_request, serialize_request
 
-KNOWN = GeneratorHints(["title", "own"], ["page", "q"], {"id": ["0" * 32, "1" * 32]}, "a.b.c", ("d.e.f",))
+HINTS = GeneratorHints(["title", "own"], ["page", "q"], {"id": ["0" * 32, "1" * 32]}, "a.b.c", ("d.e.f",))
 
 
-def written(number: int) -> tuple[Draft, RawRequest]:
-    draw = Random(f"1:{number}")
+def generate_request(number: int) -> tuple[Draft, RawRequest]:
+    rng = Random(f"1:{number}")
     fields = [("title", "星空"), ("rule.1.kind", "count"), ("file", Upload("works.csv", "作品名\n".encode()))]
-    method = draw.choice(("GET", "POST"))
+    method = rng.choice(("GET", "POST"))
     draft = Draft(method, "/campaigns/" + "0" * 32, fields if method == "POST" else [], cookie="a.b.c")
-    mutate_request(draft, KNOWN, draw)
-    return draft, serialize_request(draft, draw)
+    mutate_request(draft, HINTS, rng)
+    return draft, serialize_request(draft, rng)
 
 
-def test_a_request_is_written_again_from_its_number():
-    seen = Counter()
+def test_fuzzed_requests_are_reproducible_varied_and_valid_http():
+    mutations = Counter()
     for number in range(200):
-        draft, asked = written(number)
-        assert asked == written(number)[1]
-        assert asked.target.isascii()
-        assert asked.target.startswith(("/", "%"))
-        assert " " not in asked.target
-        for name, value in asked.headers:
+        draft, request = generate_request(number)
+        assert request == generate_request(number)[1]
+        assert request.target.isascii()
+        assert request.target.startswith(("/", "%"))
+        assert " " not in request.target
+        for name, value in request.headers:
             assert name.isascii()
             assert not set(value.encode("latin-1")) & {0, 10, 13}
-        seen.update(said.partition(" ")[0] for said in draft.said)
-    assert len(seen) > 20
+        mutations.update(description.partition(" ")[0] for description in draft.said)
+    assert len(mutations) > 20
 
 
-# --- what is wrong with an answer -----------------------------------------------------------------
+# --- Detecting problems in responses ---
 
 
-def found(
-    persona="viewer", method="GET", endpoint="works.show", whose="elsewhere", status=200, body=b"", **more
+def find_problem_kinds(
+    persona="viewer",
+    method="GET",
+    endpoint="works.show",
+    whose="elsewhere",
+    status=200,
+    body=b"",
+    **overrides,
 ):
-    """The kinds of what is wrong, as the table of who may do what judges it."""
+    """Return the kinds of problem that the fuzzer finds in a response, judged by the access matrix."""
     from tests.fuzz import runner
     from tests.fuzz.fixtures import FuzzContext
 
-    ground = FuzzContext.__new__(FuzzContext)
-    ground.table = {(row.endpoint, row.method): row for row in runner.walk.read_matrix()}
-    ground.tokens, ground.secrets = ["good"], frozenset({"a" * 32})
-    ground.match = lambda _target, _method: (endpoint, {})
-    wrote = more.pop("wrote", True)
-    ground.database = SimpleNamespace(was_changed=lambda: wrote)
-    draft = Draft(method, "/x", [], headers=more.pop("headers", {}))
-    question = runner.FuzzCase("1:1", persona, endpoint, whose, draft, RawRequest(method, "/x", (), b""))
-    answer = replace(runner.FuzzResponse(status, (), body, 0.1), **more)
-    return [kind for kind, _, _ in runner.find_problems(ground, question, answer)]
+    context = FuzzContext.__new__(FuzzContext)
+    context.table = {(row.endpoint, row.method): row for row in runner.walk.read_matrix()}
+    context.tokens, context.secrets = ["good"], frozenset({"a" * 32})
+    context.match = lambda _target, _method: (endpoint, {})
+    wrote = overrides.pop("wrote", True)
+    context.database = SimpleNamespace(was_changed=lambda: wrote)
+    draft = Draft(method, "/x", [], headers=overrides.pop("headers", {}))
+    case = runner.FuzzCase("1:1", persona, endpoint, whose, draft, RawRequest(method, "/x", (), b""))
+    response = replace(runner.FuzzResponse(status, (), body, 0.1), **overrides)
+    return [kind for kind, _, _ in runner.find_problems(context, case, response)]
 
 
 @pytest.mark.parametrize(
-    ("about", "kinds"),
+    ("arguments", "kinds"),
     [
         ({"status": 404}, []),
         ({"status": 200}, ["bypass"]),
@@ -76,12 +82,12 @@ def found(
         ({"status": 200, "whose": "own", "body": b"hush0person"}, ["another company's"]),
         ({"status": 200, "whose": "own", "persona": "auditor", "body": b"hush0person"}, []),
     ],
-)  # fmt: skip
-def test_what_is_wrong_with_an_answer(about, kinds):
-    assert found(**about) == kinds
+)
+def test_fuzzer_detects_bypasses_errors_leaks_and_slow_responses(arguments, kinds):
+    assert find_problem_kinds(**arguments) == kinds
 
 
-def test_an_error_is_known_by_its_place():
+def test_fuzzer_identifies_an_error_by_its_type_and_last_portal_frame():
     from tests.fuzz.runner import _locate_error
 
     text = '  File "/x/portal/works/a.py", line 3, in b\n    c()\nTypeError: d'

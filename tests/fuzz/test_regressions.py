@@ -1,4 +1,4 @@
-"""What odd requests have found, each as small as it gets."""
+"""Regression tests for the fuzzer's findings, each reduced to a minimal input."""
 
 import io
 import json
@@ -29,148 +29,154 @@ from tests.identity.pages import small_app
 from tests.signoffs.conftest import stage_of  # noqa: F401 - a fixture
 from tests.signoffs.views.test_voting import site  # noqa: F401 - a fixture
 
-DEEP = "[" * 5_000
-LONG = "9" * 5_000
+DEEPLY_NESTED = "[" * 5_000
+LONG_NUMBER = "9" * 5_000
 
 
 @pytest.fixture
-def plain(database, tmp_path) -> Flask:
+def portal_app(database, tmp_path) -> Flask:
     return small_app(tmp_path / "data")
 
 
 @pytest.mark.parametrize(
-    ("read", "text"),
+    ("parse", "text"),
     [
         (parse_rule, {"kind": []}),
         (parse_rule, '{"kind":' * 5_000),
-        (_parse_json_rule, DEEP),
+        (_parse_json_rule, DEEPLY_NESTED),
         (_parse_json_rule, r'{"condition": {"kind": "\ud800"}}'),
-        (brief_from_toml, f"a = {DEEP}".encode()),
-        (brief_from_toml, f"a = {LONG}".encode()),
+        (brief_from_toml, f"a = {DEEPLY_NESTED}".encode()),
+        (brief_from_toml, f"a = {LONG_NUMBER}".encode()),
     ],
-    ids=["a list for a word", "deep rule", "deep JSON", "half a pair", "deep brief", "long number"],
+    ids=["list as rule kind", "deep rule", "deep JSON", "lone surrogate", "deep brief", "long number"],
 )
-def test_what_cannot_be_read_is_refused_with_a_sentence(read, text):
+def test_malformed_quorum_rule_or_brief_raises_validation_error(parse, text):
     with pytest.raises(ValidationError):
-        read(text)
+        parse(text)
 
 
 @pytest.mark.parametrize(
-    "answer",
+    "response",
     [
-        {"id": "a", "response": {"clientDataJSON": urlsafe_b64encode(DEEP.encode()).decode()}},
+        {"id": "a", "response": {"clientDataJSON": urlsafe_b64encode(DEEPLY_NESTED.encode()).decode()}},
         {"id": "\ud800", "response": {"clientDataJSON": urlsafe_b64encode(b'{"challenge": "AA"}').decode()}},
     ],
-    ids=["deep", "half a pair"],
+    ids=["deep", "lone surrogate"],
 )
-def test_no_answer_of_a_passkey(answer):
+def test_malformed_passkey_response_raises_passkey_error(response):
     with pytest.raises(passkeys.PasskeyError):
-        passkeys.parse_unverified_response(json.dumps(answer))
+        passkeys.parse_unverified_response(json.dumps(response))
 
 
-def test_a_change_in_a_word_file_may_have_been_made_at_no_time():
+def test_out_of_range_date_of_a_word_tracked_change_is_ignored():
     element = {"{http://schemas.openxmlformats.org/wordprocessingml/2006/main}author": "Ren Aoki"}
     for at in ("0001-01-01T00:00:00+09:00", "9999-12-31T23:59:59"):
         element["{http://schemas.openxmlformats.org/wordprocessingml/2006/main}date"] = at
         assert parse_change_author(element) == ChangeAuthor("Ren Aoki", None)
 
 
-def test_a_row_of_a_brief_that_no_list_has():
+def test_editing_a_brief_row_with_an_invalid_index_changes_nothing():
     part = {"facts": [{"text": {}}]}
-    for place in (LONG, "0", "2", "-1", "²"):
-        assert edit_rows(part, "remove", f"facts[{place}]") == part
-        assert edit_rows(part, "up", f"facts[{place}][1]") == part
+    for index in (LONG_NUMBER, "0", "2", "-1", "²"):
+        assert edit_rows(part, "remove", f"facts[{index}]") == part
+        assert edit_rows(part, "up", f"facts[{index}][1]") == part
 
 
-def test_an_exhibit_is_given_out_under_a_name_that_a_header_can_hold():
-    sent = b"--a\r\nContent-Disposition: form-data; name=\"file\"; filename*=UTF-8''a%0D%0Ab%E2%80%AE.png\r\n\r\nx\r\n--a--"
-    builder = EnvironBuilder(method="POST", data=sent, content_type="multipart/form-data; boundary=a")
-    given = builder.get_request().files["file"]
-    assert given.filename == "a\r\nb\u202e.png"
-    assert get_upload_name(given) == "ab.png"
+def test_control_characters_are_removed_from_upload_file_names():
+    body = b"--a\r\nContent-Disposition: form-data; name=\"file\"; filename*=UTF-8''a%0D%0Ab%E2%80%AE.png\r\n\r\nx\r\n--a--"
+    builder = EnvironBuilder(method="POST", data=body, content_type="multipart/form-data; boundary=a")
+    upload = builder.get_request().files["file"]
+    assert upload.filename == "a\r\nb\u202e.png"
+    assert get_upload_name(upload) == "ab.png"
 
 
-@pytest.mark.parametrize("address", ["http://[::1", "http://[", "//[a", "https://a℀b.example/"])
-def test_a_page_comes_from_what_is_no_address(plain, address):
-    assert plain.test_client().get("/sign-in", headers={"Referer": address}).status_code == 200
+@pytest.mark.parametrize("url", ["http://[::1", "http://[", "//[a", "https://a℀b.example/"])
+def test_page_loads_despite_a_malformed_referer_header(portal_app, url):
+    assert portal_app.test_client().get("/sign-in", headers={"Referer": url}).status_code == 200
 
 
-def test_a_program_sends_deep_json(plain):
-    answer = plain.test_client().post("/api/v1/verify", data=DEEP, content_type="application/json")
-    assert answer.status_code == 400
-    answer = plain.test_client().post("/api/v1/verify", data="[]" * 9_999, content_type="application/json")
-    assert answer.status_code == 413
+def test_api_rejects_deeply_nested_or_oversized_json(portal_app):
+    response = portal_app.test_client().post(
+        "/api/v1/verify", data=DEEPLY_NESTED, content_type="application/json"
+    )
+    assert response.status_code == 400
+    response = portal_app.test_client().post(
+        "/api/v1/verify", data="[]" * 9_999, content_type="application/json"
+    )
+    assert response.status_code == 413
 
 
-def _token(client) -> str:
-    found = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/sign-in").text)
-    assert found is not None
-    return found[1]
+def _get_csrf_token(client) -> str:
+    match = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get("/sign-in").text)
+    assert match is not None
+    return match[1]
 
 
-def test_a_form_takes_no_file_for_a_text(plain):
-    client = plain.test_client()
+def test_file_sent_for_a_text_field_is_rejected(portal_app):
+    client = portal_app.test_client()
     fields = {
-        "csrf_token": _token(client),
+        "csrf_token": _get_csrf_token(client),
         "email": (io.BytesIO(b"a@b.example"), "a.txt"),
         "password": "wrong",
     }
     assert client.post("/sign-in", data=fields).status_code == 422
 
 
-@pytest.mark.parametrize("text", [DEEP, "7", '["email"]', '{"email": 7, "password": {}}'])
-def test_a_form_takes_no_json(plain, text):
-    client = plain.test_client()
-    headers = {"X-CSRFToken": _token(client)}
-    answer = client.post("/sign-in", data=text, content_type="application/json", headers=headers)
-    assert answer.status_code == 422
+@pytest.mark.parametrize("text", [DEEPLY_NESTED, "7", '["email"]', '{"email": 7, "password": {}}'])
+def test_json_body_sent_to_a_form_is_rejected(portal_app, text):
+    client = portal_app.test_client()
+    headers = {"X-CSRFToken": _get_csrf_token(client)}
+    response = client.post("/sign-in", data=text, content_type="application/json", headers=headers)
+    assert response.status_code == 422
 
 
-def test_a_host_that_is_no_name_is_refused(plain):
+def test_overlong_host_header_is_rejected(portal_app):
     environ = EnvironBuilder("/").get_environ() | {"HTTP_HOST": "a" * 300}
-    assert run_wsgi_app(plain, environ)[1].startswith("400")
+    assert run_wsgi_app(portal_app, environ)[1].startswith("400")
 
 
-def test_a_table_that_is_no_ascii_and_a_form_without_its_key(site):  # noqa: F811
+def test_non_ascii_import_table_and_signoff_without_form_key_are_rejected(site):  # noqa: F811
     stage = site.stage
-    answer = submit(
+    response = submit(
         site.client(stage.staff), "/members/import/confirm", on="/members/import", table="表", shown="x"
     )
-    assert answer.status_code == 404
+    assert response.status_code == 404
     vote = stage.open(deadline=stage.staff.at + timedelta(days=20))
-    member, address = site.client(stage.signatories[stage.member_ids[0]]), f"/rounds/{vote.id}/sign"
-    fields = hidden_fields(member.get(address).text) | APPROVE
+    member, url = site.client(stage.signatories[stage.member_ids[0]]), f"/rounds/{vote.id}/sign"
+    fields = hidden_fields(member.get(url).text) | APPROVE
     del fields["key"]
-    assert member.post(address, data=fields).status_code == 422
+    assert member.post(url, data=fields).status_code == 422
 
 
 @pytest.mark.parametrize(
-    ("acts", "said"), [(False, "No changes were made"), (True, "Check whether your action took effect")]
+    ("commits", "message"), [(False, "No changes were made"), (True, "Check whether your action took effect")]
 )
-def test_an_error_after_the_act_does_not_deny_the_act(plain, acts, said):
-    def breaks():
-        if acts:
+def test_error_page_says_nothing_changed_only_if_nothing_was_committed(portal_app, commits, message):
+    def failing_view():
+        if commits:
             db.run(lambda _session, _act: None, current_actor())
         raise RuntimeError
 
-    breaks.access, plain.testing = "public", False
-    plain.add_url_rule("/breaks", view_func=breaks)
-    assert said in plain.test_client().get("/breaks").text
+    failing_view.access, portal_app.testing = "public", False
+    portal_app.add_url_rule("/breaks", view_func=failing_view)
+    assert message in portal_app.test_client().get("/breaks").text
 
 
-def test_blanks_are_no_share_and_no_territory():
+def test_whitespace_only_share_and_territory_cells_parse_as_empty():
     assert cell_parsers.parse_ownership_share(" \u3000") is None
     assert cell_parsers.parse_territories(" \u3000") == cell_parsers.parse_territories("")
 
 
-@pytest.mark.parametrize("more", ["", '; filename="a.txt"'])
-def test_a_part_of_a_form_without_a_name(plain, more):
-    body = f"--x\r\nContent-Disposition: form-data{more}\r\n\r\nsomething\r\n--x--\r\n"
-    answer = plain.test_client().post("/sign-in", data=body, content_type="multipart/form-data; boundary=x")
-    assert answer.status_code == 400
+@pytest.mark.parametrize("header_suffix", ["", '; filename="a.txt"'])
+def test_multipart_part_without_a_name_is_rejected(portal_app, header_suffix):
+    body = f"--x\r\nContent-Disposition: form-data{header_suffix}\r\n\r\nsomething\r\n--x--\r\n"
+    response = portal_app.test_client().post(
+        "/sign-in", data=body, content_type="multipart/form-data; boundary=x"
+    )
+    assert response.status_code == 400
 
 
-def test_line_breaks_are_not_escaped_one_by_one(monkeypatch):
+def test_line_break_filter_escapes_the_whole_text_in_one_call(monkeypatch):
     escaped = []
     monkeypatch.setattr(filters, "escape", lambda text: escaped.append(text) or escape(text))
     assert filters.format_line_breaks("<\n" * 1_000) == "<br>".join(["&lt;"] * 1_000)

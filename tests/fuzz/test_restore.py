@@ -1,4 +1,4 @@
-"""What a request has written is noticed and taken back, or each later one would meet another world."""
+"""The fuzzer's restore point detects and undoes writes, so that every request sees the same data."""
 
 from contextlib import ExitStack
 
@@ -11,27 +11,30 @@ from portal.identity import service as identity
 from tests.fuzz.restore import create_restore_point
 
 
-def test_what_is_written_is_noticed_and_taken_back(database: db.Database, staff: Actor) -> None:
-    def make(name: str) -> None:
+def test_restore_point_detects_and_undoes_writes(database: db.Database, staff: Actor) -> None:
+    def create_person(name: str) -> None:
         db.run(identity.create_person, staff, email=f"{name}@company.example", name=name, language="en")
 
-    def all_of_it() -> dict[str, list[str]]:
-        return {name: sorted(map(repr, one.rows(f'SELECT * FROM "{name}"'))) for name in tables}
+    def read_all_rows() -> dict[str, list[str]]:
+        return {name: sorted(map(repr, restore_point.rows(f'SELECT * FROM "{name}"'))) for name in tables}
 
     tables = db.Base.metadata.tables
-    make("first")
+    create_person("first")
     with ExitStack() as stack:
-        one = create_restore_point(database)
-        stack.callback(one.leave)
-        one.keep()
-        before = all_of_it()
-        assert not one.was_changed()
+        restore_point = create_restore_point(database)
+        stack.callback(restore_point.leave)
+        restore_point.keep()
+        before = read_all_rows()
+        assert not restore_point.was_changed()
         for _ in range(2):
-            make("second")
+            create_person("second")
             with db.transaction() as session:
                 session.execute(sa.update(tables["person"]).values(name="another"))
-            assert one.was_changed()
-            one.put_back()
-            assert (one.was_changed(), all_of_it()) == (False, before)
-        with pytest.raises(sa.exc.DBAPIError), db.transaction() as session:  # for the portal, guards hold
+            assert restore_point.was_changed()
+            restore_point.put_back()
+            assert (restore_point.was_changed(), read_all_rows()) == (False, before)
+        with (
+            pytest.raises(sa.exc.DBAPIError),
+            db.transaction() as session,
+        ):  # Triggers still apply to the portal.
             session.execute(sa.delete(tables["log_entry"]))

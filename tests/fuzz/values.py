@@ -50,36 +50,36 @@ TIMES: Final = (
 )  # fmt: skip
 
 
-def text(draw: Random) -> str:
+def text(rng: Random) -> str:
     """Return a random fuzz string: usually short, occasionally up to a mebibyte."""
-    kind = draw.random()
+    kind = rng.random()
     if kind < 0.12:
         return ""
     if kind < 0.24:
-        return draw.choice(NUMBERS)
+        return rng.choice(NUMBERS)
     if kind < 0.34:
-        return draw.choice(TIMES)
+        return rng.choice(TIMES)
     if kind < 0.46:
-        return draw.choice(INJECTIONS)
+        return rng.choice(INJECTIONS)
     if kind < 0.58:
-        return draw.choice(SCRIPTS)
+        return rng.choice(SCRIPTS)
     if kind < 0.66:
-        return draw.choice(CONTROLS)
+        return rng.choice(CONTROLS)
     if kind < 0.74:
-        return draw.choice(BROKEN)
+        return rng.choice(BROKEN)
     if kind < 0.80:
-        return draw.choice(DIRECTIONS)
+        return rng.choice(DIRECTIONS)
     if kind < 0.92:
         return "".join(
-            draw.choice((*SCRIPTS, *INJECTIONS, *DIRECTIONS, "\n", " ")) for _ in range(draw.randrange(2, 8))
+            rng.choice((*SCRIPTS, *INJECTIONS, *DIRECTIONS, "\n", " ")) for _ in range(rng.randrange(2, 8))
         )
-    return long(draw)
+    return long(rng)
 
 
-def long(draw: Random) -> str:
+def long(rng: Random) -> str:
     """Return a string whose length is near a column, form or page limit."""
-    length = draw.choice((100, 200, 201, 256, 2_000, 2_001, 10_000, 65_536, 200_000, 1 << 20))
-    unit = draw.choice(
+    length = rng.choice((100, 200, 201, 256, 2_000, 2_001, 10_000, 65_536, 200_000, 1 << 20))
+    unit = rng.choice(
         (
             "a",
             "a ",
@@ -104,85 +104,85 @@ def long(draw: Random) -> str:
     return (unit * (length // len(unit) + 1))[:length]
 
 
-def mutate_text(given: str, draw: Random) -> str:
-    """Return *given* with one small mutation. Nearly valid input reaches deeper code."""
-    at = int(draw.random() * (len(given) + 1))
-    kind = draw.randrange(6)
+def mutate_text(original: str, rng: Random) -> str:
+    """Return *original* with one small mutation. Nearly valid input reaches deeper code."""
+    at = int(rng.random() * (len(original) + 1))
+    kind = rng.randrange(6)
     if kind == 0:
-        return given[:at]
+        return original[:at]
     if kind == 1:
-        return given[:at] + text(draw) + given[at:]
+        return original[:at] + text(rng) + original[at:]
     if kind == 2:
-        return given + given
+        return original + original
     if kind == 3:
-        return given.swapcase()
+        return original.swapcase()
     if kind == 4:
-        return given[:at] + given[at + 1 :]
-    return f" {given}\u3000"
+        return original[:at] + original[at + 1 :]
+    return f" {original}\u3000"
 
 
 # --- Files ---
 
 
-def file(draw: Random, good: bytes) -> bytes:
-    """Return a fuzzed file: *good* corrupted, a file of another type, or a decompression bomb."""
-    kind = draw.randrange(8)
+def file(rng: Random, valid: bytes) -> bytes:
+    """Return a fuzzed file: *valid* corrupted, a file of another type, or a decompression bomb."""
+    kind = rng.randrange(8)
     if kind == 0:
         return b""
     if kind <= 3:
-        return corrupt_bytes(draw, good)
+        return corrupt_bytes(rng, valid)
     if kind == 4:
-        return draw.choice((*_SMALL, table(draw).encode("utf-8", "surrogatepass")))
+        return rng.choice((*_SMALL, table(rng).encode("utf-8", "surrogatepass")))
     if kind == 5:
         try:
-            return corrupt_zip(draw, good)
+            return corrupt_zip(rng, valid)
         except Exception:  # Not a zip file, or corrupted by an earlier mutation.
-            return corrupt_bytes(draw, good)
+            return corrupt_bytes(rng, valid)
     if kind == 6:
-        return draw.randbytes(draw.choice((1, 100, 70_000)))
-    return table(draw).encode(draw.choice(("utf-8", "utf-16", "cp932", "utf-32", "utf-7")), "replace")
+        return rng.randbytes(rng.choice((1, 100, 70_000)))
+    return table(rng).encode(rng.choice(("utf-8", "utf-16", "cp932", "utf-32", "utf-7")), "replace")
 
 
-def corrupt_bytes(draw: Random, good: bytes) -> bytes:
-    """Return *good* truncated, doubled, or with bytes flipped, inserted or zeroed."""
-    data = bytearray(good or b"x")
-    kind = draw.randrange(5)
-    at = int(draw.random() * len(data))
+def corrupt_bytes(rng: Random, valid: bytes) -> bytes:
+    """Return *valid* truncated, doubled, or with bytes flipped, inserted or zeroed."""
+    data = bytearray(valid or b"x")
+    kind = rng.randrange(5)
+    at = int(rng.random() * len(data))
     if kind == 0:
         return bytes(data[:at])
     if kind == 1:
-        for _ in range(draw.randrange(1, 9)):
-            data[int(draw.random() * len(data))] ^= 1 << draw.randrange(8)
+        for _ in range(rng.randrange(1, 9)):
+            data[int(rng.random() * len(data))] ^= 1 << rng.randrange(8)
     elif kind == 2:
-        data[at:at] = draw.randbytes(9)
+        data[at:at] = rng.randbytes(9)
     elif kind == 3:
-        data += good
+        data += valid
     else:
         data[at : at + 40] = b"\x00" * 40
     return bytes(data)
 
 
-def corrupt_zip(draw: Random, good: bytes) -> bytes:
+def corrupt_zip(rng: Random, valid: bytes) -> bytes:
     """Return a zip file (xlsx, docx) in which one part is corrupt, missing, huge or malformed."""
     buffer = io.BytesIO()
-    with zipfile.ZipFile(io.BytesIO(good)) as old, zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as new:
+    with zipfile.ZipFile(io.BytesIO(valid)) as old, zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as new:
         names = old.namelist()
-        chosen, kind = draw.choice(names), draw.randrange(5)
+        chosen, kind = rng.choice(names), rng.randrange(5)
         for name in names:
             data = old.read(name)
             if name == chosen:
                 if kind == 0:
                     continue
                 data = (
-                    corrupt_bytes(draw, data), b" " * (20 << 20), _ENTITIES + data, data.replace(b">", b" a='\xff'>", 3),
+                    corrupt_bytes(rng, data), b" " * (20 << 20), _ENTITIES + data, data.replace(b">", b" a='\xff'>", 3),
                 )[kind - 1]  # fmt: skip
             new.writestr(name, data)
     return buffer.getvalue()
 
 
-def table(draw: Random) -> str:
+def table(rng: Random) -> str:
     """Return a table of fuzzed cells under a header that the portal recognises."""
-    heads = (
+    column_names = (
         "作品名",
         "種別",
         "発表年",
@@ -196,25 +196,25 @@ def table(draw: Random) -> str:
         "country",
         "email",
     )
-    head = draw.sample(heads, draw.randrange(1, 7))
-    between = draw.choice((",", "\t", ";"))
-    lines = [between.join(head)]
-    for _ in range(draw.randrange(1, 6)):
-        cells = [text(draw)[:3_000] for _ in range(draw.choice((len(head), len(head), len(head) + 2, 1)))]
-        lines.append(between.join(f'"{cell}"' if draw.random() < 0.5 else cell for cell in cells))
-    return draw.choice(("\n", "\r\n", "\r")).join(lines)
+    header = rng.sample(column_names, rng.randrange(1, 7))
+    delimiter = rng.choice((",", "\t", ";"))
+    lines = [delimiter.join(header)]
+    for _ in range(rng.randrange(1, 6)):
+        cells = [text(rng)[:3_000] for _ in range(rng.choice((len(header), len(header), len(header) + 2, 1)))]
+        lines.append(delimiter.join(f'"{cell}"' if rng.random() < 0.5 else cell for cell in cells))
+    return rng.choice(("\n", "\r\n", "\r")).join(lines)
 
 
 _ENTITIES: Final = b'<?xml version="1.0"?><!DOCTYPE a [<!ENTITY b "cc"><!ENTITY d "&b;&b;&b;">]>'
 
 
-def _png(wide: int, high: int) -> bytes:
-    """Return a PNG that declares *wide* × *high* pixels but contains almost none."""
+def _png(width: int, height: int) -> bytes:
+    """Return a PNG that declares *width* × *height* pixels but contains almost none."""
 
     def chunk(name: bytes, data: bytes) -> bytes:
         return len(data).to_bytes(4, "big") + name + data + zlib.crc32(name + data).to_bytes(4, "big")
 
-    size = wide.to_bytes(4, "big") + high.to_bytes(4, "big")
+    size = width.to_bytes(4, "big") + height.to_bytes(4, "big")
     return (
         b"\x89PNG\r\n\x1a\n"
         + chunk(b"IHDR", size + b"\x08\x06\0\0\0")

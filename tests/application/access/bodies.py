@@ -500,6 +500,31 @@ BODIES: Mapping[str, BodySource] = {
 }  # fmt: skip
 
 
+NEVER_ACCEPTED = (
+    "demo.sign_in",  # there are no demo accounts here; see tests/rehearsal/test_demo_sign_in.py
+    "identity.company_link",  # nothing listens at the provider's URL
+    "identity.new_address",  # the link is invalid
+    "identity.passkey",  # no credential is sent
+    "identity.passkey_options",  # no sign-in is in progress
+    "identity.recovery_text",  # no recovery codes are being displayed
+    "identity.remove_app",  # no persona has an authenticator app
+    "identity.reset",  # the link is invalid
+    "identity.second",
+    "identity.second_factor",
+    "identity.sign_in",
+    "members.officer",  # Strict forbids self-appointment: tests/members/setup covers it.
+    "members.seats",  # the seat does not exist
+    "members.setup",  # The installation is set up: tests/members/setup covers it.
+    "settings.email",  # This is a demo. tests/ops/settings covers these four.
+    "settings.seal",
+    "settings.test_email",
+    "settings.test_timestamps",
+    "v1.access_token",  # no client is named
+    "v1.verify",  # no digest is sent
+)
+"""The endpoints whose body is rejected for every persona."""
+
+
 def body_for(endpoint: str, world: World) -> dict[str, Any]:
     """Return a new POST body for *endpoint*, since uploads can be read only once.
 

@@ -9,7 +9,7 @@ import pytest
 
 from portal.core.permissions import SELF_SERVICE_PERMISSIONS
 from tests.application.access import responses, walk
-from tests.application.access.bodies import BODIES
+from tests.application.access.bodies import BODIES, NEVER_ACCEPTED
 from tests.application.access.walk import MatrixRow
 from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, World, open_app
 
@@ -85,28 +85,7 @@ def test_every_post_body_is_accepted_for_some_persona(matrix: list[MatrixRow]) -
         for row in posts
         if not any(cell["own"] in {"200", "204", "303"} for cell in row.cells.values())
     )
-    assert never_accepted == [
-        "demo.sign_in",  # there are no demo accounts here; see tests/rehearsal/test_demo_sign_in.py
-        "identity.company_link",  # nothing listens at the provider's URL
-        "identity.new_address",  # the link is invalid
-        "identity.passkey",  # no credential is sent
-        "identity.passkey_options",  # no sign-in is in progress
-        "identity.recovery_text",  # no recovery codes are being displayed
-        "identity.remove_app",  # no persona has an authenticator app
-        "identity.reset",  # the link is invalid
-        "identity.second",
-        "identity.second_factor",
-        "identity.sign_in",
-        "members.officer",  # Strict forbids self-appointment: tests/members/setup covers it.
-        "members.seats",  # the seat does not exist
-        "members.setup",  # The installation is set up: tests/members/setup covers it.
-        "settings.email",  # This is a demo. tests/ops/settings covers these four.
-        "settings.seal",
-        "settings.test_email",
-        "settings.test_timestamps",
-        "v1.access_token",  # no client is named
-        "v1.verify",  # no digest is sent
-    ]
+    assert never_accepted == sorted(NEVER_ACCEPTED)
 
 
 # --- Agreement with the policy ---

@@ -189,7 +189,7 @@ def ownerships(rule: Rule) -> tuple[str, ...]:
 
 
 def build_urls(world: World, rule: Rule, persona: str, ownership: str) -> list[str]:
-    """Return the URLs of *rule* for the ownership *ownership*. Only ``mixed`` gives more than one."""
+    """Return the URLs of *rule* for *ownership*. Only ``mixed`` gives more than one."""
     names = {part: IN_STATE.get(rule.endpoint, {}).get(part, part) for part in rule.arguments}
 
     def get_values(ownership: str) -> dict[str, str]:

@@ -67,7 +67,7 @@ class World:
     cookies: dict[str, str] = field(default_factory=dict)
 
     def thing(self, persona: str, ownership: str, name: str) -> str:
-        """Return the value of the URL parameter *name* for the ownership *ownership*, relative to *persona*."""
+        """Return the value of the URL parameter *name* for *ownership*, relative to *persona*."""
         if name in self.personal[persona] and ownership != "none":
             return self.personal[persona if ownership == "own" else "colleague"][name]
         return self.things[ownership][name]
