@@ -205,10 +205,8 @@ class SimulatedUsers:
                 if acknowledged_id is None:
                     who = who if who.was_told_to_wait and code is None else None
                 else:
-                    self.work.signed[key], code = (
-                        acknowledged_id,
-                        None,
-                    )  # The code stays valid for five minutes.
+                    # The code stays valid for five minutes.
+                    self.work.signed[key], code = acknowledged_id, None
             if self.visits:
                 assert browser.get(f"/signoffs/{acknowledged_id}").status == 200
                 who = None

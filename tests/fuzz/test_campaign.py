@@ -11,15 +11,13 @@ pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(14400 if S
 ON_POSTGRES = pytest.param("postgres", marks=pytest.mark.postgres)
 
 
-@pytest.mark.parametrize(
-    "dialect", ["sqlite", ON_POSTGRES] if SOAK else [ON_POSTGRES]
-)  # PostgreSQL is stricter.
+# PostgreSQL is the stricter of the two.
+@pytest.mark.parametrize("dialect", ["sqlite", ON_POSTGRES] if SOAK else [ON_POSTGRES])
 def test_fuzzing_all_routes_finds_no_error_bypass_or_leak(request, tmp_path, dialect):
     with world(tmp_path, empty_postgres(request, "fuzz") if dialect == "postgres" else "") as test_world:
         *_, results = run(test_world, 1, range(100_000 if SOAK else 500))
     print_results(results)
-    assert [
-        finding for finding in results.findings if SOAK or finding.kind != "slow"
-    ] == []  # Other tests may be running.
+    # Outside the soak, other tests may be slowing the requests down.
+    assert [finding for finding in results.findings if SOAK or finding.kind != "slow"] == []
     assert len(results.endpoints) > 150
     assert {200, 303, 403, 404, 422} <= set(results.statuses)

@@ -519,6 +519,7 @@ NEVER_ACCEPTED = (
     "settings.seal",
     "settings.test_email",
     "settings.test_timestamps",
+    "signoffs.link_resume",  # Strict accepts no emailed code.
     "v1.access_token",  # no client is named
     "v1.verify",  # no digest is sent
 )
