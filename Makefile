@@ -57,11 +57,11 @@ test-setup: $(VENV)/.dev $(CATALOGUES)
 	@$(BIN)/python -m compileall -q portal migrations
 
 .PHONY: test
-test: test-setup ## the tests that need only Python [ARGS="tests/jobs"] [SEED=1]
+test: test-setup ## the fast tests, which need only Python [ARGS="tests/jobs"] [SEED=1]
 	@$(PYTEST) -m 'not integration' $(ARGS)
 
 .PHONY: test-integration
-test-integration: test-setup ## the tests that need a browser, PostgreSQL and other programs [ARGS=…] [SEED=1]
+test-integration: test-setup ## the slow tests, and those that need a browser, PostgreSQL or other programs [ARGS=…] [SEED=1]
 	@$(PYTEST) -m integration $(ARGS)
 
 # Measure child processes too, whatever their working directory.
@@ -180,7 +180,7 @@ asvs: $(VENV)/.dev ## report coverage of OWASP ASVS 5.0 levels 1 and 2 [ASVS=…
 
 .PHONY: faults
 faults: $(VENV)/.dev $(CATALOGUES) ## fail every statement of every use case once, on both databases: half an hour
-	@$(BIN)/python -m pytest -q -n 2 --dist loadfile -p no:randomly -p tests.faults.every_use_case --cache-clear -m 'not browser and not slow' $(ARGS)
+	@$(BIN)/python -m pytest -q -n 2 --dist loadfile -p no:randomly -p tests.faults.every_use_case --all-on-postgres --cache-clear -m 'not browser and not slow' $(ARGS)
 
 .PHONY: soak
 soak: test-setup ## all tests, with the exhaustive walks, fuzzing and fault campaigns: hours [ARGS="tests/letters"]

@@ -5,6 +5,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -26,6 +27,7 @@ from portal.models import load_models
 from portal.notifications import mailer
 from portal.notifications.delivery import InboxMailer
 from portal.signoffs.rounds.preflight import configure_preflight
+from tests.support.column_limits import build_limit_triggers
 from tests.support.network import no_network  # noqa: F401 - autouse: blocks network access
 from tests.support.programs import POSTGRES, postgres_program
 from tests.support.statement_events import report_prepared_statements
@@ -43,14 +45,16 @@ def _find_ram_folder() -> str:
 
     The suite creates thousands of databases, and disk I/O would take a tenth of its time.
     """
-    folder, facts = Path("/dev/shm"), Path("/proc/meminfo")
+    folder, memory_info = Path("/dev/shm"), Path("/proc/meminfo")
     if (
         not os.access(folder, os.W_OK)
         or shutil.disk_usage(folder).free < _MIN_FREE_BYTES
-        or not facts.is_file()
+        or not memory_info.is_file()
     ):
         return ""
-    available = next(line for line in facts.read_text().splitlines() if line.startswith("MemAvailable:"))
+    available = next(
+        line for line in memory_info.read_text().splitlines() if line.startswith("MemAvailable:")
+    )
     return str(folder) if int(available.split()[1]) << 10 > 2 * _MIN_FREE_BYTES else ""
 
 
@@ -101,7 +105,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log) -> LoadFileSchedulin
 
 
 @pytest.fixture(autouse=True)
-def a_mailer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+def default_mailer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Give every test a mailer, and undo any change that the test makes to it."""
     before = mailer._mailer  # A module-scoped portal may have set its own.
     if before is None:
@@ -114,7 +118,7 @@ def a_mailer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True, scope="module")
-def no_hooks_left_behind() -> Iterator[None]:
+def reset_application_hooks() -> Iterator[None]:
     """Remove the hooks that an application installed, so that they do not affect the next module."""
     yield
     configure_preflight(None)
@@ -130,9 +134,15 @@ def shared_data() -> Path:
 
 
 DISPOSABLE_SETTINGS = (
-    "listen_addresses=", "max_connections=200", "fsync=off", "synchronous_commit=off", "full_page_writes=off",
-    "wal_level=minimal", "max_wal_senders=0", "autovacuum=off",
-)  # fmt: skip
+    "listen_addresses=",
+    "max_connections=200",
+    "fsync=off",
+    "synchronous_commit=off",
+    "full_page_writes=off",
+    "wal_level=minimal",
+    "max_wal_senders=0",
+    "autovacuum=off",
+)
 """Settings for a disposable server: no durability and no vacuuming."""
 
 
@@ -143,9 +153,8 @@ def postgres_cluster() -> Iterator[str]:
     if initdb is None or server is None:
         pytest.skip(POSTGRES.missing)
     user = "nobody" if os.geteuid() == 0 else None  # PostgreSQL refuses to run as root.
-    folder = Path(
-        tempfile.mkdtemp(prefix="rensho-pg-", dir=RAM_FOLDER or "/tmp")
-    )  # A socket path is limited to 107 bytes.
+    # Not under pytest's temporary folder, because a socket path is limited to 107 bytes.
+    folder = Path(tempfile.mkdtemp(prefix="rensho-pg-", dir=RAM_FOLDER or "/tmp"))
     if user:
         shutil.chown(folder, user)
     data = folder / "data"
@@ -153,13 +162,26 @@ def postgres_cluster() -> Iterator[str]:
     env = {**os.environ, "HOME": str(folder), "LC_ALL": "C.UTF-8"}
     subprocess.run(
         [initdb, "-D", data, "-U", "rensho", "-A", "trust", "-E", "UTF8", "--no-sync"],
-        check=True, capture_output=True, env=env, **run,
-    )  # fmt: skip
+        check=True,
+        capture_output=True,
+        env=env,
+        **run,
+    )
     with (folder / "log").open("wb") as log:
         process = subprocess.Popen(
-            [server, "-D", data, "-k", folder, *(part for setting in DISPOSABLE_SETTINGS for part in ("-c", setting))],
-            stdout=log, stderr=log, env=env, **run,
-        )  # fmt: skip
+            [
+                server,
+                "-D",
+                data,
+                "-k",
+                folder,
+                *(part for setting in DISPOSABLE_SETTINGS for part in ("-c", setting)),
+            ],
+            stdout=log,
+            stderr=log,
+            env=env,
+            **run,
+        )
     url = f"postgresql://rensho@/%s?host={folder}"
     engine = sa.create_engine(url % "postgres", isolation_level="AUTOCOMMIT")
     try:
@@ -168,8 +190,6 @@ def postgres_cluster() -> Iterator[str]:
                 with engine.connect():
                     break
             except sa.exc.OperationalError:
-                import time
-
                 time.sleep(0.05)
         yield url
     finally:
@@ -195,11 +215,14 @@ def postgres_template(postgres_cluster: str) -> str:
 
 @pytest.fixture(scope="session")
 def sqlite_template(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Create a database file with all tables, which enforces column limits as PostgreSQL does."""
     load_models()
     path = tmp_path_factory.mktemp("template") / "tables.db"
     database = db.Database(f"sqlite:///{path}")
     with database.write.begin() as connection:
         db.Base.metadata.create_all(connection)
+        for statement in build_limit_triggers():
+            connection.exec_driver_sql(statement)
     with database.write.connect() as connection:
         connection.exec_driver_sql("COMMIT")
         connection.exec_driver_sql("PRAGMA wal_checkpoint(TRUNCATE)")
@@ -245,9 +268,14 @@ def sqlite_database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
     database.dispose()
 
 
-@pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.postgres)])
+@pytest.fixture(
+    params=["sqlite", pytest.param("postgres", marks=[pytest.mark.postgres, pytest.mark.postgres_repeat])]
+)
 def database(request: pytest.FixtureRequest) -> Iterator[db.Database]:
-    """Yield a new database of each kind in turn, made current for `db.run` and `db.read`."""
+    """Yield a new database of each kind in turn, made current for `db.run` and `db.read`.
+
+    Outside the soak, PostgreSQL has its turn only in tests marked ``both_databases``.
+    """
     database = _sqlite(request) if request.param == "sqlite" else _postgres(request)
     db.set_database(database)
     yield database
@@ -279,15 +307,28 @@ def app(tmp_path: Path, database: db.Database) -> Iterator[Flask]:
 
 
 def make_act(
-    *roles: Role, member_id: str | None = None, person_id: str | None = None, at: datetime | None = None, **kw
+    *roles: Role,
+    member_id: str | None = None,
+    person_id: str | None = None,
+    at: datetime | None = None,
+    **changes,
 ) -> Actor:
     """Return an actor with these roles and a fresh step-up proof."""
     at = at or datetime.now(UTC)
-    act = Actor(
-        at=at, person_id=person_id or new_id(), person_name="試験 花子", member_id=member_id, roles=frozenset(roles),
-        proof=StepUpProof(None, "", at), language="en", address="192.0.2.7", user_agent="test", request_id=new_id(), authority="Head of Legal",
-    )  # fmt: skip
-    return replace(act, **kw)
+    actor = Actor(
+        at=at,
+        person_id=person_id or new_id(),
+        person_name="試験 花子",
+        member_id=member_id,
+        roles=frozenset(roles),
+        proof=StepUpProof(None, "", at),
+        language="en",
+        address="192.0.2.7",
+        user_agent="test",
+        request_id=new_id(),
+        authority="Head of Legal",
+    )
+    return replace(actor, **changes)
 
 
 @pytest.fixture

@@ -37,7 +37,9 @@ def run(pytester, monkeypatch):
     monkeypatch.setattr(tiers, "SOAK", False)
     monkeypatch.setattr(tiers, "SHARED_DATA", pytester.path)
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    pytester.makeini("[pytest]\nmarkers =\n integration\n postgres\n shared\n soak")
+    pytester.makeini(
+        "[pytest]\nmarkers =\n integration\n postgres\n shared\n soak\n both_databases\n postgres_repeat"
+    )
     pytester.makepyfile(test_it=TESTS)
     return lambda *arguments: pytester.runpytest_inprocess(*arguments, plugins=[tiers])
 
@@ -66,6 +68,23 @@ def test_soak_tests_run_only_in_the_soak(run, monkeypatch):
     run("-k", "test_long").assert_outcomes(deselected=7)
     monkeypatch.setattr(tiers, "SOAK", True)
     run("-k", "test_long").assert_outcomes(passed=1, deselected=6)
+
+
+def test_postgres_repeats_only_marked_tests_unless_all_are_requested(run, pytester, monkeypatch):
+    pytester.makepyfile(
+        test_it="""
+        import pytest
+        pytestmark = [pytest.mark.postgres, pytest.mark.postgres_repeat]
+        def test_rule(): assert True
+        @pytest.mark.both_databases
+        def test_race(): assert True
+        """
+    )
+    run("-k", "test_race").assert_outcomes(passed=1, deselected=1)
+    run("-k", "test_rule").assert_outcomes(deselected=2)
+    run("--all-on-postgres").assert_outcomes(passed=2)
+    monkeypatch.setattr(tiers, "SOAK", True)
+    run().assert_outcomes(passed=2)
 
 
 def test_tests_on_shared_data_are_left_out_without_it(run, monkeypatch, tmp_path):

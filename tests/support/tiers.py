@@ -1,8 +1,12 @@
 """A pytest plugin that sorts tests into three tiers (docs/testing.md).
 
 - Unmarked tests need only Python. They run with nothing else on ``PATH``, and skipping one is a failure.
-- ``integration`` tests need other programs. They skip if one is missing, unless ``RENSHO_NO_SKIP=yes``.
+- ``integration`` tests are slow or need other programs. They skip if one is missing, unless
+  ``RENSHO_NO_SKIP=yes``.
 - ``soak`` tests are collected only with ``RENSHO_SOAK=yes``, which also gives sampled tests their full size.
+
+The `database` fixture repeats a test on PostgreSQL only if it is marked ``both_databases``, in the soak,
+or with ``--all-on-postgres``.
 """
 
 import os
@@ -30,6 +34,26 @@ def needs_only_python(item: pytest.Item) -> bool:
     return not any(marker.name in {*INTEGRATION_MARKERS, "soak"} for marker in item.iter_markers())
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption(
+        "--all-on-postgres", action="store_true", help="repeat every database test on PostgreSQL"
+    )
+
+
+def _is_left_out(markers: set[str], config: pytest.Config) -> bool:
+    if "shared" in markers and not SHARED_DATA.is_dir():
+        return True
+    if SOAK:
+        return False
+    if (
+        "postgres_repeat" in markers
+        and "both_databases" not in markers
+        and not config.getoption("all_on_postgres")
+    ):
+        return True
+    return "soak" in markers
+
+
 @pytest.hookimpl(tryfirst=True)  # Before -m selects by marker.
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     selected, deselected = [], []
@@ -39,8 +63,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker(pytest.mark.integration)
         if "browser" in markers and programs.chromium() is None:
             item.add_marker(pytest.mark.skip(reason=programs.CHROMIUM.missing))
-        is_left_out = ("soak" in markers and not SOAK) or ("shared" in markers and not SHARED_DATA.is_dir())
-        (deselected if is_left_out else selected).append(item)
+        (deselected if _is_left_out(markers, config) else selected).append(item)
     config.hook.pytest_deselected(items=deselected)
     items[:] = selected
 

@@ -1,0 +1,33 @@
+"""Make SQLite reject the values that PostgreSQL rejects: text longer than its column, and integer overflow."""
+
+import sqlalchemy as sa
+
+from portal import db
+
+_INTEGER_BITS = {sa.SmallInteger: 15, sa.Integer: 31}
+
+
+def build_limit_triggers() -> list[str]:
+    """Return the statements that create a trigger for each table's inserts and updates."""
+    statements = []
+    for table in db.Base.metadata.sorted_tables:
+        checks = "".join(
+            f"SELECT RAISE(ABORT, 'value too large for {table.name}.{column.name}') WHERE {condition};"
+            for column in table.columns
+            if (condition := _overflow_condition(column))
+        )
+        if checks:
+            statements += [
+                f'CREATE TRIGGER IF NOT EXISTS fits_{table.name}_{change} BEFORE {change} ON "{table.name}" '
+                f"BEGIN {checks} END"
+                for change in ("INSERT", "UPDATE")
+            ]
+    return statements
+
+
+def _overflow_condition(column: sa.Column) -> str | None:
+    if length := getattr(column.type, "length", None):
+        return f'length(NEW."{column.name}") > {length}'
+    if bits := _INTEGER_BITS.get(type(column.type)):
+        return f'abs(NEW."{column.name}") >= {1 << bits}'
+    return None
