@@ -89,4 +89,4 @@ def switch_language(person: Person, code: str) -> None:
         person.page.goto(person.home + "/verify")
         with person.page.expect_navigation():
             person.page.locator(f'button[name="language"][value="{code}"]').click()
-    person.said = str if code == "en" else lambda english: msg(english).render(code)
+    person.translate = str if code == "en" else lambda english: msg(english).render(code)

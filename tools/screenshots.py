@@ -82,7 +82,7 @@ def capture_works_preview(member: Person, folder: Path) -> None:
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     member.clicks("Works")
-    member.gives_the_file("File", table)
+    member.uploads_file("File", table)
     member.clicks("Preview import")
     capture_both_languages(member, "works-preview")
 
@@ -98,7 +98,7 @@ def capture_signing(member: Person) -> None:
 
 def approve_letter(member: Person) -> None:
     """Sign on the open signing page, with the default consents."""
-    member.proves_who_it_is()
+    member.enters_password()
     member.clicks("Approve and sign")
     member.sees("This is your receipt.")
 
@@ -129,7 +129,7 @@ def capture_verification(visitor: Person, letter: Path) -> None:
 
     def verify() -> None:
         visitor.opens("/verify")
-        visitor.gives_the_file("Letter PDF", letter)
+        visitor.uploads_file("Letter PDF", letter)
         visitor.clicks("Verify file")
         visitor.sees("Verification details")
 
@@ -141,7 +141,7 @@ def capture_review(staff: Person) -> None:
     staff.opens("/")
     staff.clicks("New letter")
     staff.fills("Recipient", "Paper Kite Store")
-    staff.gives_the_file("Or upload a file", EXAMPLE / "joint-letter.md")
+    staff.uploads_file("Or upload a file", EXAMPLE / "joint-letter.md")
     staff.clicks("Continue")
     staff.fills("Signers, one per line", SIGNERS)
     staff.clicks("Continue")

@@ -38,7 +38,7 @@ def _insert_pending_upload(session, _act):
 def test_downgrade_converts_work_identifiers_and_co_owners_to_old_format(empty_database):
     db.run_migrations(empty_database)
     stage = make_works_scenario()
-    stage.give(stage.one, FULL, PLAIN)
+    stage.submit_works(stage.one, FULL, PLAIN)
     stage.fill(stage.other, FULL, PLAIN)
     stage.fill(stage.other, PLAIN)  # The two replaced rows are staged for undo.
     db.run(_insert_pending_upload, stage.staff)

@@ -10,7 +10,7 @@ from werkzeug.serving import make_server
 from tests.browser import pages
 from tests.signoffs import conftest
 from tests.signoffs.views import test_links
-from tests.signoffs.views.test_links import ask, read_secrets
+from tests.signoffs.views.test_links import read_secrets, request_signer
 
 pytestmark = pytest.mark.browser
 
@@ -22,7 +22,7 @@ PHONE = {"width": 390, "height": 844}
 def link_url(site, round_id) -> Iterator[str]:
     server = make_server("127.0.0.1", 0, site.app, threaded=True)
     threading.Thread(target=server.serve_forever, daemon=True).start()
-    yield f"http://localhost:{server.server_port}{ask(site, round_id).path}"
+    yield f"http://localhost:{server.server_port}{request_signer(site, round_id).path}"
     server.shutdown()
     server.server_close()
 

@@ -145,11 +145,11 @@ def test_oidc_commands_fail_for_an_unknown_provider(run_oidc, command, id_) -> N
 
 def test_oidc_test_command_passes_a_valid_provider_and_reports_faulty_ones(run_oidc, server) -> None:
     discovery.clear_discovery_cache()
-    server.lies = ProviderFaults()
+    server.faults = ProviderFaults()
     id_ = add_provider(run_oidc, issuer=server.issuer)
     status, output = run_oidc("test", id_)
     assert (status, "found no problems" in output, "Only a real sign-in" in output) == (0, True, True)
-    server.lies = ProviderFaults(
+    server.faults = ProviderFaults(
         metadata=lambda metadata: {
             **metadata,
             "issuer": "https://evil.example",
@@ -160,7 +160,7 @@ def test_oidc_test_command_passes_a_valid_provider_and_reports_faulty_ones(run_o
     assert (status, len(output.splitlines())) == (1, 2)
     assert "https://evil.example" in output
     discovery.clear_discovery_cache()  # In real use, each command is a new process with an empty cache.
-    server.lies = ProviderFaults(jwks=lambda _keys: {"keys": []})
+    server.faults = ProviderFaults(jwks=lambda _keys: {"keys": []})
     assert run_oidc("test", id_)[0] == 1
     unreachable = add_provider(run_oidc, issuer="https://127.0.0.1:1/nobody")
     status, output = run_oidc("test", unreachable)

@@ -18,8 +18,8 @@ from tests.works.sample_lists import MIST, ROCKET, make_works_scenario
 
 def test_campaign_zip_contains_all_tables_with_safe_names_and_cells(app):
     scenario = make_works_scenario()
-    scenario.give(scenario.one, MIST, ROCKET)
-    scenario.give(scenario.other, WorkRow("=1+1", kind=WorkKind.tv))
+    scenario.submit_works(scenario.one, MIST, ROCKET)
+    scenario.submit_works(scenario.other, WorkRow("=1+1", kind=WorkKind.tv))
     with db.get_database().write.begin() as connection:
         connection.execute(
             sa.text("UPDATE member SET names = :names WHERE id = :id"),

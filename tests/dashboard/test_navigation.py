@@ -59,7 +59,7 @@ def test_signing_is_the_only_step_shown_when_signature_is_pending(site, round_id
 
 
 def test_email_code_session_sees_only_accessible_links(site, round_id):
-    signer = test_links.ask(site, round_id)
+    signer = test_links.request_signer(site, round_id)
     receipt = signer.confirm(signer.start()).text
     campaign = f"/campaigns/{site.stage.campaign_id}"
     pages = (receipt, signer.client.get(campaign).text, signer.client.get(f"{campaign}/steps").text)

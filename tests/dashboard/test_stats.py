@@ -111,13 +111,15 @@ def test_stats_count_answers_conditions_stages_and_timeline(database):
 
 def test_stats_count_works_by_kind_year_and_territory(database):
     scenario = make_works_scenario()
-    scenario.give(
+    scenario.submit_works(
         scenario.one,
         WorkRow("A", kind=WorkKind.tv, published="2014", territories=("FR", "JP")),
         WorkRow("B", kind=WorkKind.tv, published="2014", territories=("JP",)),
         WorkRow("C", kind=WorkKind.film),
     )
-    scenario.give(scenario.other, WorkRow("D", kind=WorkKind.tv, published="2015", territories=("001",)))
+    scenario.submit_works(
+        scenario.other, WorkRow("D", kind=WorkKind.tv, published="2015", territories=("001",))
+    )
     works = collect_stats(scenario).works
     assert works.kinds == {WorkKind.tv: {2014: 2, 2015: 1}, WorkKind.film: {None: 1}}
     assert dict(works.territories) == {"JP": 2, "FR": 1}
@@ -128,13 +130,13 @@ def test_stats_exclude_draft_and_returned_works_lists(database):
     from portal.works import service as works
 
     scenario = make_works_scenario()
-    submission = scenario.give(scenario.one, WorkRow("A", kind=WorkKind.tv))
+    submission = scenario.submit_works(scenario.one, WorkRow("A", kind=WorkKind.tv))
     scenario.fill(scenario.other, WorkRow("B", kind=WorkKind.film))
     assert collect_stats(scenario).works.total == 1
     db.run(
         works.return_submission,
         scenario.staff,
-        **scenario.here(scenario.one),
+        **scenario.scope(scenario.one),
         submission_id=submission.id,
         reason="Mend it.",
     )
@@ -279,7 +281,7 @@ def evaluate_prospects(session, round_id, at):
 
 def test_works_csv_lists_counts_by_type_and_year(app):
     scenario = make_works_scenario()
-    scenario.give(
+    scenario.submit_works(
         scenario.one,
         *(WorkRow(f"A{n}", kind=WorkKind.tv, published=str(2014 + n % 3)) for n in range(7)),
         WorkRow("B", kind=WorkKind.film),

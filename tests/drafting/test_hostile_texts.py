@@ -26,7 +26,7 @@ from portal.notifications import delivery
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of
 from tests.drafting.views.test_editor import get_form_fields
-from tests.letters.pdf.test_letter import without_furniture
+from tests.letters.pdf.test_letter import strip_headers_and_footers
 from tests.lib.pdf.examples import make_sample_letter
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.stage import SignoffScenario, build_scenario
@@ -124,7 +124,8 @@ def read_pdf_text(app: Flask, scenario: SignoffScenario, document: Document) -> 
     pdf = render_letter_pdf(record, schedule)
     assert not any(key in pdf for key in (b"/JavaScript", b"/JS", b"/URI", b"/Launch", b"/OpenAction"))
     return "\n".join(
-        without_furniture(page_text.partition("\n")[2]) for page_text in extract_pdf_pages(pdf, "-raw")
+        strip_headers_and_footers(page_text.partition("\n")[2])
+        for page_text in extract_pdf_pages(pdf, "-raw")
     )
 
 

@@ -132,18 +132,18 @@ def add_exhibit(stage: WorksScenario, files: FileStore, title: str, url: str | N
 
 
 def build_notice(stage: WorksScenario, act, submission_id: str, named, form="google") -> str:
-    scope = {**stage.here(stage.one), "submission_id": submission_id}
+    scope = {**stage.scope(stage.one), "submission_id": submission_id}
     return db.read(takedowns.build_takedown_notice, act, **scope, named=named, form=form).data.decode()
 
 
 def test_takedown_notice_lists_each_work_with_all_its_urls(database, files):
     stage = make_works_scenario()
-    submission = stage.give(stage.one, MIST, ROCKET, SALT)
+    submission = stage.submit_works(stage.one, MIST, ROCKET, SALT)
     first = add_exhibit(stage, files, "動画「塩の道」「知らない題」", "https://x.example/1")
     second = add_exhibit(stage, files, "画像", "https://x.example/2")
     add_exhibit(stage, files, "電話", "by telephone")
     add_exhibit(stage, files, "紙", None)
-    scope = {**stage.here(stage.one), "submission_id": submission.id}
+    scope = {**stage.scope(stage.one), "submission_id": submission.id}
     for act in (stage.one, stage.staff):
         assert db.read(takedowns.suggest_exhibits, act, **scope) == (
             takedowns.ExhibitSuggestion(first, ("塩の道",)),
@@ -169,8 +169,8 @@ def test_takedown_notice_lists_each_work_with_all_its_urls(database, files):
 def test_takedown_notice_reports_an_error_for_each_unusable_title(database, files):
     stage = make_works_scenario()
     hidden = WorkRow("夜の市", consent=WorkListing.addressee)
-    submission = stage.give(stage.one, MIST, SALT, replace(SALT, kind=WorkKind.tv), hidden)
-    stage.give(stage.other, MIST, ROCKET)  # also lists the first: not settled
+    submission = stage.submit_works(stage.one, MIST, SALT, replace(SALT, kind=WorkKind.tv), hidden)
+    stage.submit_works(stage.other, MIST, ROCKET)  # also lists the first: not settled
     exhibit = add_exhibit(stage, files, "動画", "https://x.example/1")
     with pytest.raises(ValidationError) as error:
         build_notice(
@@ -204,8 +204,8 @@ def test_takedown_notice_rejects_works_that_are_disputed_or_owned_by_others(data
     """This covers duplicate rows of the work, whether staff or the member itself decided the claim."""
     stage = make_works_scenario()
     twice = replace(MIST, code="2", title_en="")
-    submission = stage.give(stage.one, MIST, twice, ROCKET, SALT)
-    others = stage.give(stage.other, MIST, ROCKET)
+    submission = stage.submit_works(stage.one, MIST, twice, ROCKET, SALT)
+    others = stage.submit_works(stage.other, MIST, ROCKET)
     exhibit = add_exhibit(stage, files, "動画", "https://x.example/1")
 
     def list_errors(numbers="1 2 3") -> list[str]:
@@ -219,12 +219,12 @@ def test_takedown_notice_rejects_works_that_are_disputed_or_owned_by_others(data
     scope = {"campaign_id": stage.campaign_id, "reason": "The credits.", "keys": [claims[0].key]}
     db.run(works.settle_claims, stage.staff, **scope, owners=owners)
     rocket = {"keys": [claims[1].key], "answer": NOT_OURS}
-    db.run(works.answer_claims, stage.one, **stage.here(stage.one), **rocket)
+    db.run(works.answer_claims, stage.one, **stage.scope(stage.one), **rocket)
     assert ["not listed as this company’s work" in message for message in list_errors()] == [True] * 3
     db.run(
         works.return_submission,
         stage.staff,
-        **stage.here(stage.other),
+        **stage.scope(stage.other),
         submission_id=others.id,
         reason="Again.",
     )
@@ -234,16 +234,16 @@ def test_takedown_notice_rejects_works_that_are_disputed_or_owned_by_others(data
 
 def test_takedown_notice_for_another_members_submission_is_not_found(database, files):
     stage = make_works_scenario()
-    submission = stage.give(stage.one, SALT)
+    submission = stage.submit_works(stage.one, SALT)
     exhibit = add_exhibit(stage, files, "動画「塩の道」", "https://x.example/1")
     for act in (stage.other, stage.asked, stage.stranger):
         with pytest.raises(NotFound):
             build_notice(stage, act, submission.id, {exhibit.id: "塩の道"})
         with pytest.raises(NotFound):
-            db.read(takedowns.suggest_exhibits, act, **stage.here(stage.one), submission_id=submission.id)
+            db.read(takedowns.suggest_exhibits, act, **stage.scope(stage.one), submission_id=submission.id)
     with pytest.raises(NotFound):  # another member's submission under the caller's member ID
         db.read(
-            takedowns.suggest_exhibits, stage.other, **stage.here(stage.other), submission_id=submission.id
+            takedowns.suggest_exhibits, stage.other, **stage.scope(stage.other), submission_id=submission.id
         )
 
 
@@ -252,7 +252,7 @@ def test_takedown_notice_for_another_members_submission_is_not_found(database, f
 
 def test_takedown_page_prefills_titles_and_offers_google_and_lumen_files(app, files):
     stage = make_works_scenario()
-    submission = stage.give(stage.one, SALT)
+    submission = stage.submit_works(stage.one, SALT)
     exhibit = add_exhibit(stage, files, "動画「塩の道」", "https://x.example/1")
     path = f"/campaigns/{stage.campaign_id}/exhibits/notice/{stage.one.member_id}/{submission.id}"
     for client in (client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)):
@@ -281,7 +281,7 @@ def test_takedown_page_prefills_titles_and_offers_google_and_lumen_files(app, fi
 
 def test_takedown_page_explains_that_an_exhibit_url_is_required(app, files):
     stage = make_works_scenario()
-    submission = stage.give(stage.one, SALT)
+    submission = stage.submit_works(stage.one, SALT)
     add_exhibit(stage, files, "紙", None)
     path = f"/campaigns/{stage.campaign_id}/exhibits/notice/{stage.one.member_id}/{submission.id}"
     assert "A notice needs at least one exhibit with a URL." in text_of(

@@ -23,7 +23,7 @@ from tests.faults.disks import (
     ExhibitUploaders,
     FaultyInstallation,
 )
-from tests.ops.backup.conftest import issue
+from tests.ops.backup.conftest import carry_and_issue
 from tests.signoffs.conftest import stage_of
 from tests.support.tiers import SOAK
 
@@ -37,7 +37,7 @@ def issue_letter(installation, stage_of):
     now = datetime.now(UTC)
     stage = stage_of(3, officers=1, at=now)
     stage.open("2/3", deadline=now + timedelta(days=14))
-    issue(stage, installation.app.extensions["rensho-house"])
+    carry_and_issue(stage, installation.app.extensions["rensho-house"])
     installation.campaign_id, installation.person_id = stage.campaign_id, stage.staff.person_id
 
 

@@ -31,7 +31,7 @@ from tests.identity.sso.world import REACH, SsoWorld, count_sign_in_rows
 from tests.letters.authorities import FakeAuthorities
 from tests.lib.storage import s3
 from tests.notifications.conftest import inbox
-from tests.notifications.test_delivery import add, rows, smtp, use
+from tests.notifications.test_delivery import enqueue_mail, list_message_rows, smtp, use_backend
 from tests.support.tiers import SOAK
 
 __all__ = ["inbox", "receiver", "smtp"]
@@ -68,16 +68,16 @@ class Mail(ExternalService):
 
     def start(self, port):
         self.url = f"smtps://localhost:{port}"
-        add(at=NOW)
+        enqueue_mail(at=NOW)
 
     def assert_fails(self, at):
-        use(SmtpMailer(self.url, timeout=self.limit))
+        use_backend(SmtpMailer(self.url, timeout=self.limit))
         assert deliver_due(at) == 0
-        (row,) = rows()
+        (row,) = list_message_rows()
         assert (row.state.value, row.secret is not None, row.last_error is not None) == ("queued", True, True)
 
     def assert_recovers(self):
-        use(SmtpMailer(self.url))
+        use_backend(SmtpMailer(self.url))
         assert deliver_due(LATER) == 1
         assert len(self.server.messages) == 1
 
@@ -164,7 +164,7 @@ class SignIn(ExternalService):
         assert count_sign_in_rows() == self.world.before
 
     def assert_recovers(self):
-        self.world.come()
+        self.world.sign_in()
         assert count_sign_in_rows()["session"] == self.world.before["session"] + 1
 
 

@@ -64,7 +64,7 @@ class KeyboardUser:
 
     page: Page
     home: str
-    said: Callable[[str], str] = str
+    translate: Callable[[str], str] = str
 
     # --- Moving the focus ---
 
@@ -137,7 +137,7 @@ class KeyboardUser:
             wanted = self._find_control(label)
             if wanted is not None:
                 self._expand_details(wanted)
-                self.goes_to(wanted, f"“{self.said(label)}”")
+                self.goes_to(wanted, f"“{self.translate(label)}”")
                 if stays:
                     with self.page.expect_response("**"):
                         self.page.keyboard.press("Enter")
@@ -147,14 +147,14 @@ class KeyboardUser:
                     self.page.keyboard.press("Enter")
                 return
             time.sleep(0.05)
-        raise AssertionError(f"there is no “{self.said(label)}” on {self.page.url}:\n{self.reads()}")
+        raise AssertionError(f"there is no “{self.translate(label)}” on {self.page.url}:\n{self.reads()}")
 
     def _find_control(self, label: str) -> ElementHandle | None:
         for region in ("main", "body"):
             # With include_hidden, a name also contains the hidden parts of a label, so try both ways.
             for role, hidden in (("button", True), ("button", False), ("link", True)):
                 candidates = self.page.locator(region).get_by_role(
-                    role, name=self.said(label), exact=True, include_hidden=hidden
+                    role, name=self.translate(label), exact=True, include_hidden=hidden
                 )
                 for candidate in candidates.all():
                     if candidate.evaluate(
@@ -179,20 +179,20 @@ class KeyboardUser:
             )
 
     def types(self, label: str, text: str) -> None:
-        self.goes_to(self._field(label), f"“{self.said(label)}”")
+        self.goes_to(self._field(label), f"“{self.translate(label)}”")
         self.page.keyboard.press("Control+A")
         self.page.keyboard.insert_text(text)
 
     def ticks(self, label: str, *, begins: bool = False) -> None:
         """Check a checkbox or radio button."""
         field = self._field(label, begins=begins)
-        self.goes_to(field, f"“{self.said(label)}”")
+        self.goes_to(field, f"“{self.translate(label)}”")
         if not field.is_checked():
             self.page.keyboard.press("Space")
         assert field.is_checked(), f"Space does not tick “{label}” on {self.page.url}"
 
-    def gives_the_file(self, label: str, file: Path) -> None:
-        self.goes_to(self._field(label), f"“{self.said(label)}”")
+    def uploads_file(self, label: str, file: Path) -> None:
+        self.goes_to(self._field(label), f"“{self.translate(label)}”")
         for last in (
             False,
             False,
@@ -211,16 +211,18 @@ class KeyboardUser:
     def downloads(self, label: str, file: Path) -> Path:
         """Follow a download link and save the result as *file*."""
         wanted = self._find_control(label)
-        assert wanted is not None, f"there is no “{self.said(label)}” on {self.page.url}:\n{self.reads()}"
+        assert wanted is not None, (
+            f"there is no “{self.translate(label)}” on {self.page.url}:\n{self.reads()}"
+        )
         self._expand_details(wanted)
-        self.goes_to(wanted, f"“{self.said(label)}”")
+        self.goes_to(wanted, f"“{self.translate(label)}”")
         with self.page.expect_download() as event:
             self.page.keyboard.press("Enter")
         event.value.save_as(file)
         return file
 
     def _field(self, label: str, *, begins: bool = False) -> ElementHandle:
-        words = self.said(label)
+        words = self.translate(label)
         name = re.compile(f"^{re.escape(words)}") if begins else words
         element = self.page.locator("main").get_by_label(name, exact=not begins).first.element_handle()
         assert element is not None
@@ -235,7 +237,9 @@ class KeyboardUser:
     def sees(self, *words: str) -> None:
         text = self.reads()
         for expected in words:
-            assert self.said(expected) in text, f"“{self.said(expected)}” is not on {self.page.url}:\n{text}"
+            assert self.translate(expected) in text, (
+                f"“{self.translate(expected)}” is not on {self.page.url}:\n{text}"
+            )
 
     def assert_error_summary_is_first(self) -> None:
         """Assert that a rejected form's error summary has the focus or precedes all other tab stops."""

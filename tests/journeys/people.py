@@ -16,7 +16,7 @@ TIMEOUT = 15.0  # Seconds for the worker to deliver a message or seal a letter.
 
 @dataclass
 class Person:
-    """A user with their own browser. ``said`` translates a label into the user's interface language."""
+    """A user with their own browser. ``translate`` translates a label into the user's interface language."""
 
     page: Page
     home: str
@@ -24,7 +24,7 @@ class Person:
     email: str = ""
     password: str = ""
     code: Callable[[], str] | None = None
-    said: Callable[[str], str] = str
+    translate: Callable[[str], str] = str
     browser_errors: list[str] = field(default_factory=list)
 
     # --- Navigation ---
@@ -41,36 +41,38 @@ class Person:
         until = time.monotonic() + TIMEOUT
         while time.monotonic() < until:  # The page may still be loading.
             question = self.page.locator("details.ask:not([open]) > summary").filter(
-                has_text=re.compile(rf"^\s*{re.escape(self.said(label))}\s*$")
+                has_text=re.compile(rf"^\s*{re.escape(self.translate(label))}\s*$")
             )
             if question.count():
                 question.first.click()
             for place in (self.page.locator("main"), self.page.locator(".within"), self.page.locator("body")):
                 for role in ("button", "link"):
-                    matches = place.get_by_role(role, name=self.said(label), exact=True)
+                    matches = place.get_by_role(role, name=self.translate(label), exact=True)
                     if matches.count():
                         with self.page.expect_navigation():
                             matches.first.click()
                         return
             time.sleep(0.05)
-        raise AssertionError(f"“{self.said(label)}” cannot be clicked on {self.page.url}:\n{self.reads()}")
+        raise AssertionError(
+            f"“{self.translate(label)}” cannot be clicked on {self.page.url}:\n{self.reads()}"
+        )
 
     # --- Forms ---
 
     def fills(self, label: str, text: str) -> None:
-        self.page.get_by_label(self.said(label), exact=True).fill(text)
+        self.page.get_by_label(self.translate(label), exact=True).fill(text)
 
     def chooses(self, label: str, *, begins: bool = False) -> None:
         """Check a checkbox or radio button by its label or, with *begins*, the start of its label."""
-        words = self.said(label)
+        words = self.translate(label)
         name = re.compile(f"^{re.escape(words)}") if begins else words
         self.page.get_by_label(name, exact=not begins).check()
 
     def picks(self, label: str, option: str) -> None:
-        self.page.get_by_label(self.said(label), exact=True).select_option(label=option)
+        self.page.get_by_label(self.translate(label), exact=True).select_option(label=option)
 
-    def gives_the_file(self, label: str, file: Path) -> None:
-        self.page.get_by_label(self.said(label), exact=True).set_input_files(file)
+    def uploads_file(self, label: str, file: Path) -> None:
+        self.page.get_by_label(self.translate(label), exact=True).set_input_files(file)
 
     def uploads_exhibit_files(self, folder: Path, number: int) -> None:
         """Upload a file for each exhibit, asserting that the page has *number* file fields."""
@@ -81,7 +83,7 @@ class Person:
             capture.write_text(f"What the product put out, {place}", encoding="utf-8")
             file_field.set_input_files(capture)
 
-    def proves_who_it_is(self) -> None:
+    def enters_password(self) -> None:
         """Enter the password for step-up authentication."""
         self.fills("Your password", self.password)
 
@@ -93,17 +95,17 @@ class Person:
 
     def sees(self, *words: str) -> None:
         for phrase in words:
-            expect(self.page.locator("main")).to_contain_text(self.said(phrase))
+            expect(self.page.locator("main")).to_contain_text(self.translate(phrase))
 
     def waits_for(self, words: str) -> Locator:
         """Reload the page until it contains *words*."""
         until = time.monotonic() + TIMEOUT
         while True:
-            matches = self.page.locator("main").get_by_text(self.said(words))
+            matches = self.page.locator("main").get_by_text(self.translate(words))
             if matches.count():
                 return matches.first
             assert time.monotonic() < until, (
-                f"“{self.said(words)}” never came to {self.page.url}:\n{self.reads()}"
+                f"“{self.translate(words)}” never came to {self.page.url}:\n{self.reads()}"
             )
             time.sleep(0.2)
             self.page.reload()
@@ -170,9 +172,9 @@ class Person:
     def downloads(self, label: str, panel: str, folder: Path) -> Path:
         """Download the link in *panel* whose label starts with *label*, and return the file's path."""
         place = self.page.locator("section.panel").filter(
-            has=self.page.get_by_role("heading", name=self.said(panel))
+            has=self.page.get_by_role("heading", name=self.translate(panel))
         )
-        link = place.get_by_role("link", name=re.compile(f"^{re.escape(self.said(label))}"))
+        link = place.get_by_role("link", name=re.compile(f"^{re.escape(self.translate(label))}"))
         with self.page.expect_download() as download:
             link.click()
         path = folder / download.value.suggested_filename

@@ -71,7 +71,7 @@ def staff_issue_separately(coalition: Coalition) -> None:
     """Issue a letter that was only countersigned, as in earlier releases."""
     coalition.staff.opens(coalition.vote)
     coalition.staff.clicks("Issue letter")
-    coalition.staff.proves_who_it_is()
+    coalition.staff.enters_password()
     coalition.staff.clicks("Issue letter")
     coalition.staff.opens(coalition.vote)
 
@@ -95,7 +95,7 @@ def record_delivery(coalition: Coalition, channel: str) -> None:
     staff.fills("Destination", "Example Motion Labs, Legal")
     staff.clicks("Prepare delivery")
     staff.fills("Dispatch date", now())
-    staff.gives_the_file("Proof of dispatch (postal receipt, sent email or screenshot)", receipt)
+    staff.uploads_file("Proof of dispatch (postal receipt, sent email or screenshot)", receipt)
     staff.clicks("Record dispatch")
     staff.fills("Delivery date", now())
     staff.clicks("Record delivery")
@@ -135,7 +135,7 @@ def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[s
         joiner.opens(f"{vote}/sign")
         joiner.page.get_by_text("About this vote").click()
         joiner.sees("Original letter")
-        joiner.proves_who_it_is()
+        joiner.enters_password()
         joiner.clicks("Approve and sign")
         joiner.sees("This is your receipt.")
     close_and_countersign(coalition, vote)
@@ -168,11 +168,11 @@ def withdraw_one_member(coalition: Coalition, letter: str) -> str:
     """Return the name of the member that withdrew."""
     member, staff = coalition.signatory(coalition.leaver), coalition.staff
     member.opens(f"{coalition.vote}/withdraw")
-    member.proves_who_it_is()
+    member.enters_password()
     member.clicks("Withdraw")
     staff.opens(letter)
     staff.clicks("Create supplement")
-    staff.proves_who_it_is()
+    staff.enters_password()
     staff.clicks("Add to register")
     staff.sees("Supplement added to the register.", member.name)
     return member.name
@@ -203,7 +203,7 @@ def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
         anonymous = coalition.anonymous
         for pdf, expected in ((first_pdf, statements), (second_pdf, [f"adds members to letter {first}"])):
             anonymous.opens("/verify")
-            anonymous.gives_the_file("Letter PDF", pdf)
+            anonymous.uploads_file("Letter PDF", pdf)
             anonymous.clicks("Verify file")
             anonymous.sees("This file is genuine", *expected)
         for path in (f"/verify/{first}", f"/letters/{first}/press", f"/letters/{first}"):
@@ -244,6 +244,6 @@ def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
             extract_pdf_text(third_pdf.read_bytes())
         )
         anonymous.opens("/verify")
-        anonymous.gives_the_file("Letter PDF", third_pdf)
+        anonymous.uploads_file("Letter PDF", third_pdf)
         anonymous.clicks("Verify file")
         anonymous.sees("This file is genuine", f"Follow-up to our letter {first}")

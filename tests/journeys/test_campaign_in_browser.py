@@ -136,7 +136,7 @@ def invite_officer(sakura: Person, makoto: Person) -> None:
     sakura.fills("Job title in Japanese", "代表理事")
     sakura.fills("Job title in English", "Representative Director")
     sakura.picks("Email language", "English")
-    sakura.proves_who_it_is()
+    sakura.enters_password()
     sakura.clicks("Send invitation")
     sakura.sees(f"Invitation sent to {makoto.email}.", "Awaiting reply")
 
@@ -167,7 +167,7 @@ def invite_signatory(sakura: Person, naoko: Person) -> None:
     sakura.fills("Job title in English", "General Counsel")
     sakura.fills("Basis of signing authority", "General Counsel, power of attorney of 1 April 2026")
     sakura.picks("Email language", "English")
-    sakura.proves_who_it_is()
+    sakura.enters_password()
     sakura.clicks("Send invitation")
     sakura.sees(f"Invitation sent to {naoko.email}.")
 
@@ -193,7 +193,7 @@ def write_letter_and_publish_revision(sakura: Person, folder: Path) -> None:
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
     brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
-    sakura.gives_the_file("Or upload a file", brief)
+    sakura.uploads_file("Or upload a file", brief)
     sakura.clicks("Continue")
     sakura.sees("Letter created.")
     sakura.clicks("Upload exhibit files")
@@ -266,7 +266,7 @@ def upload_works_with_error(naoko: Person, folder: Path) -> None:
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
     naoko.clicks("Open works list")
-    naoko.gives_the_file("File", table)
+    naoko.uploads_file("File", table)
     naoko.clicks("Preview import")
     naoko.sees(
         "1 row has errors",
@@ -303,14 +303,14 @@ def mark_revision_as_read(naoko: Person) -> None:
 def sign_letter(naoko: Person) -> None:
     naoko.opens_email("Please review and sign")
     naoko.follows_email_link("/rounds/")
-    naoko.page.get_by_text(naoko.said("About this vote")).click()
+    naoko.page.get_by_text(naoko.translate("About this vote")).click()
     naoko.sees(
         "Takahashi Eizo Inc.", "髙橋映像株式会社", "General Counsel, power of attorney of 1 April 2026"
     )
     naoko.fills("Your password", "not her password")
     naoko.clicks("Approve and sign")
     naoko.sees("Your answer was not sent.")
-    naoko.proves_who_it_is()  # the other fields are preserved
+    naoko.enters_password()  # the other fields are preserved
     naoko.clicks("Approve and sign")
     naoko.sees("This is your receipt.", "髙橋映像株式会社", "Approved")
 
@@ -346,7 +346,7 @@ def assert_letter_lists_signers_and_works(letter: Path) -> None:
 def assert_letter_verifies(anonymous: Person, letter: Path) -> None:
     anonymous.opens("/")
     anonymous.clicks("Verify a letter")
-    anonymous.gives_the_file("Letter PDF", letter)
+    anonymous.uploads_file("Letter PDF", letter)
     anonymous.clicks("Verify file")
     anonymous.sees(
         "This file is genuine", letter.name.removesuffix(".public.pdf"), "Example Motion Labs, Inc."
@@ -356,7 +356,7 @@ def assert_letter_verifies(anonymous: Person, letter: Path) -> None:
 def assert_modified_copy_is_rejected(anonymous: Person, letter: Path) -> None:
     copy = letter.with_name("copy.pdf")
     copy.write_bytes(letter.read_bytes() + b"\n")
-    anonymous.gives_the_file("Letter PDF", copy)
+    anonymous.uploads_file("Letter PDF", copy)
     anonymous.clicks("Verify file")
     anonymous.sees("This file is not genuine.")
     assert "This file is genuine" not in anonymous.reads()
@@ -377,7 +377,7 @@ def test_a_member_signs_off_in_japanese(browser: Browser, tmp_path: Path):
         )
         shota.opens("/")
         shota.clicks("日本語")
-        shota.said = in_japanese
+        shota.translate = in_japanese
         assert shota.page.locator("html").get_attribute("lang") == "ja"
         sign_in_in_japanese(shota)
         view_works_in_japanese(shota)
@@ -404,7 +404,7 @@ def sign_letter_in_japanese(shota: Person) -> None:
     shota.clicks("Review and sign")
     shota.sees("銀河ほたる動画株式会社", "Review and sign")
     shota.chooses("Name us to the recipients only")
-    shota.proves_who_it_is()
+    shota.enters_password()
     shota.clicks("Approve and sign")
     shota.sees("Your answer has been recorded. This is your receipt.", "recipients only")
     shota.opens_email("【回答控え】")

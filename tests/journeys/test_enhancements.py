@@ -64,7 +64,7 @@ def test_board_updates_live_and_preserves_selection(
     boxes.last.check()
     member = sign_in(browser, portal, demo.FEATURED_EMAILS[1])
     member.opens(member.page.locator("main a", has_text="Review and sign").first.get_attribute("href") or "")
-    member.proves_who_it_is()
+    member.enters_password()
     member.clicks("Approve and sign")
     trigger_refresh(staff)
     expect(figure).to_have_text(str(before + 1))

@@ -39,7 +39,7 @@ def open_keyboard_user(
     page = voting.context(browser, voting.visitors[who], language).new_page()
     page.set_viewport_size({"width": width, "height": 800})
     page.mouse.move(0, 0)
-    return KeyboardUser(page, voting.url, said=lambda english: msg(english).render(language))
+    return KeyboardUser(page, voting.url, translate=lambda english: msg(english).render(language))
 
 
 @pytest.mark.parametrize(
@@ -59,11 +59,13 @@ def test_each_voting_decision_can_be_submitted_by_keyboard(
     if decision == "Approve":
         user.ticks("Name us to the recipients only")
     else:
-        user.goes_to(user.page.get_by_text(user.said("Other answers")).element_handle(), "the other answers")
+        user.goes_to(
+            user.page.get_by_text(user.translate("Other answers")).element_handle(), "the other answers"
+        )
         user.page.keyboard.press("Enter")
         user.ticks(decision)
     approves = receipt.startswith("Approved")
-    assert user.page.get_by_label(user.said("Name us publicly"), exact=True).is_visible() == approves
+    assert user.page.get_by_label(user.translate("Name us publicly"), exact=True).is_visible() == approves
     if "reservation" in receipt:
         user.types("Your reservation", "「穏やかに」")
     if receipt == "Declined":
@@ -136,6 +138,6 @@ def test_printed_signing_page_contains_consents_digests_and_rule(
         *(view.revision_digest, view.consent_digest, view.frame_digest),
         *(view.rule_sentence.render(language), view.subject[language], act.person_name),
         *(view.frame["addressee"]["names"].values()),
-        *(user.said(label) for label in ("Your reservation", "Reason for declining", "Abstain")),
+        *(user.translate(label) for label in ("Your reservation", "Reason for declining", "Abstain")),
     ]
     assert [expected for expected in wanted if strip_whitespace(expected) not in printed] == []

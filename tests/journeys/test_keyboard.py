@@ -90,7 +90,7 @@ def join_and_upload_works(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Works")
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
-    naoko.gives_the_file("File", table)
+    naoko.uploads_file("File", table)
     naoko.presses("Preview import")
     naoko.sees("1 row has errors")
     naoko.presses("Import works")
@@ -152,10 +152,10 @@ def sign_letter(naoko: KeyboardUser) -> None:
 def switch_language_and_sign_out(naoko: KeyboardUser) -> None:
     naoko.presses("日本語")
     assert naoko.page.locator("html").get_attribute("lang") == "ja"
-    naoko.said = lambda english: msg(english).render("ja")
+    naoko.translate = lambda english: msg(english).render("ja")
     naoko.presses("Sign out")
     naoko.sees("You have signed out.")
-    naoko.said = str
+    naoko.translate = str
     naoko.presses("English")
 
 
@@ -163,7 +163,7 @@ def verify_unknown_file(naoko: KeyboardUser, folder: Path) -> None:
     naoko.presses("Verify a letter")
     file = folder / "letter.pdf"
     file.write_bytes(b"%PDF-1.7 not one of ours")
-    naoko.gives_the_file("Letter PDF", file)
+    naoko.uploads_file("Letter PDF", file)
     naoko.presses("Verify file")
     naoko.sees("There is no evidence that this file is a letter from the association.")
 

@@ -91,7 +91,7 @@ def accept_and_submit_works(naoko: Person, link: str, folder: Path) -> None:
     naoko.clicks("Works")
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
-    naoko.gives_the_file("File", table)
+    naoko.uploads_file("File", table)
     naoko.clicks("Preview import")
     naoko.clicks("Import works")
     naoko.clicks("Submit list")
@@ -104,7 +104,7 @@ def sign_letter(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Review and sign")
     naoko.sees("Example Motion Labs", "髙橋映像株式会社")
-    naoko.proves_who_it_is()
+    naoko.enters_password()
     naoko.clicks("Approve and sign")
     naoko.sees("This is your receipt.", "Approved")
 
@@ -200,7 +200,7 @@ def import_members_and_invite_users(sakura: Person, rows: list[dict[str, str]], 
     table.write_bytes(as_csv(rows))
     sakura.clicks("Members")
     sakura.clicks("Import members")
-    sakura.gives_the_file("Member list (CSV, XLSX)", table)
+    sakura.uploads_file("Member list (CSV, XLSX)", table)
     sakura.clicks("Preview import")
     sakura.clicks("Add members")
     sakura.sees("36 members")
@@ -212,7 +212,7 @@ def import_members_and_invite_users(sakura: Person, rows: list[dict[str, str]], 
         )
     )
     sakura.clicks("Preview invitations")
-    sakura.proves_who_it_is()
+    sakura.enters_password()
     sakura.clicks("Send invitations")
     sakura.sees("36 invitations sent.")
 
@@ -269,7 +269,7 @@ def write_and_send_letter(sakura: Person, folder: Path) -> None:
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
     brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
-    sakura.gives_the_file("Or upload a file", brief)
+    sakura.uploads_file("Or upload a file", brief)
     sakura.clicks("Continue")
     sakura.sees("Letter created.")
     sakura.clicks("Upload exhibit files")

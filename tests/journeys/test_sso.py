@@ -94,7 +94,7 @@ def test_sso_account_is_linked_and_unlinked_with_step_up(company: SsoWorld, user
     user.clicks("Link account")
     user.sees("Confirm your identity to continue.")
     assert count_sign_in_rows()["oidc_identity"] == 0
-    user.proves_who_it_is()
+    user.enters_password()
     user.clicks("Link account")
     user.page.locator("main").get_by_role("link", name=re.compile("^Continue to")).click()
     sign_in_at_provider(user, "aya")
@@ -104,7 +104,7 @@ def test_sso_account_is_linked_and_unlinked_with_step_up(company: SsoWorld, user
     assert_signed_in_as(user, user.email)
     user.opens("/account/company")
     user.page.locator("summary", has_text="Unlink").click()
-    user.proves_who_it_is()
+    user.enters_password()
     user.clicks("Unlink")
     expect(user.page).to_have_url(re.compile("/sign-in"))  # the session came from that account
     start_company_sign_in(user)

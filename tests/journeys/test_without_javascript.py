@@ -66,7 +66,7 @@ def accept_and_submit_works(naoko: Person, link: str, folder: Path) -> None:
     naoko.clicks("Works")
     table = folder / "works.csv"
     table.write_text(WORKS, encoding="utf-8-sig")
-    naoko.gives_the_file("File", table)
+    naoko.uploads_file("File", table)
     naoko.clicks("Preview import")
     naoko.clicks("Import works")
     naoko.clicks("Edit 星空の灯台")
@@ -96,7 +96,7 @@ def read_and_sign_letter(naoko: Person) -> None:
     naoko.sees("Revision marked as read.")
     naoko.clicks("Home")
     naoko.clicks("Review and sign")
-    naoko.proves_who_it_is()
+    naoko.enters_password()
     naoko.clicks("Approve and sign")
     naoko.sees("This is your receipt.", "Approved")
 

@@ -24,7 +24,7 @@ def propose_through_word(naoko: KeyboardUser, folder: Path) -> None:
     word.remark("This letter concerns", "Is this so for every work?")
     letter.write_bytes(word.save())
     naoko.presses("Upload edited Word file")
-    naoko.gives_the_file("Word file (.docx)", letter)
+    naoko.uploads_file("Word file (.docx)", letter)
     naoko.presses("Preview changes")
     naoko.sees("within ten days", "Is this so for every work?")
     naoko.presses("Submit selected items")

@@ -20,11 +20,11 @@ from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
 from tests.letters.seal_examples import AT, LOG, get_test_sealer, make_log_entry, make_log_proof
-from tests.lib.pdf.test_image_resize import picture
+from tests.lib.pdf.test_image_resize import make_image
 from tests.works.sample_lists import make_works_scenario
 
-LOGO = resize_to_png(picture(colour="navy"), (100, 100))
-STILL = resize_to_jpeg(picture(colour="orange"), (100, 100))
+LOGO = resize_to_png(make_image(colour="navy"), (100, 100))
+STILL = resize_to_jpeg(make_image(colour="orange"), (100, 100))
 
 
 def make_projection_with_images():
@@ -91,7 +91,7 @@ def test_administrator_can_upload_and_remove_the_logo(app):
     bad = submit(staff, path, logo=(io.BytesIO(b"%PDF-1.7"), "logo.pdf"))
     assert bad.status_code == 422
     assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(bad.text))
-    assert submit(staff, path, logo=(io.BytesIO(picture()), "logo.png")).status_code == 303
+    assert submit(staff, path, logo=(io.BytesIO(make_image()), "logo.png")).status_code == 303
     response = staff.get(f"{path}.png")
     assert response.mimetype == "image/png"
     image = next(page(staff.get(path).text).iter("figure"))[0]
@@ -116,10 +116,12 @@ def test_exhibit_image_comes_from_its_own_file_or_an_uploaded_still(app):
             staff, path, **{**fields, "title_en": name}, file=(io.BytesIO(data), "a.png"), **uploads
         )
 
-    assert add("picture", picture(), pictured="y").status_code == 303
-    assert add("picture, not shown", picture()).status_code == 303
+    assert add("picture", make_image(), pictured="y").status_code == 303
+    assert add("picture, not shown", make_image()).status_code == 303
     assert add("video", b"video", pictured="y").status_code == 303
-    assert add("video with a still", b"video", pictured="y", still=picture(size=(60, 30))).status_code == 303
+    assert (
+        add("video with a still", b"video", pictured="y", still=make_image(size=(60, 30))).status_code == 303
+    )
     wrong = add("video with something", b"video", pictured="y", still=b"text")
     assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(wrong.text))
     exhibits = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)

@@ -63,7 +63,7 @@ def test_malformed_or_unsafe_url_is_rejected(url: str) -> None:
         http_client.validate_url(url)
 
 
-def resolves_to(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[str, int]]:
+def fake_dns(monkeypatch: pytest.MonkeyPatch, *addresses: str) -> list[tuple[str, int]]:
     """Resolve every name to *addresses* and refuse all connections. Return the list of attempts."""
     tried: list[tuple[str, int]] = []
 
@@ -87,7 +87,7 @@ def send_get(url: str, **options) -> http_client.OutboundResponse:
 
 @pytest.mark.asvs("1.3.6")
 def test_host_with_any_private_ip_is_rejected_before_connecting(monkeypatch) -> None:
-    tried = resolves_to(monkeypatch, "1.1.1.1", "169.254.169.254")
+    tried = fake_dns(monkeypatch, "1.1.1.1", "169.254.169.254")
     with pytest.raises(OSError, match="not public"):
         send_get("https://login.example/x")
     assert tried == []
@@ -95,7 +95,7 @@ def test_host_with_any_private_ip_is_rejected_before_connecting(monkeypatch) -> 
 
 @pytest.mark.asvs("1.3.6", "12.3.2")
 def test_connection_uses_the_ip_that_was_checked(monkeypatch) -> None:
-    tried = resolves_to(monkeypatch, "1.1.1.1")
+    tried = fake_dns(monkeypatch, "1.1.1.1")
     with pytest.raises(ConnectionRefusedError):
         send_get("https://login.example:8443/x")
     assert tried == [("1.1.1.1", 8443)]
@@ -175,7 +175,7 @@ def test_non_http_response_raises_error() -> None:
 
 
 def test_the_next_address_is_tried_if_one_fails(monkeypatch) -> None:
-    resolves_to(monkeypatch, "::1", "127.0.0.1")
+    fake_dns(monkeypatch, "::1", "127.0.0.1")
     timeouts = []
 
     def connect_ipv4_only(address, timeout):
@@ -193,7 +193,7 @@ def test_the_next_address_is_tried_if_one_fails(monkeypatch) -> None:
 
 
 def test_open_socket_checks_every_address_before_connecting(monkeypatch) -> None:
-    tried = resolves_to(monkeypatch, "1.1.1.1", "10.0.0.1")
+    tried = fake_dns(monkeypatch, "1.1.1.1", "10.0.0.1")
     with pytest.raises(http_client.AddressNotAllowedError):
         http_client.open_socket("mail.example", 587, seconds=1)
     assert tried == []

@@ -16,7 +16,7 @@ from portal.notifications import bounces, dsn, outbox
 from portal.notifications.delivery import SmtpMailer, deliver_due
 from portal.notifications.models import MessageState
 from tests.conftest import make_act
-from tests.notifications.test_delivery import AT, add, rows, smtp, use
+from tests.notifications.test_delivery import AT, enqueue_mail, list_message_rows, smtp, use_backend
 
 __all__ = ["smtp"]
 
@@ -62,9 +62,9 @@ def make_report(
 
 
 def send_message(key="k", to="aya@mizuki.example"):
-    add(key, to=to)
+    enqueue_mail(key, to=to)
     deliver_due(AT)
-    return next(row for row in rows() if row.key == key)
+    return next(row for row in list_message_rows() if row.key == key)
 
 
 def process(data):
@@ -81,7 +81,7 @@ def test_bounce_is_matched_by_message_id_or_recipient(database, inbox, header):
         "known": 0,
         "unknown": 0,
     }
-    states = {message.id: (message.state, message.last_error) for message in rows()}
+    states = {message.id: (message.state, message.last_error) for message in list_message_rows()}
     assert states[row.id] == (MessageState.bounced, "5.1.1 550 5.1.1 no such user")
     assert states[other.id][0] is MessageState.sent
     assert process(make_report(header.format(id=row.id)))["known"] == 1  # A repeated report changes nothing.
@@ -93,7 +93,7 @@ def with_date(data, at):
 
 
 def list_states():
-    return [row.state.value for row in rows()]
+    return [row.state.value for row in list_message_rows()]
 
 
 def test_bounce_report_is_processed_once_even_if_mailbox_alters_it(database, inbox):
@@ -108,7 +108,7 @@ def test_bounce_report_is_processed_once_even_if_mailbox_alters_it(database, inb
 
 def test_bounce_report_matches_only_earlier_message(database, inbox):
     send_message("first")
-    add("second")
+    enqueue_mail("second")
     deliver_due(AT + timedelta(minutes=10))
     assert process(with_date(make_report(), AT - timedelta(minutes=1)))["unknown"] == 1
     assert (
@@ -179,7 +179,7 @@ def test_every_bounce_report_in_mbox_is_processed(database, inbox):
 def test_delivery_report_other_than_failure_is_ignored(database, inbox, action):
     row = send_message()
     assert process(make_report(f"<{row.id}@a.example>", action=action))["reports"] == 0
-    assert rows()[0].state is MessageState.sent
+    assert list_message_rows()[0].state is MessageState.sent
 
 
 @pytest.mark.hostile("bounce")
@@ -205,7 +205,7 @@ def test_malformed_bounce_does_not_mark_unrelated_message(database, inbox, data)
     send_message()
     other = data.replace(b"aya@mizuki.example", b"nobody@elsewhere.example")
     assert process(other)["marked"] == 0
-    assert rows()[0].state is MessageState.sent
+    assert list_message_rows()[0].state is MessageState.sent
 
 
 @pytest.mark.hostile("bounce")
@@ -231,16 +231,16 @@ def test_link_token_quoted_in_bounce_is_redacted(database, inbox):
             f"<{row.id}@a.example>", diagnostic=f"550 spam: http://localhost:8000/invitation/{token}. {token}"
         )
     )
-    assert token not in rows()[0].last_error
-    assert "550 spam" in rows()[0].last_error
+    assert token not in list_message_rows()[0].last_error
+    assert "550 spam" in list_message_rows()[0].last_error
 
 
 def test_rejected_recipient_fails_immediately_with_link_redacted(database, inbox, smtp):
     smtp.refuse = "550 5.1.1 no such user, see http://localhost:8000/invitation/abc123"
-    use(SmtpMailer(smtp.url))
-    add()
+    use_backend(SmtpMailer(smtp.url))
+    enqueue_mail()
     deliver_due(AT)
-    (row,) = rows()
+    (row,) = list_message_rows()
     assert (row.state, row.secret, row.attempts) == (MessageState.failed, None, 1)
     assert row.last_error.startswith("550 5.1.1 no such user")
     assert "abc123" not in row.last_error
@@ -258,4 +258,4 @@ def test_bounces_command_marks_message_as_bounced(database, tmp_path, monkeypatc
     )
     assert result.exit_code == 0, result.output
     assert "1" in result.output
-    assert rows()[0].state is MessageState.bounced
+    assert list_message_rows()[0].state is MessageState.bounced

@@ -33,7 +33,9 @@ CONTEXT = {
 }
 
 
-def add(key="k", to="aya@mizuki.example", context=CONTEXT, template="invitation", language="en", at=AT):
+def enqueue_mail(
+    key="k", to="aya@mizuki.example", context=CONTEXT, template="invitation", language="en", at=AT
+):
     db.run(
         lambda session, act: outbox.enqueue_message(
             session,
@@ -49,7 +51,7 @@ def add(key="k", to="aya@mizuki.example", context=CONTEXT, template="invitation"
     )
 
 
-def rows() -> list[Message]:
+def list_message_rows() -> list[Message]:
     return list(
         db.read(
             lambda session, act: session.scalars(select(Message).order_by(Message.id)).all(), system_actor(AT)
@@ -75,13 +77,13 @@ class Backend:
             raise outcome
 
 
-def use(backend):
+def use_backend(backend):
     mailer.configure_mailer(replace(mailer.get_mailer(), backend=backend))
     return backend
 
 
 def test_queued_email_is_sent_once_and_its_secret_is_wiped(database, inbox):
-    add()
+    enqueue_mail()
     assert deliver_due(AT) == 1
     assert deliver_due(AT) == 0
     (message,) = read_inbox(inbox)
@@ -92,14 +94,14 @@ def test_queued_email_is_sent_once_and_its_secret_is_wiped(database, inbox):
     text = message.get_body(("plain",)).get_content()
     assert "http://localhost:8000/invitation/abc123" in text
     assert "水城 彩" in text
-    (row,) = rows()
+    (row,) = list_message_rows()
     assert (row.state, row.secret, row.sent_at) == (MessageState.sent, None, AT)
     assert not list(inbox.glob("*.tmp"))
 
 
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_invitation_email_has_subject_and_link_in_every_language(database, inbox, language):
-    add(language=language)
+    enqueue_mail(language=language)
     deliver_due(AT)
     (message,) = read_inbox(inbox)
     assert len(message["Subject"]) > 5
@@ -109,7 +111,7 @@ def test_invitation_email_has_subject_and_link_in_every_language(database, inbox
 
 
 def test_rare_japanese_characters_are_preserved_in_email_body(database, inbox):
-    add(context={**CONTEXT, "name": "髙橋 﨑 𠮷田 é"}, language="ja")
+    enqueue_mail(context={**CONTEXT, "name": "髙橋 﨑 𠮷田 é"}, language="ja")
     deliver_due(AT)
     assert "髙橋 﨑 𠮷田 é" in read_inbox(inbox)[0].get_body(("plain",)).get_content()
 
@@ -118,7 +120,7 @@ def test_rare_japanese_characters_are_preserved_in_email_body(database, inbox):
 @pytest.mark.asvs("1.3.11")
 def test_line_break_in_member_name_cannot_inject_email_header(database, inbox, line_break):
     names = {"en": f"Evil Inc.{line_break}Bcc: everybody@victim.example"}
-    add(context={**CONTEXT, "member_names": names})
+    enqueue_mail(context={**CONTEXT, "member_names": names})
     deliver_due(AT)
     (message,) = read_inbox(inbox)
     assert message["Bcc"] is None
@@ -126,11 +128,11 @@ def test_line_break_in_member_name_cannot_inject_email_header(database, inbox, l
 
 
 def test_email_is_retried_with_same_message_id_until_server_recovers(database, inbox):
-    backend = use(Backend(OSError("down"), OSError("down")))
-    add()
+    backend = use_backend(Backend(OSError("down"), OSError("down")))
+    enqueue_mail()
     assert deliver_due(AT) == 0
-    assert rows()[0].state is MessageState.queued
-    assert rows()[0].secret is not None
+    assert list_message_rows()[0].state is MessageState.queued
+    assert list_message_rows()[0].secret is not None
     assert deliver_due(AT) == 0
     assert len(backend.sent) == 1
     assert deliver_due(AT + timedelta(minutes=1)) == 0
@@ -141,34 +143,38 @@ def test_email_is_retried_with_same_message_id_until_server_recovers(database, i
 
 
 def test_permanent_mail_error_fails_message_and_wipes_secret(database, inbox):
-    use(Backend(PermanentMailError("550 no such user")))
-    add()
+    use_backend(Backend(PermanentMailError("550 no such user")))
+    enqueue_mail()
     assert deliver_due(AT) == 0
-    (row,) = rows()
+    (row,) = list_message_rows()
     assert (row.state, row.secret, row.last_error) == (MessageState.failed, None, "550 no such user")
 
 
 def test_a_deferred_message_is_retried_for_five_days(database, inbox):
-    use(Backend(*[TemporaryMailError("450 try later")] * 50))
-    add()
+    use_backend(Backend(*[TemporaryMailError("450 try later")] * 50))
+    enqueue_mail()
     for hours in range(0, 120, 6):
         deliver_due(AT + timedelta(hours=hours))
-    assert rows()[0].state is MessageState.queued
+    assert list_message_rows()[0].state is MessageState.queued
     deliver_due(AT + timedelta(days=5))
-    (row,) = rows()
+    (row,) = list_message_rows()
     assert (row.state, row.attempts, row.secret) == (MessageState.failed, 21, None)
 
 
 def test_unrenderable_email_does_not_block_other_emails(database, inbox):
-    add("1", context={})  # the template's values are missing
-    add("2", template="there-is-none")
-    add("3")
+    enqueue_mail("1", context={})  # the template's values are missing
+    enqueue_mail("2", template="there-is-none")
+    enqueue_mail("3")
     assert deliver_due(AT) == 1
-    assert [row.state for row in rows()] == [MessageState.failed, MessageState.failed, MessageState.sent]
+    assert [row.state for row in list_message_rows()] == [
+        MessageState.failed,
+        MessageState.failed,
+        MessageState.sent,
+    ]
 
 
 def test_email_leased_by_dead_worker_is_sent_after_lease_expires(database, inbox):
-    add()
+    enqueue_mail()
     db.run(leases.lease_next, system_actor(AT))  # A worker leases the message and dies.
     assert deliver_due(AT + timedelta(seconds=30)) == 0
     assert deliver_due(AT + delivery.LEASE + timedelta(seconds=1)) == 1
@@ -232,9 +238,9 @@ def smtp():
 
 
 def test_smtp_delivers_to_ascii_and_internationalized_addresses(database, inbox, smtp):
-    use(SmtpMailer(smtp.url))
-    add()
-    add("2", to="山@例え.example")
+    use_backend(SmtpMailer(smtp.url))
+    enqueue_mail()
+    enqueue_mail("2", to="山@例え.example")
     assert deliver_due(AT) == 2
     recipients, content = smtp.messages[0]
     assert recipients == ["aya@mizuki.example"]
@@ -245,10 +251,10 @@ def test_smtp_delivers_to_ascii_and_internationalized_addresses(database, inbox,
 @pytest.mark.parametrize(("reply", "state"), [("550 no such user", "failed"), ("450 try later", "queued")])
 def test_smtp_5xx_reply_fails_message_and_4xx_reply_defers_it(database, inbox, smtp, reply, state):
     smtp.refuse = reply
-    use(SmtpMailer(smtp.url))
-    add()
+    use_backend(SmtpMailer(smtp.url))
+    enqueue_mail()
     assert deliver_due(AT) == 0
-    (row,) = rows()
+    (row,) = list_message_rows()
     assert (row.state.value, row.last_error is not None) == (state, True)
     assert (row.secret is None) == (state == "failed")
 
@@ -256,17 +262,17 @@ def test_smtp_5xx_reply_fails_message_and_4xx_reply_defers_it(database, inbox, s
 @pytest.mark.parametrize(("pause", "farewell"), [(1.5, "221 Bye"), (0, "421 closing")], ids=["slow", "rude"])
 def test_accepted_email_is_not_resent_after_slow_reply_or_failed_quit(database, inbox, smtp, pause, farewell):
     smtp.pause, smtp.farewell = pause, farewell
-    use(SmtpMailer(smtp.url, timeout=1))
-    add()
+    use_backend(SmtpMailer(smtp.url, timeout=1))
+    enqueue_mail()
     assert [deliver_due(AT), deliver_due(AT + timedelta(hours=1))] == [1, 0]
     assert len(smtp.messages) == 1
 
 
 def test_smtp_password_is_not_sent_without_starttls(database, inbox, smtp):
-    use(SmtpMailer(smtp.url.replace("smtp://", "smtp://user:pass@")))
-    add()
+    use_backend(SmtpMailer(smtp.url.replace("smtp://", "smtp://user:pass@")))
+    enqueue_mail()
     assert deliver_due(AT) == 0
-    assert "STARTTLS" in rows()[0].last_error
+    assert "STARTTLS" in list_message_rows()[0].last_error
     assert smtp.messages == []
 
 
@@ -277,10 +283,10 @@ def test_email_is_sent_without_starttls_only_to_loopback(database, inbox, smtp, 
     """An invitation contains a link that grants access, so it stays queued if a remote server has no TLS."""
     if not is_local:
         monkeypatch.setattr(transport, "LOOPBACK", transport.LOOPBACK - {host})
-    use(SmtpMailer(smtp.url.replace("127.0.0.1", host)))
-    add()
+    use_backend(SmtpMailer(smtp.url.replace("127.0.0.1", host)))
+    enqueue_mail()
     deliver_due(AT)
-    (row,) = rows()
+    (row,) = list_message_rows()
     if is_local:
         assert (row.state, len(smtp.messages)) == (MessageState.sent, 1)
     else:
@@ -312,7 +318,7 @@ def test_the_branding_is_read_once_per_batch(database, inbox):
         replace(mailer.get_mailer(), branding=lambda: reads.append(1) or mailer.Branding())
     )
     for batch in (1, 2):
-        add(f"first-{batch}")
-        add(f"second-{batch}")
+        enqueue_mail(f"first-{batch}")
+        enqueue_mail(f"second-{batch}")
         assert deliver_due(AT) == 2
         assert len(reads) == batch

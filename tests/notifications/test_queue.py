@@ -15,7 +15,7 @@ from portal.notifications.delivery import deliver_due
 from portal.notifications.queue_status import MAX_PAUSE, get_queue_status, resume_queue
 from portal.signoffs.requests.codes import CODE_LIFETIME
 from tests.notifications.relay import HANG_UP
-from tests.notifications.test_delivery import AT, Backend, add, rows, use
+from tests.notifications.test_delivery import AT, Backend, enqueue_mail, list_message_rows, use_backend
 
 
 def after(**delta):
@@ -28,7 +28,7 @@ def status():
 
 def add_many(count):
     for number in range(count):
-        add(str(number), to=f"m{number}@mizuki.example")
+        enqueue_mail(str(number), to=f"m{number}@mizuki.example")
 
 
 def add_code():
@@ -64,7 +64,7 @@ def test_smtp_error_about_sender_pauses_queue(configure, relay, verb, reply):
     assert (status().paused_since, status().reason[:16], status().queued) == (AT, reply[:16], 3)
     relay.replies.clear()
     assert deliver_due(after(minutes=1)) == 3
-    assert (status().paused_since, [row.attempts for row in rows()]) == (None, [1, 1, 1])
+    assert (status().paused_since, [row.attempts for row in list_message_rows()]) == (None, [1, 1, 1])
 
 
 @pytest.mark.parametrize(
@@ -83,7 +83,7 @@ def test_a_message_that_looks_like_an_outage_does_not_block_the_others(configure
     relay.replies["RCPT TO:<m0@mizuki.example>"] = "554 5.7.1 Relay access denied"
     add_many(3)
     assert [deliver_due(after(minutes=minutes)) for minutes in (0, 1, 2)] == [0, 2, 0]
-    assert (status().paused_since, status().queued, rows()[0].attempts) == (None, 1, 2)
+    assert (status().paused_since, status().queued, list_message_rows()[0].attempts) == (None, 1, 2)
 
 
 def test_unconfirmed_email_is_not_retried_immediately(configure, relay):
@@ -91,24 +91,24 @@ def test_unconfirmed_email_is_not_retried_immediately(configure, relay):
     relay.replies["."] = HANG_UP
     add_many(2)
     assert deliver_due(AT) == 0
-    assert (relay.commands.count("DATA "), [row.attempts for row in rows()]) == (2, [1, 1])
+    assert (relay.commands.count("DATA "), [row.attempts for row in list_message_rows()]) == (2, [1, 1])
 
 
 def test_an_outage_is_retried_for_five_days(database, inbox):
-    use(Backend(*[OSError("down")] * 9))
+    use_backend(Backend(*[OSError("down")] * 9))
     add_many(3)
     for at in (AT, after(days=2), after(days=4, hours=23)):
         deliver_due(at)
         assert (status().paused_since, status().queued) == (AT, 3)
         assert at < status().retry_at <= at + MAX_PAUSE
     deliver_due(after(days=5))
-    assert {(row.state.value, row.secret, row.last_error) for row in rows()} == {
+    assert {(row.state.value, row.secret, row.last_error) for row in list_message_rows()} == {
         ("failed", None, "OSError: down")
     }
 
 
 def test_resuming_paused_queue_retries_immediately(database, inbox):
-    use(Backend(OSError("down")))
+    use_backend(Backend(OSError("down")))
     add_many(2)
     deliver_due(AT)
     db.run(resume_queue, system_actor(AT))
@@ -116,7 +116,7 @@ def test_resuming_paused_queue_retries_immediately(database, inbox):
 
 
 def test_paused_queue_leases_only_one_probe_message_at_a_time(database, inbox):
-    use(Backend(OSError("down")))
+    use_backend(Backend(OSError("down")))
     add_many(2)
     deliver_due(AT)
     act = system_actor(after(minutes=1))
@@ -127,7 +127,7 @@ def test_paused_queue_leases_only_one_probe_message_at_a_time(database, inbox):
 
 
 def test_one_time_code_email_is_sent_first_even_while_queue_is_paused(database, inbox):
-    backend = use(Backend(OSError("down")))
+    backend = use_backend(Backend(OSError("down")))
     add_many(2)
     deliver_due(AT)
     add_code()
@@ -136,7 +136,7 @@ def test_one_time_code_email_is_sent_first_even_while_queue_is_paused(database, 
 
 
 def test_one_time_code_email_is_sent_before_bulk_email(database, inbox):
-    backend = use(Backend())
+    backend = use_backend(Backend())
     add_many(2)
     add_code()
     deliver_due(AT)
@@ -145,9 +145,9 @@ def test_one_time_code_email_is_sent_before_bulk_email(database, inbox):
 
 def test_an_expired_code_is_not_sent(database, inbox):
     add_code()
-    add()
+    enqueue_mail()
     assert deliver_due(AT + CODE_LIFETIME) == 1
-    assert (rows()[0].last_error, rows()[0].secret) == (outbox.EXPIRED, None)
+    assert (list_message_rows()[0].last_error, list_message_rows()[0].secret) == (outbox.EXPIRED, None)
 
 
 def test_outbox_secret_lifetimes_match_code_and_link_lifetimes():

@@ -18,9 +18,16 @@ from portal.notifications.failures import resend
 from portal.notifications.models import Message, MessageState
 from portal.signoffs.requests import service as requests
 from tests.conftest import make_act
-from tests.notifications.test_delivery import add, rows
+from tests.notifications.test_delivery import enqueue_mail, list_message_rows
 from tests.signoffs.conftest import stage_of
-from tests.signoffs.requests.helpers import ask, get_code, latest_token, manage, open_vote, visitor
+from tests.signoffs.requests.helpers import (
+    anonymous_actor,
+    get_code,
+    latest_token,
+    manage,
+    open_vote,
+    send_request,
+)
 from tests.signoffs.views.test_voting import site
 
 __all__ = ["site", "stage_of"]
@@ -42,7 +49,7 @@ def fail(*templates, error="550 5.4.5 Daily user sending limit exceeded", **valu
 
 
 def list_queued():
-    return [row for row in rows() if row.state is MessageState.queued]
+    return [row for row in list_message_rows() if row.state is MessageState.queued]
 
 
 def resend_all(role=Role.administrator, **later):
@@ -69,7 +76,7 @@ def vote(site):
 def test_resend_all_requeues_failed_emails_once_with_new_links(site, vote, monkeypatch):
     monkeypatch.setattr(resend, "BATCH_SIZE", 2)
     invite(vote.member_ids[0])
-    old_token = ask(vote)
+    old_token = send_request(vote)
     get_code(old_token)
     fail("signoffs/opened", "invitation", "signoffs/request", "signoffs/code")
     site.app.config["WTF_CSRF_ENABLED"] = False
@@ -86,21 +93,23 @@ def test_resend_all_requeues_failed_emails_once_with_new_links(site, vote, monke
         ("signoffs/request", True),
     ]
     assert latest_token() != old_token
-    assert db.read(requests.open_link, visitor(), token=latest_token()).member_id == vote.member_ids[0]
+    assert (
+        db.read(requests.open_link, anonymous_actor(), token=latest_token()).member_id == vote.member_ids[0]
+    )
     logged = sa.select(LogEntry.content).where(LogEntry.kind == "notifications:message:resent")
-    assert len(db.read(lambda session, _act: session.scalars(logged).all(), visitor())) == 3
+    assert len(db.read(lambda session, _act: session.scalars(logged).all(), anonymous_actor())) == 3
 
 
 def test_resend_batch_skips_messages_that_were_already_resent(vote):
-    ask(vote)
+    send_request(vote)
     fail("signoffs/opened", "signoffs/request")
-    ids = [row.id for row in rows()]
+    ids = [row.id for row in list_message_rows()]
     totals = [db.run(resend.resend_batch, vote.staff, message_ids=ids, policy=POLICY).total() for _ in "12"]
     assert totals == [4, 0]
 
 
 def test_resend_skips_vote_emails_after_vote_has_closed(vote):
-    ask(vote)
+    send_request(vote)
     fail("signoffs/opened", "signoffs/request")
     assert resend_all(days=4) == (0, 4)
     assert resend_all() == (0, 0)
@@ -108,7 +117,7 @@ def test_resend_skips_vote_emails_after_vote_has_closed(vote):
 
 @pytest.mark.parametrize("reason", ["revoked", "answered", "reminded"])
 def test_resend_skips_revoked_answered_or_reminded_signature_request(vote, reason):
-    ask(vote)
+    send_request(vote)
     fail("signoffs/request")
     if reason == "answered":
         vote.sign(0, at=datetime.now(UTC))
@@ -119,7 +128,7 @@ def test_resend_skips_revoked_answered_or_reminded_signature_request(vote, reaso
 
 @pytest.mark.parametrize("was_delivered", [True, False])
 def test_resent_signature_request_is_reminder_only_if_earlier_one_was_delivered(vote, was_delivered):
-    ask(vote)
+    send_request(vote)
     fail("" if was_delivered else "signoffs/request")
     manage(vote, requests.remind_request)
     fail("signoffs/request")
@@ -150,7 +159,7 @@ def test_only_administrator_resends_failed_staff_invitation(site):
 
 def test_resend_skips_recipients_who_lost_access(vote):
     fail()
-    ask(vote, member=1)
+    send_request(vote, member=1)
     vote.sign(1, at=datetime.now(UTC))
     fail("signoffs/receipt")
     db.run(requests.revoke_request, vote.staff, round_id=vote.round.id, member_id=vote.member_ids[1])
@@ -173,21 +182,21 @@ def test_resend_skips_recipients_who_lost_access(vote):
     ],
 )
 def test_only_recent_failures_that_are_not_hard_bounces_are_resent(database, failure, counts):
-    add(template="identity/factor")
+    enqueue_mail(template="identity/factor")
     fail("identity/factor", **failure)
     assert resend_all() == counts
 
 
 @pytest.mark.parametrize("key", ["k", "a-key-that-is-longer-than-the-id-of-a-seat"])
 def test_resend_all_ignores_individually_resent_email(database, key):
-    add(key, template="identity/factor")
+    enqueue_mail(key, template="identity/factor")
     fail("identity/factor")
-    db.run(outbox.resend_message, make_act(Role.administrator), message_id=rows()[0].id)
+    db.run(outbox.resend_message, make_act(Role.administrator), message_id=list_message_rows()[0].id)
     assert resend_all() == (0, 0)
 
 
 def test_nothing_is_resent_to_a_former_email_address(database):
-    add(template="identity/factor")
-    add("changed", template=outbox.ADDRESS_CHANGED)
+    enqueue_mail(template="identity/factor")
+    enqueue_mail("changed", template=outbox.ADDRESS_CHANGED)
     fail("identity/factor")
     assert resend_all() == (0, 1)

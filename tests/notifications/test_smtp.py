@@ -22,7 +22,7 @@ from portal.notifications.delivery import deliver_due
 from portal.notifications.diagnostics import check_mail_server, send_test_email
 from portal.notifications.smtp import oauth, transport
 from tests.notifications.relay import HANG_UP, write_certificate
-from tests.notifications.test_delivery import AT, add, rows
+from tests.notifications.test_delivery import AT, enqueue_mail, list_message_rows
 from tests.notifications.test_queue import add_code, add_many, after
 
 SENDER = "portal@association.example"
@@ -65,7 +65,7 @@ def test_consecutive_batches_authenticate_to_smtp_server_once(configure, tls_rel
     assert password not in repr(configure(tls_relay.url, PASSWORD=password))
     add_many(2)
     assert deliver_due(AT) == 2
-    add()
+    enqueue_mail()
     assert deliver_due(AT) == 1
     assert tls_relay.credentials == [f"\0{SENDER}\0{password}"]
 
@@ -99,7 +99,7 @@ def test_a_code_and_an_attachment_share_a_rate_limited_connection(configure, tls
 def test_idle_smtp_connection_is_closed(configure, tls_relay, monkeypatch):
     monkeypatch.setattr(transport, "IDLE_SECONDS", 0)
     configure(tls_relay.url, PASSWORD="hunter2")
-    add()
+    enqueue_mail()
     deliver_due(AT)
     for thread in threading.enumerate():
         if isinstance(thread, threading.Timer) and thread.interval == 0:
@@ -137,7 +137,7 @@ def test_smtp_session_ended_by_server_is_reopened(configure, relay, reply):
 )
 def test_xoauth2_uses_a_cached_token(configure, tls_relay, token_server, variables, path, grant):
     settings = configure(tls_relay.url, **CLIENT, **variables)
-    add()
+    enqueue_mail()
     assert (check_mail_server(settings), deliver_due(AT)) == (None, 1)
     assert token_server.requests == [(path, {"client_id": "app", "client_secret": "hunter2", **grant})]
     assert tls_relay.credentials == [f"user={SENDER}\1auth=Bearer token1\1\1"] * 2
@@ -163,10 +163,10 @@ def test_a_token_error_pauses_the_queue_and_quotes_no_secret(configure, tls_rela
         "error": "invalid_client",
         "error_description": "AADSTS7000222: hunter2 has expired",
     }
-    add()
+    enqueue_mail()
     deliver_due(AT)
-    assert rows()[0].last_error == "no OAuth token: status 401, invalid_client, AADSTS7000222"
-    assert rows()[0].paused_since == AT
+    assert list_message_rows()[0].last_error == "no OAuth token: status 401, invalid_client, AADSTS7000222"
+    assert list_message_rows()[0].paused_since == AT
 
 
 def test_a_self_signed_certificate_is_accepted_only_on_loopback_without_a_sign_in(configure, relay, tmp_path):
@@ -205,7 +205,7 @@ def test_mail_server_entered_in_browser_must_have_public_address(configure, rela
 )
 def test_international_domains_and_names_are_sent_in_ascii(configure, relay, domain, encoded):
     configure(relay.url, FROM=f"日本動画連盟, 事務局 <portal@{domain}>")
-    add(to=f"taro@{domain}")
+    enqueue_mail(to=f"taro@{domain}")
     deliver_due(AT)
     ((recipient, content),) = relay.messages
     message = email.message_from_bytes(content, policy=email.policy.default)
@@ -213,14 +213,14 @@ def test_international_domains_and_names_are_sent_in_ascii(configure, relay, dom
     assert recipient == message["To"] == f"taro@{encoded}"
     assert message["From"].addresses[0].display_name == "日本動画連盟, 事務局"
     assert relay.commands[:2] == ["EHLO portal.alliance.example", f"MAIL FROM:<portal@{encoded}>"]
-    assert message["Message-ID"].strip() == f"<{rows()[0].id}@{encoded}>"
-    assert message["X-Rensho-Message-Id"] == rows()[0].id
+    assert message["Message-ID"].strip() == f"<{list_message_rows()[0].id}@{encoded}>"
+    assert message["X-Rensho-Message-Id"] == list_message_rows()[0].id
 
 
 def test_the_test_email_bypasses_the_queue_and_reports_the_cause(configure, relay):
     settings = configure(relay.url)
     send_test_email(settings, "aya@mizuki.example", "en")
-    assert (relay.recipients, rows()) == (["aya@mizuki.example"], [])
+    assert (relay.recipients, list_message_rows()) == (["aya@mizuki.example"], [])
     relay.replies["MAIL"] = "550 5.7.60 not allowed"
     with pytest.raises(PortalError, match="rejected the sender: 550"):
         send_test_email(settings, "aya@mizuki.example", "en")

@@ -14,7 +14,7 @@ from portal.notifications.failures import warning
 from portal.notifications.models import Message
 from portal.web.hooks import EXTENSION_KEY
 from tests.conftest import make_act
-from tests.notifications.test_delivery import Backend, use
+from tests.notifications.test_delivery import Backend, use_backend
 from tests.notifications.test_resend import execute, fail, vote
 from tests.signoffs.conftest import stage_of
 from tests.signoffs.views.test_voting import site
@@ -35,7 +35,7 @@ def read_staff_pages(site):
 
 def test_paused_queue_warning_and_retry_are_shown_only_to_staff(site, vote):
     assert not any("Retry now" in page or "could not be sent" in page for page in read_staff_pages(site))
-    use(Backend(OSError("the relay is <down>")))
+    use_backend(Backend(OSError("the relay is <down>")))
     delivery.deliver_due(datetime.now(UTC))
     for page in read_staff_pages(site):
         assert "Email sending has been paused since" in page

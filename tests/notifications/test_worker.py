@@ -11,19 +11,23 @@ from portal.notifications import delivery
 from portal.notifications.delivery import SmtpMailer, deliver_due, has_due_message
 from portal.notifications.mailer import TemporaryMailError
 from portal.notifications.models import MessageState
-from tests.notifications.test_delivery import AT, Backend, add, rows, smtp, use  # noqa: F401 - a fixture
+from tests.notifications.test_delivery import AT, Backend, enqueue_mail, list_message_rows, smtp, use_backend  # noqa: F401 - a fixture
 
 
 def enqueue_many(count: int) -> None:
     for number in range(count):
-        add(str(number))
+        enqueue_mail(str(number))
 
 
 def test_deferred_email_does_not_end_delivery_tick(database, inbox):
-    use(Backend(TemporaryMailError("450 try later")))
+    use_backend(Backend(TemporaryMailError("450 try later")))
     enqueue_many(3)
     assert deliver_due(AT) == 2
-    assert [row.state for row in rows()] == [MessageState.queued, MessageState.sent, MessageState.sent]
+    assert [row.state for row in list_message_rows()] == [
+        MessageState.queued,
+        MessageState.sent,
+        MessageState.sent,
+    ]
 
 
 @pytest.mark.parametrize(
@@ -32,28 +36,30 @@ def test_deferred_email_does_not_end_delivery_tick(database, inbox):
 def test_delivery_tick_size_depends_on_sending_time(
     database, inbox, monkeypatch, seconds_each, expected_sent
 ):
-    backend = use(Backend())
+    backend = use_backend(Backend())
     monkeypatch.setattr(delivery, "time", SimpleNamespace(monotonic=lambda: seconds_each * len(backend.sent)))
     enqueue_many(30)
     assert deliver_due(AT) == expected_sent
-    assert sum(row.attempts for row in rows()) == expected_sent  # No message is leased without being sent.
+    assert (
+        sum(row.attempts for row in list_message_rows()) == expected_sent
+    )  # No message is leased without being sent.
     assert db.read(has_due_message, system_actor(AT)) == (expected_sent < 30)
 
 
 def test_sent_time_comes_from_clock_rather_than_tick_start(database, inbox):
     hours = iter(range(1, 100))
-    add()
+    enqueue_mail()
     deliver_due(AT, clock=lambda: AT + timedelta(hours=next(hours)))
-    assert rows()[0].sent_at > AT + timedelta(hours=3)
+    assert list_message_rows()[0].sent_at > AT + timedelta(hours=3)
 
 
 @pytest.mark.parametrize(("reply", "stops"), [("450 try later", False), ("421 closing", True)])
 def test_smtp_421_reply_ends_delivery_tick_but_450_does_not(database, inbox, smtp, reply, stops):  # noqa: F811
     smtp.refuse = reply
-    use(SmtpMailer(smtp.url))
+    use_backend(SmtpMailer(smtp.url))
     enqueue_many(2)
     assert deliver_due(AT) == 0
-    assert [row.attempts for row in rows()] == ([0, 0] if stops else [1, 1])
+    assert [row.attempts for row in list_message_rows()] == ([0, 0] if stops else [1, 1])
 
 
 def test_smtp_554_greeting_leaves_email_queued(database, inbox):
@@ -70,10 +76,10 @@ def test_smtp_554_greeting_leaves_email_queued(database, inbox):
 
         thread = threading.Thread(target=reject_connection, daemon=True)
         thread.start()
-        use(SmtpMailer(f"smtp://127.0.0.1:{server.getsockname()[1]}", timeout=5))
-        add()
+        use_backend(SmtpMailer(f"smtp://127.0.0.1:{server.getsockname()[1]}", timeout=5))
+        enqueue_mail()
         assert deliver_due(AT) == 0
         thread.join(5)
-    (row,) = rows()
+    (row,) = list_message_rows()
     assert row.state is MessageState.queued
     assert row.secret is not None

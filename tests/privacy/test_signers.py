@@ -19,12 +19,20 @@ from portal.signoffs.requests import links
 from portal.signoffs.requests import service as requests
 from tests.application.small_app import client_of, submit
 from tests.conftest import make_act
-from tests.signoffs.requests.helpers import EMAIL, ask, configure, enter, latest_token, open_vote, visitor
+from tests.signoffs.requests.helpers import (
+    EMAIL,
+    anonymous_actor,
+    configure,
+    latest_token,
+    open_vote,
+    send_request,
+    start_code_session,
+)
 
 
 @pytest.fixture
 def vote(app, stage_of):
-    return open_vote(stage_of(2, at=visitor().at))
+    return open_vote(stage_of(2, at=anonymous_actor().at))
 
 
 def find_links(client, path, text):
@@ -43,15 +51,15 @@ def list_tables_with(*texts):
         rows = {name: str(session.execute(sa.select(t)).all()) for name, t in Base.metadata.tables.items()}
         return {name for name, content in rows.items() if any(text in content for text in texts)}
 
-    return db.read(search, visitor())
+    return db.read(search, anonymous_actor())
 
 
 @pytest.mark.parametrize("history", ["asked", "entered a code", "replaced", "uploads the list"])
 def test_person_without_a_seat_is_found_and_erased(app, vote, history):
     use_case = requests.request_works if history == "uploads the list" else requests.request_signature
-    signer = vote.at(vote.signatories[vote.member_ids[0]], visitor().at)
-    token = ask(vote, use_case=use_case, act=signer if history == "uploads the list" else None)
-    session_token = enter(token).token if history == "entered a code" else ""
+    signer = vote.at(vote.signatories[vote.member_ids[0]], anonymous_actor().at)
+    token = send_request(vote, use_case=use_case, act=signer if history == "uploads the list" else None)
+    session_token = start_code_session(token).token if history == "entered a code" else ""
     if history == "replaced":
         target = {"round_id": vote.round.id, "member_id": vote.member_ids[0]}
         db.run(requests.request_signature, vote.staff, **target, name="Jo Park", email="jo@company.example")
@@ -68,11 +76,11 @@ def test_person_without_a_seat_is_found_and_erased(app, vote, history):
     assert "erased.invalid" not in staff.get(company).text
     assert db.read(lambda session, act: identity.load_session(session, session_token, act.at), signer) is None
     with pytest.raises(NotFound):
-        db.read(links.open_link, visitor(), token=token)
+        db.read(links.open_link, anonymous_actor(), token=token)
 
 
 def test_signer_of_an_unsent_letter_is_found_and_erased(app, stage_of):
-    draft = stage_of(2, at=visitor().at)
+    draft = stage_of(2, at=anonymous_actor().at)
     signers = [Signer("Tsubaki Films", "Kana Mori", EMAIL)]
     db.run(sending.save_signers, draft.staff, letter_id=draft.letter_id, signers=signers)
     staff = client_of(app, draft.staff)
@@ -81,11 +89,11 @@ def test_signer_of_an_unsent_letter_is_found_and_erased(app, stage_of):
 
 
 def test_request_for_comments_is_exported_and_erased(app, stage_of):
-    draft = stage_of(2, at=visitor().at)
+    draft = stage_of(2, at=anonymous_actor().at)
     configure(assurance="standard")
     signers = [Signer("Tsubaki Films", "Kana Mori", EMAIL)]
     db.run(sending.circulate_letter, draft.staff, letter_id=draft.letter_id, signers=signers)
-    enter(latest_token())
+    start_code_session(latest_token())
     person = db.read(lambda session, _act: identity.find_person(session, EMAIL), draft.staff)
     exported = db.read(data_export.export_personal_data, make_act(Role.signatory, person_id=person.id))
     assert [request["name"] for request in exported["signature_requests"]] == ["Kana Mori"]
@@ -94,7 +102,7 @@ def test_request_for_comments_is_exported_and_erased(app, stage_of):
 
 
 def test_preview_names_everyone_at_a_shared_address_and_erasure_needs_step_up(vote):
-    ask(vote)
+    send_request(vote)
     target = {"round_id": vote.round.id, "member_id": vote.member_ids[0]}
     request = db.run(requests.request_signature, vote.staff, **target, name="Jo Park", email=EMAIL)
     preview = db.read(erasure.preview_erasure, vote.staff, person_id=request.id)
@@ -106,6 +114,6 @@ def test_preview_names_everyone_at_a_shared_address_and_erasure_needs_step_up(vo
 
 
 def test_members_do_not_see_requested_people(vote):
-    ask(vote)
+    send_request(vote)
     assert [person.name for person in db.read(list_signers, vote.staff)] == ["Kana Mori"]
     assert db.read(list_signers, make_act(Role.manager, member_id=vote.member_ids[1])) == ()

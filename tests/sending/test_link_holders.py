@@ -26,7 +26,13 @@ from portal.works import service as works
 from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.small_app import submit
 from tests.sending.conftest import LETTER
-from tests.signoffs.requests.helpers import client_with, configure, enter, latest_token, visitor
+from tests.signoffs.requests.helpers import (
+    anonymous_actor,
+    client_with,
+    configure,
+    latest_token,
+    start_code_session,
+)
 from tests.signoffs.requests.test_access import actor_at
 
 JANE, OMAR, YUI = "jane@acme.example", "omar@acme.example", "yui@aozora.example"
@@ -37,7 +43,7 @@ class Holder:
     """A person who has opened their link and entered a code."""
 
     def __init__(self, app, office, token):
-        self.session = enter(token)
+        self.session = start_code_session(token)
         self.client = client_with(app, self.session)
         self.home = f"/campaigns/{office.letter.campaign_id}/works"
         self.act = actor_at(app, self.session, self.home)
@@ -59,7 +65,7 @@ def read_emails(template):
     """Return the text and the personal link's token of each queued email of this kind, by recipient."""
     query = sa.select(Message.recipient, Message.context, Message.secret).where(Message.template == template)
     emails = {}
-    for to, context, secret in db.read(lambda session, _act: session.execute(query).all(), visitor()):
+    for to, context, secret in db.read(lambda session, _act: session.execute(query).all(), anonymous_actor()):
         assert to not in emails
         values = {**context, **mailer.get_mailer().decrypt(secret)}
         text = delivery.render_email(template, "en", values, mailer.get_mailer())[1]
@@ -68,7 +74,7 @@ def read_emails(template):
 
 
 def open_link(token):
-    return db.read(links.open_link, visitor(), token=token)
+    return db.read(links.open_link, anonymous_actor(), token=token)
 
 
 @pytest.fixture

@@ -24,7 +24,7 @@ from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
 from tests.application.html_checks import ValidatingClient
 from tests.sending.conftest import LETTER, LINES
-from tests.signoffs.requests.helpers import configure, visitor
+from tests.signoffs.requests.helpers import anonymous_actor, configure
 from tests.signoffs.views.test_voting import Site
 from tests.support.sessions import restore_step_up
 
@@ -35,7 +35,9 @@ def read_mail(address):
     """Return the subject and text of each queued email to the address, oldest first."""
     query = sa.select(Message).where(Message.recipient == address, Message.state == "queued")
     mail, texts = mailer.get_mailer(), []
-    for row in db.read(lambda session, _act: session.scalars(query.order_by(Message.id)).all(), visitor()):
+    for row in db.read(
+        lambda session, _act: session.scalars(query.order_by(Message.id)).all(), anonymous_actor()
+    ):
         values = {**row.context, **(mail.decrypt(row.secret) if row.secret else {})}
         texts.append("\n".join(delivery.render_email(row.template, row.language, values, mail)))
     return texts
@@ -118,7 +120,7 @@ def manage(office, use_case, **arguments):
 
 
 def execute(statement):
-    db.run(lambda session, _act: session.execute(statement).close(), visitor())
+    db.run(lambda session, _act: session.execute(statement).close(), anonymous_actor())
 
 
 def go_to_stage(app, office, stage):

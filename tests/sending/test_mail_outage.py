@@ -10,7 +10,7 @@ from portal.notifications.delivery import deliver_due, has_due_message
 from portal.notifications.queue_status import get_queue_status
 from tests.identity.pages import small_app
 from tests.notifications.relay import Relay
-from tests.ops.backup.conftest import stamp
+from tests.ops.backup.conftest import stamp_head_revision
 from tests.sending.conftest import create_office
 from tests.support.sessions import client_for
 
@@ -31,7 +31,7 @@ def run_worker(at):
 
 
 def test_every_request_arrives_once_after_a_day_long_outage(tmp_path, sqlite_database, relay):
-    stamp(sqlite_database)
+    stamp_head_revision(sqlite_database)
     app = small_app(tmp_path / "data", mail=f"smtp://127.0.0.1:{relay.port}")
     office = create_office()
     start = office.staff.at

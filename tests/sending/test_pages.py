@@ -14,7 +14,7 @@ from portal.api.rest.scopes import Scope
 from portal.sending.signers import MAX_SIGNERS
 from tests.application.html_checks import ValidatingClient
 from tests.sending.conftest import LETTER, LINES
-from tests.signoffs.rounds.test_opening import sent
+from tests.signoffs.rounds.test_opening import read_review_form
 from tests.signoffs.views.test_voting import Site
 
 
@@ -27,7 +27,7 @@ def site(app, office):
 def press(site, page, status, **fields):
     """Submit the Review page's form."""
     path = re.search(r'action="(/drafts/\w+/review)"', page)[1]
-    response = site.client(site.stage.staff).post(path, data={**sent(page), **fields})
+    response = site.client(site.stage.staff).post(path, data={**read_review_form(page), **fields})
     assert response.status_code == status, response.text[:6000]
     return response.location or response.text
 
@@ -172,7 +172,7 @@ def test_letter_edited_after_review_must_be_reviewed_again(site, office):
         press(site, again, 422, send="1", deadline=""),
         303,
         circulate="1",
-        deadline=sent(page)["deadline"],
+        deadline=read_review_form(page)["deadline"],
     )
 
 
@@ -245,7 +245,7 @@ def test_recirculating_unchanged_draft_reports_that_no_emails_were_sent(site, of
 @pytest.mark.parametrize(("origin", "status"), [("http://localhost", 409), ("http://elsewhere.example", 400)])
 def test_form_with_stale_csrf_token_can_be_resubmitted_only_from_same_origin(site, office, origin, status):
     client, path = site.client(office.staff), f"/drafts/{office.letter.id}/review"
-    fields = {**sent(open_review(site)), "csrf_token": "stale", "send": "1"}
+    fields = {**read_review_form(open_review(site)), "csrf_token": "stale", "send": "1"}
     response = client.post(path, data=fields, headers={"Origin": origin})
     assert (response.status_code, "Resubmit form" in response.text) == (status, status == 409)
     assert office.column("SELECT id FROM round") == []

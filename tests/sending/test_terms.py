@@ -9,7 +9,7 @@ from portal import db
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.extension import restrict_visibility
 from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
-from tests.signoffs.rounds.test_opening import sent
+from tests.signoffs.rounds.test_opening import read_review_form
 
 TERMS = {"abstentions": "ignored", "reservations": "hold", "visibility": "names"}
 CUSTOM = {
@@ -61,7 +61,7 @@ def test_terms_chosen_when_circulating_are_offered_for_the_vote(site, office):  
     assert set(office.column("SELECT message FROM signature_request")) == {"Thank you."}
     (member_id,) = set(office.column("SELECT id FROM member")) - set(office.members.values())
     expected = {**TERMS, **CUSTOM, "officers_needed": "2", "rule.1.members": member_id}
-    assert {name: sent(page)[name][0] for name in expected} == expected
+    assert {name: read_review_form(page)[name][0] for name in expected} == expected
 
 
 def test_deadline_that_is_too_close_is_replaced_with_a_notice(site, office):  # noqa: F811
@@ -76,7 +76,7 @@ def test_deadline_that_is_too_close_is_replaced_with_a_notice(site, office):  # 
 def test_open_vote_page_defaults_to_terms_of_previous_round(site, office):  # noqa: F811
     view = office.send(rule="unanimity", visibility=signoffs.Visibility.counts)
     db.run(signoffs.cancel_round, office.staff, round_id=view.id, reason="Too early.")
-    fields = sent(site.get(office.staff, f"/drafts/{office.letter.id}/rounds/new"))
+    fields = read_review_form(site.get(office.staff, f"/drafts/{office.letter.id}/rounds/new"))
     assert (fields["rule.1.at_least"], fields["visibility"]) == (["1"], ["counts"])
 
 
@@ -84,7 +84,7 @@ def test_stale_review_page_does_not_revert_terms_chosen_since(site, office):  # 
     older = open_review(site)
     press(site, older, 303, send="1", threshold="unanimity", numbered="y", **TERMS)
     office.edit("keep", "never raise")
-    shown = html.unescape(sent(older)["shown"][0])
+    shown = html.unescape(read_review_form(older)["shown"][0])
     error_page = press(site, older, 409, send="1", shown=shown, visibility="counts")
     press(site, error_page, 303, send="1", note="Stronger.")
     second, first = list_rounds(office)

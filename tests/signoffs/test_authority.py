@@ -17,7 +17,7 @@ from tests.conftest import make_act
 from tests.members.conftest import PDF as DOCUMENT
 from tests.members.conftest import STORE, make_basis
 from tests.signoffs.stage import AT
-from tests.signoffs.test_races import at_once
+from tests.signoffs.test_races import run_concurrently
 
 
 @pytest.fixture
@@ -150,7 +150,7 @@ def _countersign_and_get_evidence(stage):
 def test_no_concurrent_signoff_is_logged_after_authority_withdrawal(voting):
     """Each sign-off is either logged before the withdrawal or rejected."""
     claim = get_current_claim(voting)
-    results = at_once(
+    results = run_concurrently(
         *(lambda n=n: voting.sign(0, key=f"the-form-{n}") for n in range(4)),
         lambda: withdraw(voting, claim),
         *(lambda n=n: voting.sign(0, key=f"another-form-{n}") for n in range(4)),

@@ -27,7 +27,7 @@ from tests.signoffs.stage import DEADLINE
 from tests.support.tiers import SOAK
 
 
-def at_once(*jobs):
+def run_concurrently(*jobs):
     """Start the jobs together in threads. Return each one's result, or the `PortalError` that it raised."""
     barrier, results = threading.Barrier(len(jobs)), [None] * len(jobs)
 
@@ -54,7 +54,7 @@ def stage(database, stage_of):
 
 def test_concurrent_answers_from_one_company_are_sequenced_and_one_counts(stage):
     stage.open()
-    results = at_once(
+    results = run_concurrently(
         *(lambda d=d: stage.sign(0, d, reason="x") for d in ["approve", "decline", "abstain"] * 4)
     )
     assert not any(isinstance(result, Exception) for result in results)
@@ -74,7 +74,7 @@ def test_concurrent_answers_from_one_company_are_sequenced_and_one_counts(stage)
 
 def test_concurrent_submissions_of_same_form_create_one_signoff(stage):
     stage.open()
-    results = at_once(*(lambda: stage.sign(0, key="one-and-the-same") for _ in range(12)))
+    results = run_concurrently(*(lambda: stage.sign(0, key="one-and-the-same") for _ in range(12)))
     assert len({result.digest for result in results}) == 1
     with db.get_database().readers() as session:
         assert session.scalar(sa.select(sa.func.count()).select_from(Signoff)) == 1
@@ -89,7 +89,7 @@ def test_closing_during_concurrent_answers_keeps_every_acknowledged_signoff(stag
     jobs = [lambda n=n: stage.sign(n) for n in range(9)]
     jobs += [lambda: db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)] * 4
     jobs += [lambda n=n: stage.withdraw(n) for n in range(4)]
-    results = at_once(*jobs)
+    results = run_concurrently(*jobs)
     view = stage.now()
     verdict = db.read(lambda session, act: signoffs.get_verdict(session, stage.round.id, act.at), stage.staff)
     acknowledged = {result.signoff.id for result in results if isinstance(result, signoffs.ReceiptView)}
@@ -109,7 +109,7 @@ def test_concurrent_freeze_and_withdrawal_are_serialized(stage):
     stage.open({"kind": "count", "at_least": 9})
     stage.carry()
     stage.countersign()
-    results = at_once(stage.freeze, *(lambda n=n: stage.withdraw(n) for n in range(3)), stage.freeze)
+    results = run_concurrently(stage.freeze, *(lambda n=n: stage.withdraw(n) for n in range(3)), stage.freeze)
     frozen = [result for result in results if isinstance(result, signoffs.IssuanceSnapshot)]
     withdrawn = [result.signoff for result in results if isinstance(result, signoffs.ReceiptView)]
     in_time = [result for result in withdrawn if not result.after_number]
@@ -120,7 +120,7 @@ def test_concurrent_freeze_and_withdrawal_are_serialized(stage):
 
 
 def test_concurrent_opens_create_one_round(stage):
-    results = at_once(*([stage.open] * 8))
+    results = run_concurrently(*([stage.open] * 8))
     assert Counter(type(result).__name__ for result in results)["RoundView"] == 1
     assert all(isinstance(result, Conflict | signoffs.RoundView) for result in results)
     with db.get_database().readers() as session:
@@ -206,7 +206,7 @@ def test_concurrent_countersignatures_stop_at_required_number(stage_of, database
     stage = stage_of(3, officers=4)
     stage.open(officers_needed=2)
     stage.carry()
-    at_once(*(lambda n=n: stage.countersign(n) for n in (0, 1, 2, 3, 0, 1, 2, 3)))
+    run_concurrently(*(lambda n=n: stage.countersign(n) for n in (0, 1, 2, 3, 0, 1, 2, 3)))
     countersigning = stage.now().countersigning
     assert countersigning.state == "complete"
     assert len(countersigning.signatures) == 2
@@ -450,7 +450,7 @@ def test_withdrawal_and_freeze_both_succeed_if_lock_is_removed(stage_of, request
         monkeypatch.setattr(tally, "get_verdict", verdict)
         for module in (closing, answers):
             monkeypatch.setattr(module.db, "lock_row", unlocked)
-        results = at_once(stage.freeze, lambda: stage.withdraw(0, key=new_id()))
+        results = run_concurrently(stage.freeze, lambda: stage.withdraw(0, key=new_id()))
         assert not any(isinstance(result, Exception) for result in results), results
     finally:
         db.set_database(None)

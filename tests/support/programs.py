@@ -39,7 +39,7 @@ class ProgramRequirement:
     """An optional program: its purpose, and how to install it on Debian or Ubuntu and on macOS."""
 
     name: str
-    what_for: str
+    purpose: str
     debian: str
     mac: str
 
@@ -49,33 +49,40 @@ class ProgramRequirement:
 
 
 CHROMIUM = ProgramRequirement(
-    "Chromium", "tests that click through the portal",
-    "apt install chromium-headless-shell (or: snap install chromium)", "brew install --cask google-chrome",
-)  # fmt: skip
+    "Chromium",
+    "browser tests",
+    "apt install chromium-headless-shell (or: snap install chromium)",
+    "brew install --cask google-chrome",
+)
 POSTGRES = ProgramRequirement(
-    "PostgreSQL", "tests on the second database", "apt install postgresql", "brew install postgresql"
+    "PostgreSQL", "database tests", "apt install postgresql", "brew install postgresql"
 )
 POPPLER = ProgramRequirement(
-    "Poppler (pdftotext, pdfsig)", "reading letters back", "apt install poppler-utils", "brew install poppler"
+    "Poppler (pdftotext, pdfsig)",
+    "extracting text and signatures from PDFs",
+    "apt install poppler-utils",
+    "brew install poppler",
 )
-QPDF = ProgramRequirement("qpdf", "looking into letters", "apt install qpdf", "brew install qpdf")
+QPDF = ProgramRequirement("qpdf", "inspecting PDFs", "apt install qpdf", "brew install qpdf")
 SOFTHSM = ProgramRequirement(
-    "SoftHSM", "a seal whose key is in a token", "apt install softhsm2", "brew install softhsm"
+    "SoftHSM", "sealing with a PKCS#11 token", "apt install softhsm2", "brew install softhsm"
 )
 VERAPDF = ProgramRequirement(
-    "veraPDF", "whether letters are PDF/A and PDF/UA",
-    "from verapdf.org, or: micromamba create -p DIR -c conda-forge verapdf, with DIR/bin in PATH", "brew install verapdf",
-)  # fmt: skip
+    "veraPDF",
+    "validating PDF/A and PDF/UA",
+    "from verapdf.org, or: micromamba create -p DIR -c conda-forge verapdf, with DIR/bin in PATH",
+    "brew install verapdf",
+)
 MINIO = ProgramRequirement(
-    "MinIO's server", "files in an S3-compatible store",
-    "micromamba create -p DIR -c conda-forge minio-server, with DIR/bin in PATH", "brew install minio",
-)  # fmt: skip
+    "MinIO's server",
+    "S3 storage tests",
+    "micromamba create -p DIR -c conda-forge minio-server, with DIR/bin in PATH",
+    "brew install minio",
+)
 LIBFIU = ProgramRequirement(
-    "libfiu", "a disk that fails", "apt install fiu-utils", "there is none; use a container"
+    "libfiu", "simulating disk failures", "apt install fiu-utils", "there is none; use a container"
 )
-NGINX = ProgramRequirement(
-    "nginx", "the portal behind its proxy", "apt install nginx-light", "brew install nginx"
-)
+NGINX = ProgramRequirement("nginx", "reverse proxy tests", "apt install nginx-light", "brew install nginx")
 CADDY = ProgramRequirement(
     "Caddy 2.7 or newer",
     "the one-container setup",
@@ -83,41 +90,55 @@ CADDY = ProgramRequirement(
     "brew install caddy bash",
 )
 PDFBOX = ProgramRequirement(
-    "Java, with PDFBox and Bouncy Castle", "the check of seals with software that is not ours",
+    "Java, with PDFBox and Bouncy Castle",
+    "verifying seals independently",
     "apt install default-jdk-headless libpdfbox2-java libbcpkix-java",
     "brew install openjdk, and the jar files in /usr/local/share/java",
-)  # fmt: skip
+)
 GO = ProgramRequirement(
-    "Go, with golang.org/x/mod", "the check of receipts with software that is not ours",
-    "apt install golang-go golang-golang-x-mod-dev", "brew install go, and golang.org/x/mod in $GOPATH/src",
-)  # fmt: skip
+    "Go, with golang.org/x/mod",
+    "verifying receipts independently",
+    "apt install golang-go golang-golang-x-mod-dev",
+    "brew install go, and golang.org/x/mod in $GOPATH/src",
+)
 GO_PATH = os.environ.get("GOPATH", "/usr/share/gocode")
 """The location of Go package sources. Defaults to Debian's."""
 NPM = ProgramRequirement(
-    "axe-core and Lighthouse", "the check of accessibility, and of pages on a slow phone",
-    "apt install nodejs npm, then: make browser-tools", "brew install node, then: make browser-tools",
-)  # fmt: skip
+    "axe-core and Lighthouse",
+    "accessibility and page speed checks",
+    "apt install nodejs npm, then: make browser-tools",
+    "brew install node, then: make browser-tools",
+)
 NPM_FOLDER = Path(__file__).parents[1] / "browser" / "node_modules"
 PROGRAMS = {
-    "pdftotext": POPPLER, "pdfsig": POPPLER, "pdftoppm": POPPLER, "pdfinfo": POPPLER, "qpdf": QPDF,
-    "softhsm2-util": SOFTHSM, "verapdf": VERAPDF, "minio": MINIO, "nginx": NGINX, "javac": PDFBOX,
-    "fiu-ctrl": LIBFIU, "caddy": CADDY,
-}  # fmt: skip
+    "pdftotext": POPPLER,
+    "pdfsig": POPPLER,
+    "pdftoppm": POPPLER,
+    "pdfinfo": POPPLER,
+    "qpdf": QPDF,
+    "softhsm2-util": SOFTHSM,
+    "verapdf": VERAPDF,
+    "minio": MINIO,
+    "nginx": NGINX,
+    "javac": PDFBOX,
+    "fiu-ctrl": LIBFIU,
+    "caddy": CADDY,
+}
 
 
 def missing() -> list[ProgramRequirement]:
     """Return the programs that are not installed."""
-    lacks = [] if chromium() else [CHROMIUM]
+    absent = [] if chromium() else [CHROMIUM]
     if not (postgres_program("initdb") and postgres_program("postgres")):
-        lacks.append(POSTGRES)
-    for program, need in PROGRAMS.items():
-        if shutil.which(program) is None and need not in lacks:
-            lacks.append(need)
+        absent.append(POSTGRES)
+    for program, requirement in PROGRAMS.items():
+        if shutil.which(program) is None and requirement not in absent:
+            absent.append(requirement)
     if shutil.which("go") is None or not has_go_packages():
-        lacks.append(GO)
+        absent.append(GO)
     if shutil.which("node") is None or not has_npm_packages():
-        lacks.append(NPM)
-    return lacks
+        absent.append(NPM)
+    return absent
 
 
 def has_go_packages() -> bool:

@@ -79,15 +79,22 @@ def running_server(
 
 
 @contextmanager
-def launch_browser(*more: str) -> Iterator[Browser]:
-    """Launch headless Chromium without background networking. *more* are extra arguments."""
+def launch_browser(*extra_arguments: str) -> Iterator[Browser]:
+    """Launch headless Chromium without background networking."""
     path = chromium()
     assert path, CHROMIUM.missing
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
             executable_path=path,
-            args=["--no-sandbox", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run", *more],
-        )  # fmt: skip
+            args=[
+                "--no-sandbox",
+                "--disable-background-networking",
+                "--disable-component-update",
+                "--disable-sync",
+                "--no-first-run",
+                *extra_arguments,
+            ],
+        )
         try:
             yield browser
         finally:

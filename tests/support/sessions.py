@@ -27,9 +27,9 @@ def start_test_session(
     person_id: str, seat_id: str | None = None, *, at: datetime | None = None
 ) -> identity.SessionGrant:
     """Open a session for this user, authenticated with two factors."""
-    act = system_actor(at or datetime.now(UTC))
+    actor = system_actor(at or datetime.now(UTC))
     return db.run(
-        identity.open_session, act, person_id=person_id, seat_id=seat_id, factors=two_factors(act.at)
+        identity.open_session, actor, person_id=person_id, seat_id=seat_id, factors=two_factors(actor.at)
     )
 
 
@@ -39,9 +39,9 @@ APP_SECRET = "JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP"
 
 def ensure_authenticator(person_id: str) -> None:
     """Enrol an authenticator app for the user, unless they already have a second factor."""
-    act = system_actor(datetime.now(UTC))
-    if not db.read(lambda session, _act: mfa.enrolled_factors(session, person_id).has_second, act):
-        db.run(identity.store_totp_secret, act, person_id=person_id, secret=APP_SECRET)
+    actor = system_actor(datetime.now(UTC))
+    if not db.read(lambda session, _act: mfa.enrolled_factors(session, person_id).has_second, actor):
+        db.run(identity.store_totp_secret, actor, person_id=person_id, secret=APP_SECRET)
 
 
 def next_code(email: str) -> str:
@@ -62,20 +62,20 @@ def next_code(email: str) -> str:
 
 def client_for(app: Flask, person_id: str, seat_id: str | None = None) -> Any:
     """Return a test client with the cookie of a new two-factor session."""
-    entered = start_test_session(person_id, seat_id)
+    grant = start_test_session(person_id, seat_id)
     client = app.test_client()
     with client.session_transaction() as cookie:
-        cookie["_user_id"], cookie["_fresh"] = entered.token, True
+        cookie["_user_id"], cookie["_fresh"] = grant.token, True
     return client
 
 
 def bypass_step_up(app: Flask) -> None:
     """Treat every action as having passed step-up authentication, for tests of other things."""
 
-    def vouched(_token: str, permission: Permission, about: str, act: Actor) -> StepUpProof:
-        return StepUpProof(permission, about, act.at, two_factors(act.at)[:1])
+    def accept_step_up(_token: str, permission: Permission, about: str, actor: Actor) -> StepUpProof:
+        return StepUpProof(permission, about, actor.at, two_factors(actor.at)[:1])
 
-    app.extensions[EXTENSION_KEY] = replace(app.extensions[EXTENSION_KEY], find_recent_step_up=vouched)
+    app.extensions[EXTENSION_KEY] = replace(app.extensions[EXTENSION_KEY], find_recent_step_up=accept_step_up)
 
 
 def restore_step_up(app: Flask) -> None:

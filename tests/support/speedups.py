@@ -78,57 +78,57 @@ def cached_routes() -> Iterator[None]:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def opened_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+def cached_seals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Decrypt each seal's key only once per run, since key derivation is deliberately slow.
 
     All portals share a pool of four keys and four seals: generating one takes longer than most tests.
     """
-    opened: dict[tuple[bytes, str], Sealer] = {}
-    make = rsa.generate_private_key
-    keys = cycle(cache(lambda n: make(65537, 3072)) for n in range(4))
+    sealers: dict[tuple[bytes, str], Sealer] = {}
+    generate_key = rsa.generate_private_key
+    keys = cycle(cache(lambda n: generate_key(65537, 3072)) for n in range(4))
 
-    def key_of(exponent: int, size: int) -> rsa.RSAPrivateKey:
-        return next(keys)(0) if size == 3072 else make(exponent, size)
+    def key_from_pool(exponent: int, size: int) -> rsa.RSAPrivateKey:
+        return next(keys)(0) if size == 3072 else generate_key(exponent, size)
 
     def load(p12: Path, passphrase: str) -> Sealer:
         key = p12.read_bytes(), passphrase
-        if key not in opened:
-            opened[key] = signer.load_sealer(p12, passphrase)
+        if key not in sealers:
+            sealers[key] = signer.load_sealer(p12, passphrase)
         # The cached one's folder may be gone.
-        return replace(opened[key], look=partial(signer._require_key_file, p12))
+        return replace(sealers[key], look=partial(signer._require_key_file, p12))
 
-    def self_made(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
+    def copy_self_signed_seal(folder: Path, name: str, *, passphrase: str, at: datetime) -> Path:
         if not (folder / "seal.p12").exists():
-            kept = seals / f"{next(turns)}-{sha256(passphrase.encode()).hexdigest()}"
-            signer.make_self_made_ca(kept, name, passphrase=passphrase, at=at)
-            for file in kept.iterdir():
+            cached_folder = seals / f"{next(turns)}-{sha256(passphrase.encode()).hexdigest()}"
+            signer.make_self_made_ca(cached_folder, name, passphrase=passphrase, at=at)
+            for file in cached_folder.iterdir():
                 shutil.copy(file, folder)
         return folder / "seal.p12"
 
     seals, turns = tmp_path_factory.mktemp("seals"), cycle(range(4))
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("portal.letters.installation.make_self_made_ca", self_made)
+        patch.setattr("portal.letters.installation.make_self_made_ca", copy_self_signed_seal)
         # pyHanko reloads and validates the key for each signature, which takes 0.2 s.
         read = cache(serialization.load_der_private_key)
         patch.setattr("pyhanko.sign.signers.pdf_cms.serialization.load_der_private_key", read)
         patch.setattr("portal.letters.installation.load_sealer", load)
-        patch.setattr(rsa, "generate_private_key", key_of)
+        patch.setattr(rsa, "generate_private_key", key_from_pool)
         yield
 
 
 @pytest.fixture(scope="session", autouse=True)
 def compiled_statements() -> Iterator[None]:
     """Share SQLAlchemy's compiled statement cache between all test databases of the same dialect."""
-    original_init, kinds = db.Database.__init__, {}
+    original_init, by_dialect = db.Database.__init__, {}
 
     def init_with_shared_cache(self: db.Database, url: str, *limits: db.DatabaseTimeouts) -> None:
         original_init(self, url, *limits)
         name = self.write.name
-        if name not in kinds:
+        if name not in by_dialect:
             with self.write.connect():  # Initialises the dialect.
-                kinds[name] = self.write.dialect, LRUCache(5_000)
+                by_dialect[name] = self.write.dialect, LRUCache(5_000)
         for engine in (self.write, self.read):
-            engine.dialect, engine._compiled_cache = kinds[name]
+            engine.dialect, engine._compiled_cache = by_dialect[name]
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(db.Database, "__init__", init_with_shared_cache)

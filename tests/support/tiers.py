@@ -105,7 +105,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     if not terminalreporter.stats.get("skipped"):
         return
     terminalreporter.section("not installed on this machine")
-    for need in programs.missing():
-        terminalreporter.line(f"{need.name}, for {need.what_for}:")
-        terminalreporter.line(f"    Debian, Ubuntu: {need.debian}")
-        terminalreporter.line(f"    macOS:          {need.mac}")
+    for requirement in programs.missing():
+        terminalreporter.line(f"{requirement.name}, for {requirement.purpose}:")
+        terminalreporter.line(f"    Debian, Ubuntu: {requirement.debian}")
+        terminalreporter.line(f"    macOS:          {requirement.mac}")

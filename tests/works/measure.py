@@ -138,7 +138,7 @@ def measure_calamine_read(data: bytes) -> list[float]:
 
 def measure_import(scenario: WorksScenario, data: bytes, measured: StepTimings) -> None:
     """Time reading, comparing, confirming and submitting, each as the worker does it."""
-    act, scope = scenario.one, scenario.here(scenario.one)
+    act, scope = scenario.one, scenario.scope(scenario.one)
     with measured(READ):
         result = spreadsheet.read_works_file(data)
     with measured(COMPARE):
@@ -166,7 +166,7 @@ def measure_pages(scenario: WorksScenario, measured: StepTimings) -> None:
     """Time the member's page queries on the list."""
     for query in PAGE_QUERIES:
         with measured(f"page {query or ''}"):
-            db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), **query)
+            db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), **query)
 
 
 def run_round(data: bytes, measured: StepTimings) -> None:

@@ -33,19 +33,19 @@ class WorksScenario:
     stranger: Actor
     staff: Actor
 
-    def here(self, act: Actor) -> dict[str, str]:
+    def scope(self, act: Actor) -> dict[str, str]:
         return {"campaign_id": self.campaign_id, "member_id": act.member_id or ""}
 
     def fill(self, act: Actor, *rows: WorkRow, **kw) -> int:
-        return db.run(works.replace_rows, act, **self.here(act), rows=rows, **kw)
+        return db.run(works.replace_rows, act, **self.scope(act), rows=rows, **kw)
 
     def submit(self, act: Actor, consent="public", **kw) -> works.SubmissionView:
-        return db.run(works.submit_list, act, **self.here(act), consent=consent, **kw)
+        return db.run(works.submit_list, act, **self.scope(act), consent=consent, **kw)
 
     def list(self, act: Actor) -> works.ListView:
-        return db.read(works.get_works_list, act, **self.here(act))
+        return db.read(works.get_works_list, act, **self.scope(act))
 
-    def give(self, act: Actor, *rows: WorkRow, **kw) -> works.SubmissionView:
+    def submit_works(self, act: Actor, *rows: WorkRow, **kw) -> works.SubmissionView:
         self.fill(act, *rows)
         return self.submit(act, **kw)
 

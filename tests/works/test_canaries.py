@@ -124,9 +124,9 @@ def site(tmp_path_factory: pytest.TempPathFactory, sqlite_template: Path) -> Ite
 
 def _create_returned_list(stage: WorksScenario) -> dict[str, str]:
     """Create a returned list with later edits, invalid rows and an unconfirmed upload."""
-    scope, review = stage.here(stage.one), {**stage.here(stage.one)}
-    stage.give(stage.other, MIST, ROCKET)
-    submission = stage.give(stage.one, ROW, SHARED_ROW)
+    scope, review = stage.scope(stage.one), {**stage.scope(stage.one)}
+    stage.submit_works(stage.other, MIST, ROCKET)
+    submission = stage.submit_works(stage.one, ROW, SHARED_ROW)
     db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="canarybasis")
     review["submission_id"] = submission.id
     db.run(works.save_work_remark, stage.staff, **review, number=1, text="canaryremark")
@@ -168,9 +168,9 @@ def _open_vote(stage: WorksScenario) -> dict[str, str]:
         address={"en": ["1 Example Street"]}, contact="office@fca.example",
     )  # fmt: skip
     create_officer()
-    stage.give(stage.other, MIST, ROCKET)
-    submission = stage.give(stage.one, ROW, SHARED_ROW)
-    scope = {**stage.here(stage.one), "submission_id": submission.id}
+    stage.submit_works(stage.other, MIST, ROCKET)
+    submission = stage.submit_works(stage.one, ROW, SHARED_ROW)
+    scope = {**stage.scope(stage.one), "submission_id": submission.id}
     db.run(works.save_work_remark, stage.staff, **scope, number=1, text="canaryunsent")
     db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="canarybasis")
     revision = scenario.publish_draft(stage.staff, stage.campaign_id, load_brief_without_exhibits(), "First.")

@@ -132,13 +132,13 @@ def test_tdm_policy_omits_email_if_holder_has_none():
 def load_content(
     scenario: WorksScenario, act, kind="json", submission_id=None, of=None
 ) -> exports.WorksExportContent:
-    scope = scenario.here(of or act)
+    scope = scenario.scope(of or act)
     return db.read(exports.load_export_content, act, **scope, submission_id=submission_id, kind=kind)
 
 
 def test_json_export_reproduces_submission_digest(database):
     scenario = make_works_scenario()
-    submission = scenario.give(scenario.one, MIST, ROCKET, FOLDER)
+    submission = scenario.submit_works(scenario.one, MIST, ROCKET, FOLDER)
     for act in (scenario.one, scenario.staff):
         export = load_content(scenario, act, submission_id=submission.id, of=scenario.one)
         file = json.loads(exports.write_works_export(export, "json", "en"))
@@ -186,7 +186,7 @@ def test_tdmrep_export_includes_only_reserved_works_with_url(database):
     scenario.fill(scenario.one, FOLDER, PAGE, NOT_RESERVED, UNSPECIFIED, NO_URL, MIST)
     submission = scenario.submit(scenario.one)
     for submission_id in (None, submission.id):
-        scope = {**scenario.here(scenario.one), "submission_id": submission_id}
+        scope = {**scenario.scope(scenario.one), "submission_id": submission_id}
         assert db.read(exports.summarize_export, scenario.one, **scope) == exports.WorksExportSummary(6, 3, 2)
         export = load_content(scenario, scenario.one, "tdmrep", submission_id)
         files = unzipped(exports.write_works_export(export, "tdmrep", "en"))
@@ -211,20 +211,20 @@ def test_json_like_notice_text_is_not_counted_as_reservation(database):
     scenario.fill(
         scenario.one, WorkRow("x", url="https://x.example/", notice='"reserved":true', reserved=False)
     )
-    scope = {**scenario.here(scenario.one), "submission_id": None}
+    scope = {**scenario.scope(scenario.one), "submission_id": None}
     assert db.read(exports.summarize_export, scenario.one, **scope) == exports.WorksExportSummary(1, 0, 0)
 
 
 def test_export_is_denied_to_other_members_and_drafts_to_staff(database):
     scenario = make_works_scenario()
-    submission = scenario.give(scenario.one, MIST)
+    submission = scenario.submit_works(scenario.one, MIST)
     for act, submission_id in (
         (scenario.other, submission.id),
         (scenario.other, None),
         (scenario.stranger, submission.id),
         (scenario.staff, None),
     ):
-        scope = {**scenario.here(scenario.one), "submission_id": submission_id}
+        scope = {**scenario.scope(scenario.one), "submission_id": submission_id}
         for kind in exports.EXPORT_FORMATS:
             with pytest.raises(NotFound):
                 db.read(exports.load_export_content, act, **scope, kind=kind)
@@ -263,7 +263,7 @@ def test_export_page_offers_every_format_and_counts_omitted_works(app):
 
 def test_export_page_explains_missing_tdmrep_when_nothing_is_reserved(app):
     scenario = make_works_scenario()
-    submission = scenario.give(scenario.one, NOT_RESERVED)
+    submission = scenario.submit_works(scenario.one, NOT_RESERVED)
     staff = client_with_new_seat(app, scenario.staff)
     home = f"/campaigns/{scenario.campaign_id}/works/members/{scenario.one.member_id}"
     assert f"{home}/submissions/{submission.id}/files" in staff.get(home).text
@@ -281,7 +281,7 @@ def test_export_page_explains_missing_tdmrep_when_nothing_is_reserved(app):
 def test_background_export_links_back_to_its_submission(app, monkeypatch):
     monkeypatch.setattr("portal.works.formats.spreadsheet.SMALL_ROWS", 1)
     scenario = make_works_scenario()
-    submission = scenario.give(scenario.one, FOLDER, PAGE)
+    submission = scenario.submit_works(scenario.one, FOLDER, PAGE)
     staff = client_with_new_seat(app, scenario.staff)
     path = f"/campaigns/{scenario.campaign_id}/works/members/{scenario.one.member_id}/submissions/{submission.id}"
     assert "will run in the background" in text_of(page(staff.get(f"{path}/files").text))

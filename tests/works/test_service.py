@@ -34,14 +34,14 @@ CSV = b"Title,Kind,Rights from\nMist,tv,2014\nRocket,tv,20x1\nSalt,film,2013\n"
 
 def upload(scenario, act, data=CSV, name="works.csv"):
     return db.run(
-        works.save_upload, act, **scenario.here(act), file_name=name, data=data, result=read_works_file(data)
+        works.save_upload, act, **scenario.scope(act), file_name=name, data=data, result=read_works_file(data)
     )
 
 
 def draft_titles(scenario, act, **kw):
     return [
         (item.number, item.row.title)
-        for item in db.read(works.get_draft_page, act, **scenario.here(act), **kw).rows
+        for item in db.read(works.get_draft_page, act, **scenario.scope(act), **kw).rows
     ]
 
 
@@ -70,33 +70,33 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario)
     saved = upload(scenario, scenario.one)
     assert (saved.rows, saved.left_out) == (2, 1)
     assert scenario.list(scenario.one).count == 0
-    preview = db.read(works.get_upload_preview, scenario.one, **scenario.here(scenario.one))
+    preview = db.read(works.get_upload_preview, scenario.one, **scenario.scope(scenario.one))
     assert [row.title for row in preview.sample] == ["Mist", "Salt"]
     assert [(p.line, p.column) for p in preview.problems] == [(3, "Rights from")]
     assert "20x1" in preview.problems[0].sentence.render("en")
     assert preview.mapping.taken == (("Title", "title"), ("Kind", "kind"), ("Rights from", "since"))
-    assert db.run(works.confirm_upload, scenario.one, **scenario.here(scenario.one), shown=saved.id) == 2
+    assert db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id) == 2
     view = scenario.list(scenario.one)
     assert (view.count, view.version, view.upload) == (2, 1, None)
     assert draft_titles(scenario, scenario.one) == [(1, "Mist"), (2, "Salt")]
     with pytest.raises(NotFound):
-        db.run(works.confirm_upload, scenario.one, **scenario.here(scenario.one), shown=saved.id)
+        db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id)
 
 
 def test_confirming_upload_replaced_by_newer_file_is_rejected(scenario):
     saved = upload(scenario, scenario.one)
     upload(scenario, scenario.one, b"Title\nOther\n")
     with pytest.raises(StaleDataError):
-        db.run(works.confirm_upload, scenario.one, **scenario.here(scenario.one), shown=saved.id)
+        db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id)
     assert scenario.list(scenario.one).count == 0
-    db.run(works.discard_upload, scenario.one, **scenario.here(scenario.one))
+    db.run(works.discard_upload, scenario.one, **scenario.scope(scenario.one))
     assert scenario.list(scenario.one).upload is None
 
 
 def test_rows_can_be_appended_to_or_replace_the_draft(scenario):
     scenario.fill(scenario.one, MIST)
     digest = upload(scenario, scenario.one).id
-    db.run(works.confirm_upload, scenario.one, **scenario.here(scenario.one), shown=digest, add=True)
+    db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=digest, add=True)
     assert draft_titles(scenario, scenario.one) == [(1, "霧の灯台守"), (2, "Mist"), (3, "Salt")]
     scenario.fill(scenario.one, ROCKET)
     assert draft_titles(scenario, scenario.one) == [(1, "潮騒ロケット")]
@@ -104,7 +104,7 @@ def test_rows_can_be_appended_to_or_replace_the_draft(scenario):
 
 def test_preview_reports_line_numbers_of_repeated_works(scenario):
     upload(scenario, scenario.one, "題名,年\nあ,2001\nい,\nア,2001\n".encode())
-    assert db.read(works.get_upload_preview, scenario.one, **scenario.here(scenario.one)).repeated == (
+    assert db.read(works.get_upload_preview, scenario.one, **scenario.scope(scenario.one)).repeated == (
         (2, 4),
     )
 
@@ -125,7 +125,7 @@ def test_work_fields_round_trip_through_draft_and_submission(scenario):
         consent=WorkListing.withheld,
     )
     scenario.fill(scenario.one, row, MIST)
-    assert tuple(db.read(works.get_draft_works, scenario.one, **scenario.here(scenario.one))) == (row, MIST)
+    assert tuple(db.read(works.get_draft_works, scenario.one, **scenario.scope(scenario.one))) == (row, MIST)
     submission = scenario.submit(scenario.one, "addressee")
     stored = db.read(lambda s, _a: works.load_submission_rows(s, submission.id), scenario.one)
     assert tuple(stored) == (row, replace(MIST, consent=WorkListing.addressee))
@@ -138,9 +138,9 @@ def test_rows_are_searched_in_any_script_and_paged(scenario):
         *(WorkRow(f"Work {n}", reading="キリ") for n in range(1, 121)),
         WorkRow("ＡＢＣ 100%_", code="Q-7"),
     )
-    page = db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), page=3)
+    page = db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), page=3)
     assert (page.page, page.pages, page.found, page.rows[0].number) == (3, 3, 121, 101)
-    assert db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), page=99).page == 3
+    assert db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), page=99).page == 3
     for search, expected in (
         ("abc", 1),
         ("ｷﾘ", 120),
@@ -155,14 +155,14 @@ def test_rows_are_searched_in_any_script_and_paged(scenario):
         ("nothing", 0),
     ):
         assert (
-            db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), search=search).found
+            db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), search=search).found
             == expected
         ), search
 
 
 def test_single_rows_are_changed_added_and_deleted(scenario):
     scenario.fill(scenario.one, MIST, ROCKET)
-    scope = scenario.here(scenario.one)
+    scope = scenario.scope(scenario.one)
     cells = {WorkField.title_main: "霧", WorkField.kind: "映画", WorkField.published: "平成26年"}
     assert db.run(works.save_row, scenario.one, **scope, cells=cells, number=1, shown=1) == 1
     assert db.read(works.get_row, scenario.one, **scope, number=1).row == WorkRow(
@@ -198,8 +198,8 @@ def test_single_rows_are_changed_added_and_deleted(scenario):
 
 
 def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
-    first = scenario.give(scenario.one, MIST)
-    scope = scenario.here(scenario.one)
+    first = scenario.submit_works(scenario.one, MIST)
+    scope = scenario.scope(scenario.one)
     assert (first.number, first.count, first.state) == (1, 1, ListState.submitted)
     for change in (
         lambda: scenario.fill(scenario.one, ROCKET),
@@ -254,7 +254,7 @@ def test_list_can_be_submitted_returned_resubmitted_and_accepted(scenario):
 
 
 def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
-    submission = scenario.give(scenario.one, MIST)
+    submission = scenario.submit_works(scenario.one, MIST)
 
     def seats(session, _act):
         for act, roles in (
@@ -269,7 +269,7 @@ def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
     db.run(
         works.return_submission,
         scenario.staff,
-        **scenario.here(scenario.one),
+        **scenario.scope(scenario.one),
         submission_id=submission.id,
         reason="The year?",
     )
@@ -280,11 +280,11 @@ def test_returning_list_emails_only_users_who_can_edit_it(scenario, tmp_path):
 
 
 def test_a_returned_list_may_be_submitted_unchanged(scenario):
-    first = scenario.give(scenario.one, MIST)
+    first = scenario.submit_works(scenario.one, MIST)
     db.run(
         works.return_submission,
         scenario.staff,
-        **scenario.here(scenario.one),
+        **scenario.scope(scenario.one),
         submission_id=first.id,
         reason="Why?",
     )
@@ -293,7 +293,7 @@ def test_a_returned_list_may_be_submitted_unchanged(scenario):
 
 def test_submission_requires_current_version_and_matches_previewed_digest(scenario):
     scenario.fill(scenario.one, MIST)
-    digests, count = db.read(works.preview_submission_digests, scenario.one, **scenario.here(scenario.one))
+    digests, count = db.read(works.preview_submission_digests, scenario.one, **scenario.scope(scenario.one))
     version = scenario.list(scenario.one).version
     scenario.fill(scenario.one, ROCKET)
     with pytest.raises(StaleDataError):
@@ -319,7 +319,7 @@ def test_empty_list_cannot_be_submitted(scenario):
 
 
 def test_submissions_cannot_be_changed(scenario):
-    submission = scenario.give(scenario.one, MIST)
+    submission = scenario.submit_works(scenario.one, MIST)
 
     def tamper(statement):
         db.run(lambda s, _a: s.execute(sa.text(statement)), scenario.staff)
@@ -373,7 +373,7 @@ def test_list_state_machine_allows_only_expected_transitions(old, new):
 
 
 def operations(scenario, owner):
-    scope = scenario.here(owner)
+    scope = scenario.scope(owner)
     return {
         "list": lambda act: db.read(works.get_works_list, act, **scope),
         "rows": lambda act: db.read(works.get_draft_page, act, **scope),
@@ -436,14 +436,14 @@ def test_staff_cannot_read_or_change_a_members_draft(scenario, name):
                 roles=frozenset(Role) - {Role.system} - {Role.contributor, Role.signatory, Role.manager},
             )
         )
-    view = db.read(works.get_works_list, scenario.staff, **scenario.here(scenario.one))
+    view = db.read(works.get_works_list, scenario.staff, **scenario.scope(scenario.one))
     assert (view.count, view.upload) == (0, None)
 
 
 def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
-    submission = scenario.give(scenario.one, MIST)
-    scenario.give(scenario.other, ROCKET)
-    scope = scenario.here(scenario.one)
+    submission = scenario.submit_works(scenario.one, MIST)
+    scenario.submit_works(scenario.other, ROCKET)
+    scope = scenario.scope(scenario.one)
     for act in (scenario.one, scenario.staff):
         page = db.read(works.get_submission_page, act, **scope, submission_id=submission.id)
         assert [item.row.title for item in page.rows] == [MIST.title]
@@ -464,11 +464,11 @@ def test_a_submission_is_read_by_its_member_and_by_staff_only(scenario):
     [works.accept_submission, works.return_submission, works.settle_claims, works.list_work_claims],
 )
 def test_members_cannot_review_submissions_or_settle_claims(scenario, use_case):
-    submission = scenario.give(scenario.one, MIST)
+    submission = scenario.submit_works(scenario.one, MIST)
     kw = {
-        works.accept_submission: {**scenario.here(scenario.one), "submission_id": submission.id},
+        works.accept_submission: {**scenario.scope(scenario.one), "submission_id": submission.id},
         works.return_submission: {
-            **scenario.here(scenario.one),
+            **scenario.scope(scenario.one),
             "submission_id": submission.id,
             "reason": "x",
         },

@@ -210,12 +210,12 @@ def test_no_page_shows_another_members_works(app, scenario):
     db.run(
         works.save_upload,
         scenario.one,
-        **scenario.here(scenario.one),
+        **scenario.scope(scenario.one),
         file_name="canary.csv",
         data=data,
         result=read_works_file(data),
     )
-    db.run(works.discard_upload, scenario.one, **scenario.here(scenario.one))
+    db.run(works.discard_upload, scenario.one, **scenario.scope(scenario.one))
     submission = scenario.submit(scenario.one)
     scenario.fill(scenario.other, ROCKET)
     home, mine = f"/campaigns/{scenario.campaign_id}/works", f"members/{scenario.one.member_id}"

@@ -28,7 +28,7 @@ from portal.jobs.worker import Worker
 from tests.api.scenario import now, run_server
 from tests.application.rows import insert
 from tests.conftest import ROOT, make_act
-from tests.lib.test_http_client import resolves_to
+from tests.lib.test_http_client import fake_dns
 
 KEY = "k" * 32
 SYSTEM = system_actor(datetime(2026, 11, 21, 3, 4, 5, tzinfo=UTC))
@@ -352,11 +352,11 @@ def test_rotated_secret_also_signs_for_one_day_unless_revoked_at_once(
 
 
 def test_blocked_or_failed_webhook_call_returns_the_reason(monkeypatch) -> None:
-    connections = resolves_to(monkeypatch, "1.1.1.1", "169.254.169.254")
+    connections = fake_dns(monkeypatch, "1.1.1.1", "169.254.169.254")
     status, detail = delivery.post_webhook("https://hooks.example/x", {}, b"")
     assert (status, connections) == (None, [])
     assert "not public" in detail
-    connections = resolves_to(monkeypatch, "1.1.1.1")
+    connections = fake_dns(monkeypatch, "1.1.1.1")
     status, detail = delivery.post_webhook("https://hooks.example:8443/x", {}, b"")
     assert (status, connections) == (None, [("1.1.1.1", 8443)])
     assert "ConnectionRefusedError" in detail

@@ -15,7 +15,7 @@ from portal.signoffs.requests.scope import ALLOWED_ENDPOINTS, LINK_ENDPOINT_PREF
 from tests.application.access import walk
 from tests.application.access.bodies import BODIES, body_for
 from tests.application.access.world import Persona, World, build_cookie, world
-from tests.signoffs.requests.helpers import enter
+from tests.signoffs.requests.helpers import start_code_session
 
 pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
 SIGNER = "code session"
@@ -35,7 +35,7 @@ def standard_world(
 ) -> Iterator[World]:
     """Yield a world at Standard assurance, with a code session for the personas' company."""
     with world(tmp_path_factory.mktemp("code-session"), database_url, Assurance.standard) as test_world:
-        session = enter(test_world.things["own"]["signing_token"])
+        session = start_code_session(test_world.things["own"]["signing_token"])
         test_world.personas[SIGNER] = Persona(SIGNER, session.person_id)
         test_world.cookies[SIGNER] = build_cookie(test_world, session.token)
         yield test_world

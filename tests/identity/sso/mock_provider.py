@@ -84,13 +84,13 @@ class ProviderFaults:
 
 
 class MockProvider(ThreadingHTTPServer):
-    """A mock provider on loopback that behaves correctly except for the faults in `lies`."""
+    """A mock provider on loopback that behaves correctly except for the faults in `faults`."""
 
     daemon_threads = True
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), _Handler)
-        self.lies = ProviderFaults()
+        self.faults = ProviderFaults()
         self.codes: dict[str, Doc] = {}
         self.requested_paths: list[str] = []
         self.issuer = f"http://127.0.0.1:{self.server_port}"
@@ -115,14 +115,14 @@ class MockProvider(ThreadingHTTPServer):
         params = dict(parse_qsl(urlsplit(address).query))
         code = f"code-{len(self.codes)}"
         self.codes[code] = params
-        return self.lies.response({"code": code, "state": params["state"], "iss": self.issuer})
+        return self.faults.response({"code": code, "state": params["state"], "iss": self.issuer})
 
     def token(self, form: Doc) -> Any:
         params = self.codes.get(form["code"])
         if params is None:
             return {"error": "invalid_grant"}
         challenge = b64(sha256(form.get("code_verifier", "").encode()).digest())
-        if challenge != params["code_challenge"] and not self.lies.skips_pkce:
+        if challenge != params["code_challenge"] and not self.faults.skips_pkce:
             return {"error": "invalid_grant"}
         now = int(time.time())
         claims = {
@@ -137,12 +137,14 @@ class MockProvider(ThreadingHTTPServer):
             "email_verified": True,
             "name": "水城 美奈",
         }
-        claims = self.lies.claims(claims)
-        header = self.lies.header({"alg": "RS256", "kid": "one"})
+        claims = self.faults.claims(claims)
+        header = self.faults.header({"alg": "RS256", "kid": "one"})
         id_token = (
-            self.lies.token(claims) if self.lies.token else make_signed_jwt(header, claims, self.lies.by)
+            self.faults.token(claims)
+            if self.faults.token
+            else make_signed_jwt(header, claims, self.faults.by)
         )
-        return self.lies.answer(
+        return self.faults.answer(
             {"access_token": "at-1", "token_type": "Bearer", "expires_in": 60, "id_token": id_token}
         )
 
@@ -153,7 +155,7 @@ class _Handler(BaseHTTPRequestHandler):
     def _send(self, path: str, body: Any, status: int = 200) -> None:
         data = body if isinstance(body, bytes) else json.dumps(body).encode()
         self.server.requested_paths.append(path)
-        status = self.server.lies.status.get(path, status)
+        status = self.server.faults.status.get(path, status)
         self.send_response(status)
         if 300 <= status < 400:
             self.send_header("Location", f"{self.server.issuer}/elsewhere{path}")
@@ -161,7 +163,7 @@ class _Handler(BaseHTTPRequestHandler):
         self.send_header("Content-Length", str(len(data)))
         self.end_headers()
         try:
-            if self.server.lies.slow == path:
+            if self.server.faults.slow == path:
                 for number in range(len(data)):
                     self.wfile.write(data[number : number + 1])
                     time.sleep(0.02)
@@ -171,16 +173,16 @@ class _Handler(BaseHTTPRequestHandler):
             pass
 
     def do_GET(self) -> None:
-        server, lies = self.server, self.server.lies
+        server, faults = self.server, self.server.faults
         path = urlsplit(self.path).path.removeprefix("/elsewhere").removeprefix(urlsplit(server.issuer).path)
         if path == "/.well-known/openid-configuration":
-            self._send(path, lies.metadata(server.metadata()))
+            self._send(path, faults.metadata(server.metadata()))
         elif path == "/jwks":
-            self._send(path, lies.jwks({"keys": [to_public_jwk(get_test_key())]}))
+            self._send(path, faults.jwks({"keys": [to_public_jwk(get_test_key())]}))
         elif path == "/userinfo":
             assert self.headers["Authorization"] == "Bearer at-1"
             about = {"sub": SUBJECT, "email": "mina@mizuki.example", "email_verified": True}
-            self._send(path, lies.userinfo(about))
+            self._send(path, faults.userinfo(about))
 
     def do_POST(self) -> None:
         form = {

@@ -342,7 +342,7 @@ def cases(table: dict[str, tuple[str, ProviderFaults]]):
 @pytest.mark.asvs("V10.5.2")
 def test_valid_provider_response_signs_user_in(world: SsoWorld) -> None:
     """The baseline for all other cases: without an injected fault, sign-in succeeds."""
-    result = world.come(next_page="/campaigns")
+    result = world.sign_in(next_page="/campaigns")
     assert result.entered is not None
     assert (result.entered.person_id, result.next) == (world.mina, "/campaigns")
     view = load_session(result.entered.token)
@@ -366,13 +366,13 @@ def test_id_token_signed_with_supported_algorithm_is_accepted(
     from authlib.oidc.core.util import create_half_hash
 
     key = get_test_key(algorithm, kind)
-    world.server.lies = ProviderFaults(
+    world.server.faults = ProviderFaults(
         header=lambda _default: {"alg": algorithm, "kid": algorithm},
         by=key,
         jwks=lambda default: {"keys": [*default["keys"], to_public_jwk(key)]},
         claims=lambda default: {**default, "at_hash": create_half_hash("at-1", algorithm).decode()},
     )
-    assert world.come().entered is not None
+    assert world.sign_in().entered is not None
 
 
 VALID_VARIANTS = {
@@ -400,8 +400,8 @@ VALID_VARIANTS = {
 
 @cases(VALID_VARIANTS)
 def test_standard_compliant_provider_variations_are_accepted(world: SsoWorld, case: str) -> None:
-    world.server.lies = VALID_VARIANTS[case]
-    assert world.come().entered is not None
+    world.server.faults = VALID_VARIANTS[case]
+    assert world.sign_in().entered is not None
 
 
 # --- tokens, providers, responses -----------------------------------------------------------------
@@ -411,16 +411,16 @@ def test_standard_compliant_provider_variations_are_accepted(world: SsoWorld, ca
 @pytest.mark.asvs("V6.8.2", "V9.1.1", "V9.1.2", "V9.1.3", "V9.2.1", "V9.2.2", "V9.2.3", "V10.5.1", "V10.5.4")
 @cases(INVALID_TOKENS)
 def test_invalid_id_token_is_rejected(sqlite_world: SsoWorld, case: str) -> None:
-    reason, sqlite_world.server.lies = INVALID_TOKENS[case]
-    assert_rejected(sqlite_world, reason, sqlite_world.come)
+    reason, sqlite_world.server.faults = INVALID_TOKENS[case]
+    assert_rejected(sqlite_world, reason, sqlite_world.sign_in)
 
 
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.5.3")
 @cases(FAULTY_PROVIDERS)
 def test_faulty_provider_is_rejected_without_following_redirects(sqlite_world: SsoWorld, case: str) -> None:
-    reason, sqlite_world.server.lies = FAULTY_PROVIDERS[case]
-    assert_rejected(sqlite_world, reason, sqlite_world.come)
+    reason, sqlite_world.server.faults = FAULTY_PROVIDERS[case]
+    assert_rejected(sqlite_world, reason, sqlite_world.sign_in)
     assert not [path for path in sqlite_world.server.requested_paths if path.startswith("/elsewhere")]
 
 
@@ -428,27 +428,27 @@ def test_faulty_provider_is_rejected_without_following_redirects(sqlite_world: S
 @pytest.mark.asvs("V10.1.2", "V10.2.1", "V10.2.2")
 @cases(INVALID_CALLBACKS)
 def test_invalid_sso_callback_parameters_are_rejected(sqlite_world: SsoWorld, case: str) -> None:
-    reason, sqlite_world.server.lies = INVALID_CALLBACKS[case]
-    assert_rejected(sqlite_world, reason, sqlite_world.come)
+    reason, sqlite_world.server.faults = INVALID_CALLBACKS[case]
+    assert_rejected(sqlite_world, reason, sqlite_world.sign_in)
 
 
 @pytest.mark.hostile("oidc")
 def test_unknown_key_id_triggers_rate_limited_jwks_refetch(world: SsoWorld, monkeypatch) -> None:
     """Providers rotate keys without notice, but invented key IDs must not cause a flood of requests."""
     monkeypatch.setattr(discovery, "MIN_REFETCH_SECONDS", 0.0)
-    assert world.come().entered is not None
-    world.server.lies = ProviderFaults(
+    assert world.sign_in().entered is not None
+    world.server.faults = ProviderFaults(
         header=lambda _default: {"alg": "RS256", "kid": "two"},
         by=get_test_key("two"),
         jwks=lambda _default: {"keys": [to_public_jwk(get_test_key("two"))]},
     )
-    assert world.come().entered is not None
+    assert world.sign_in().entered is not None
     monkeypatch.setattr(discovery, "MIN_REFETCH_SECONDS", 10.0)
     world.before = count_sign_in_rows()
     world.server.requested_paths.clear()
-    world.server.lies.header = lambda _default: {"alg": "RS256", "kid": "three"}
+    world.server.faults.header = lambda _default: {"alg": "RS256", "kid": "three"}
     for _ in range(3):
-        assert_rejected(world, "no-key", world.come)
+        assert_rejected(world, "no-key", world.sign_in)
     assert world.server.requested_paths.count(JWKS) == 0
 
 
@@ -507,7 +507,7 @@ def test_stolen_authorization_code_is_rejected_by_pkce_and_nonce(world: SsoWorld
     stolen = world.server.authorize(world.begin(browser="v" * 43))["code"]
     mine = world.server.authorize(world.begin())
     assert_rejected(world, "token-refused", lambda: world.back({**mine, "code": stolen}))
-    world.server.lies = ProviderFaults(skips_pkce=True)
+    world.server.faults = ProviderFaults(skips_pkce=True)
     mine = world.server.authorize(world.begin())
     assert_rejected(world, "nonce", lambda: world.back({**mine, "code": stolen}))
 
@@ -545,10 +545,10 @@ def test_oidc_client_authenticates_by_basic_or_post_per_rfc_6749(world: SsoWorld
     token = world.server.token
     world.server.token = lambda form: (forms.append(form), token(form))[1]  # type: ignore[method-assign]
     try:
-        world.come()
-        world.server.lies = with_metadata(token_endpoint_auth_methods_supported=["client_secret_post"])
+        world.sign_in()
+        world.server.faults = with_metadata(token_endpoint_auth_methods_supported=["client_secret_post"])
         discovery.clear_discovery_cache()
-        world.come()
+        world.sign_in()
     finally:
         del world.server.token  # type: ignore[misc]
     by_basic, by_post = forms
@@ -575,8 +575,8 @@ def test_unlinked_subject_cannot_sign_in_by_matching_email_address(world: SsoWor
         make_anonymous_actor(),
     )
     world.before = count_sign_in_rows()
-    world.server.lies = with_claims(sub="u-9", email=email)
-    assert_rejected(world, "unknown", world.come)
+    world.server.faults = with_claims(sub="u-9", email=email)
+    assert_rejected(world, "unknown", world.sign_in)
 
 
 @pytest.mark.hostile("oidc")
@@ -593,7 +593,7 @@ def test_same_subject_from_another_issuer_is_rejected(world: SsoWorld) -> None:
 @pytest.mark.hostile("oidc")
 def test_linked_subject_signing_in_through_another_client_is_rejected(world: SsoWorld) -> None:
     other = world.add_provider(world.other, client_id="another client")
-    world.server.lies = with_claims(aud="another client")
+    world.server.faults = with_claims(aud="another client")
     world.before = count_sign_in_rows()
     assert_rejected(
         world,
@@ -618,8 +618,8 @@ def test_sign_in_fails_if_provider_is_disabled_during_token_request(world: SsoWo
         world.update("UPDATE oidc_provider SET disabled_at = :at", at="2026-11-01T00:00:00.000000Z")
         return answer
 
-    world.server.lies = ProviderFaults(answer=disable_provider)
-    assert_rejected(world, "provider-disabled", world.come)
+    world.server.faults = ProviderFaults(answer=disable_provider)
+    assert_rejected(world, "provider-disabled", world.sign_in)
 
 
 @pytest.mark.hostile("oidc")
@@ -633,7 +633,7 @@ def test_disabled_user_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     world.update(
         "UPDATE person SET disabled_at = :at WHERE id = :id", at="2026-11-01T00:00:00.000000Z", id=world.mina
     )
-    assert_rejected(world, "person-disabled", world.come)
+    assert_rejected(world, "person-disabled", world.sign_in)
 
 
 @pytest.mark.hostile("oidc")
@@ -643,13 +643,13 @@ def test_user_whose_seat_ended_cannot_sign_in_with_sso(world: SsoWorld) -> None:
         at="2026-11-01T00:00:00.000000Z",
         id=world.mina,
     )
-    assert_rejected(world, "no-seat", world.come)
+    assert_rejected(world, "no-seat", world.sign_in)
 
 
 @pytest.mark.hostile("oidc")
 def test_user_with_seat_only_at_another_member_cannot_sign_in_with_sso(world: SsoWorld) -> None:
     world.update("UPDATE seat SET member_id = :m WHERE person_id = :id", m=world.other, id=world.mina)
-    assert_rejected(world, "no-seat", world.come)
+    assert_rejected(world, "no-seat", world.sign_in)
 
 
 @pytest.mark.hostile("oidc")
@@ -666,7 +666,7 @@ def test_sso_session_cannot_switch_to_seat_at_another_member(world: SsoWorld) ->
         ),
         make_anonymous_actor(),
     )
-    grant = world.come().entered
+    grant = world.sign_in().entered
     assert grant is not None
     act = make_anonymous_actor(person_id=world.mina)
     with pytest.raises(Forbidden):
@@ -684,7 +684,7 @@ def test_sso_callback_is_rejected_while_another_user_is_signed_in(world: SsoWorl
 
 
 def test_linking_company_account_is_idempotent_and_enables_sso_sign_in(world: SsoWorld) -> None:
-    world.server.lies = with_claims(sub="u-5", email=None, email_verified=None)
+    world.server.faults = with_claims(sub="u-5", email=None, email_verified=None)
     result = world.link(world.aya)
     assert result.entered is None
     after = count_sign_in_rows()
@@ -692,7 +692,7 @@ def test_linking_company_account_is_idempotent_and_enables_sso_sign_in(world: Ss
     assert after["message"] == world.before["message"] + 1
     assert world.link(world.aya).entered is None  # Linking again changes nothing.
     assert count_sign_in_rows() == after
-    grant = world.come().entered
+    grant = world.sign_in().entered
     assert grant is not None
     assert grant.person_id == world.aya
 
@@ -704,13 +704,13 @@ def test_company_account_linked_to_another_user_cannot_be_linked(world: SsoWorld
 
 @pytest.mark.hostile("oidc")
 def test_company_account_from_foreign_domain_cannot_be_linked(world: SsoWorld) -> None:
-    world.server.lies = with_claims(sub="u-6", email="guest@hoshi.example")
+    world.server.faults = with_claims(sub="u-6", email="guest@hoshi.example")
     assert_rejected(world, "email-domain", lambda: world.link(world.aya))
 
 
 @pytest.mark.hostile("oidc")
 def test_second_account_at_same_provider_cannot_be_linked(world: SsoWorld) -> None:
-    world.server.lies = with_claims(sub="u-6")
+    world.server.faults = with_claims(sub="u-6")
     with pytest.raises(Conflict):
         world.link(world.mina)
     assert count_sign_in_rows() == world.before
@@ -719,7 +719,7 @@ def test_second_account_at_same_provider_cannot_be_linked(world: SsoWorld) -> No
 @pytest.mark.hostile("oidc")
 def test_link_callback_is_rejected_unless_same_user_is_signed_in(world: SsoWorld) -> None:
     """The attacker's provider account must not be linked to the user who opens the callback URL."""
-    world.server.lies = with_claims(sub="u-6")
+    world.server.faults = with_claims(sub="u-6")
     assert_rejected(
         world, "signed-in-as-other", lambda: world.link(world.aya, act=world.signed_in(world.mina))
     )
@@ -770,14 +770,14 @@ def test_linking_fails_if_seat_ends_during_token_request(world: SsoWorld) -> Non
         )
         return answer
 
-    world.server.lies = ProviderFaults(claims=with_claims(sub="u-6").claims, answer=end_seat)
+    world.server.faults = ProviderFaults(claims=with_claims(sub="u-6").claims, answer=end_seat)
     assert_rejected(world, "no-seat", lambda: world.link(world.aya))
 
 
 @pytest.mark.asvs("V6.8.4")
 def test_linking_requires_recent_sign_in_at_provider(world: SsoWorld) -> None:
     """The maximum age is 12 hours for signing in and 10 minutes for linking."""
-    world.server.lies = ProviderFaults(
+    world.server.faults = ProviderFaults(
         claims=lambda default: {**default, "sub": "u-6", "auth_time": NOW() - 700}
     )
     assert_rejected(world, "auth-time", lambda: world.link(world.aya))
@@ -786,9 +786,9 @@ def test_linking_requires_recent_sign_in_at_provider(world: SsoWorld) -> None:
 @pytest.mark.asvs("V6.8.4")
 def test_auth_time_is_optional_for_provider_without_max_age(world: SsoWorld) -> None:
     world.update("UPDATE oidc_provider SET max_age = NULL")
-    world.server.lies = with_claims(auth_time=None)
+    world.server.faults = with_claims(auth_time=None)
     assert "max_age" not in world.begin()
-    assert world.come().entered is not None
+    assert world.sign_in().entered is not None
 
 
 # --- invitations ----------------------------------------------------------------------------------
@@ -826,17 +826,17 @@ INVALID_EMAILS = {
 def test_sso_invitation_rejects_unverified_or_mismatched_email_address(world: SsoWorld, case: str) -> None:
     reason, changes = INVALID_EMAILS[case]
     token_hash = world.invite("mina2k@mizuki.example" if "Kelvin" in case else INVITED)
-    world.server.lies = ProviderFaults(
+    world.server.faults = ProviderFaults(
         claims=with_claims(sub="u-7", **{"email": INVITED, **changes}).claims,
         metadata=with_metadata(userinfo_endpoint=None).metadata,
     )
-    assert_rejected(world, reason, lambda: world.come(invitation=token_hash))
+    assert_rejected(world, reason, lambda: world.sign_in(invitation=token_hash))
 
 
 def test_accepting_invitation_by_sso_creates_linked_account_once(world: SsoWorld) -> None:
     token_hash = world.invite()
-    world.server.lies = with_claims(sub="u-7", email="Mina2@Mizuki.example")
-    result = world.come(invitation=token_hash)
+    world.server.faults = with_claims(sub="u-7", email="Mina2@Mizuki.example")
+    result = world.sign_in(invitation=token_hash)
     assert result.accepted
     assert result.entered is not None
     after = count_sign_in_rows()
@@ -850,19 +850,19 @@ def test_accepting_invitation_by_sso_creates_linked_account_once(world: SsoWorld
     }
     assert load_session(result.entered.token).email == INVITED
     world.before = after
-    assert_rejected(world, "invitation", lambda: world.come(invitation=token_hash))
-    again = world.come().entered
+    assert_rejected(world, "invitation", lambda: world.sign_in(invitation=token_hash))
+    again = world.sign_in().entered
     assert again is not None
     assert again.person_id == result.entered.person_id
 
 
 def test_sso_invitation_accepts_email_address_from_userinfo(world: SsoWorld) -> None:
     token_hash = world.invite()
-    world.server.lies = ProviderFaults(
+    world.server.faults = ProviderFaults(
         claims=with_claims(sub="u-7", email=None, email_verified=None).claims,
         userinfo=lambda default: {**default, "sub": "u-7", "email": INVITED},
     )
-    assert world.come(invitation=token_hash).accepted
+    assert world.sign_in(invitation=token_hash).accepted
 
 
 @pytest.mark.hostile("oidc")
@@ -871,18 +871,18 @@ def test_userinfo_for_different_subject_is_rejected(
     world: SsoWorld, userinfo_changes: dict[str, Any]
 ) -> None:
     token_hash = world.invite()
-    world.server.lies = ProviderFaults(
+    world.server.faults = ProviderFaults(
         claims=with_claims(sub="u-7", email=None, email_verified=None).claims,
         userinfo=lambda default: {**default, "email": INVITED, **userinfo_changes},
     )
-    assert_rejected(world, "userinfo-sub", lambda: world.come(invitation=token_hash))
+    assert_rejected(world, "userinfo-sub", lambda: world.sign_in(invitation=token_hash))
 
 
 @pytest.mark.hostile("oidc")
 def test_userinfo_is_not_requested_for_linked_user(world: SsoWorld) -> None:
     world.server.requested_paths.clear()
-    world.server.lies = with_claims(email=None)
-    assert world.come().entered
+    world.server.faults = with_claims(email=None)
+    assert world.sign_in().entered
     assert "/userinfo" not in world.server.requested_paths
 
 
@@ -891,15 +891,15 @@ def test_userinfo_is_not_requested_for_linked_user(world: SsoWorld) -> None:
 def test_sso_cannot_accept_invitation_for_existing_unlinked_account(world: SsoWorld) -> None:
     """Only the password gives access to an unlinked account."""
     token_hash = world.invite("aya@mizuki.example", member=world.member)
-    world.server.lies = with_claims(sub="u-7", email="aya@mizuki.example")
-    assert_rejected(world, "known-address", lambda: world.come(invitation=token_hash))
+    world.server.faults = with_claims(sub="u-7", email="aya@mizuki.example")
+    assert_rejected(world, "known-address", lambda: world.sign_in(invitation=token_hash))
 
 
 @pytest.mark.hostile("oidc")
 def test_subject_linked_to_another_user_cannot_accept_invitation(world: SsoWorld) -> None:
     token_hash = world.invite()
-    world.server.lies = with_claims(email=INVITED)  # u-4711 is linked to mina@mizuki.example
-    assert_rejected(world, "other-person", lambda: world.come(invitation=token_hash))
+    world.server.faults = with_claims(email=INVITED)  # u-4711 is linked to mina@mizuki.example
+    assert_rejected(world, "other-person", lambda: world.sign_in(invitation=token_hash))
 
 
 UNUSABLE_INVITATIONS = {
@@ -919,14 +919,14 @@ def test_sso_rejects_closed_expired_or_other_members_invitation(world: SsoWorld,
     if changes.get("member") == "other":
         changes["member"] = world.other
     token_hash = world.invite(**changes)
-    world.server.lies = with_claims(sub="u-7", email=INVITED)
-    assert_rejected(world, "invitation", lambda: world.come(invitation=token_hash))
+    world.server.faults = with_claims(sub="u-7", email=INVITED)
+    assert_rejected(world, "invitation", lambda: world.sign_in(invitation=token_hash))
 
 
 @pytest.mark.hostile("oidc")
 def test_sso_rejects_unknown_invitation(world: SsoWorld) -> None:
-    world.server.lies = with_claims(sub="u-7", email=INVITED)
-    assert_rejected(world, "invitation", lambda: world.come(invitation="0" * 64))
+    world.server.faults = with_claims(sub="u-7", email=INVITED)
+    assert_rejected(world, "invitation", lambda: world.sign_in(invitation="0" * 64))
 
 
 @pytest.mark.hostile("oidc")
@@ -934,7 +934,7 @@ def test_sso_rejects_invitation_revoked_during_sign_in(world: SsoWorld) -> None:
     token_hash = world.invite()
     response = world.server.authorize(world.begin(invitation=token_hash))
     world.update("UPDATE invitation SET state = 'revoked'")
-    world.server.lies = with_claims(sub="u-7", email=INVITED)
+    world.server.faults = with_claims(sub="u-7", email=INVITED)
     assert_rejected(world, "invitation", lambda: world.back(response))
 
 

@@ -36,7 +36,7 @@ def use_vendor(monkeypatch):
 
 
 def accept(world: SsoWorld, vendor: Vendor):
-    return world.come(invitation=world.invite(vendor.email))
+    return world.sign_in(invitation=world.invite(vendor.email))
 
 
 def probe(world: SsoWorld) -> identity.ProviderTestResult:
@@ -100,7 +100,7 @@ def test_okta_userinfo_must_verify_the_same_user_and_address(
     sqlite_world, use_vendor, userinfo, reason
 ) -> None:
     vendor = use_vendor(sqlite_world, Okta)
-    sqlite_world.server.lies.userinfo = lambda _default: {**vendor.userinfo(), **userinfo}
+    sqlite_world.server.faults.userinfo = lambda _default: {**vendor.userinfo(), **userinfo}
     assert_rejected(reason, accept, sqlite_world, vendor)
 
 
@@ -109,7 +109,7 @@ def test_personal_google_account_can_neither_link_nor_sign_in(sqlite_world, use_
     vendor.overrides = {"iss": sqlite_world.server.issuer.removeprefix("http://")}
     assert accept(sqlite_world, vendor).accepted
     vendor.overrides = {"hd": None}
-    assert_rejected("hosted-domain", sqlite_world.come)
+    assert_rejected("hosted-domain", sqlite_world.sign_in)
     vendor.subject = "aya"
     assert_rejected("hosted-domain", sqlite_world.link, sqlite_world.aya)
 
@@ -119,9 +119,9 @@ def test_google_max_age_is_enforced_and_fails_connection_test(sqlite_world, use_
     accept(sqlite_world, vendor)
     assert parse_qs(urlsplit(sqlite_world.begin()).query)["hd"] == ["mizuki.example"]
     sqlite_world.update("UPDATE oidc_provider SET max_age = 7200")
-    assert sqlite_world.come().entered is not None
+    assert sqlite_world.sign_in().entered is not None
     sqlite_world.update("UPDATE oidc_provider SET max_age = 600")
-    assert_rejected("auth-time", sqlite_world.come)
+    assert_rejected("auth-time", sqlite_world.sign_in)
     assert "Google cannot ask" in list_problems(sqlite_world)
 
 
@@ -181,9 +181,11 @@ def test_connection_test_reports_missing_claims_bad_endpoint_and_disabled_provid
         ({"claims_supported": ["sub", "email", "auth_time"]}, "email_verified"),
         ({"claims_supported": ["sub", "email", "email_verified"]}, "auth_time"),
     ]:
-        sqlite_world.server.lies = ProviderFaults(metadata=lambda document, fields=fields: document | fields)
+        sqlite_world.server.faults = ProviderFaults(
+            metadata=lambda document, fields=fields: document | fields
+        )
         assert problem in list_problems(sqlite_world)
-    sqlite_world.server.lies = ProviderFaults(status={"/token": 302})
+    sqlite_world.server.faults = ProviderFaults(status={"/token": 302})
     assert "token endpoint" in list_problems(sqlite_world)
     db.run(identity.disable_provider, system_actor(datetime.now(UTC)), provider_id=sqlite_world.provider)
     assert "disabled" in list_problems(sqlite_world)

@@ -28,7 +28,7 @@ __all__ = ["pages"]
 
 def signed_in(world: SsoWorld, person_id: str = "", *, minutes: int = 0):
     """Return the actor and session token of a user who signed in at the provider *minutes* ago."""
-    result = world.come()
+    result = world.sign_in()
     assert result.entered is not None
     at = datetime.now(UTC) - timedelta(minutes=minutes)
     view = db.read(
@@ -101,7 +101,7 @@ def test_sso_reauthentication_forces_login_and_rotates_session_token(world) -> N
 def test_reauthentication_rejects_earlier_provider_sign_in(world, seconds) -> None:
     """If “prompt=login” is removed from the URL, the provider reuses its session. The portal must notice."""
     act, token = signed_in(world)
-    world.server.lies = ProviderFaults(
+    world.server.faults = ProviderFaults(
         claims=lambda claims: {**claims, "auth_time": claims["auth_time"] - seconds}
     )
     assert_rejected("auth-time", reauthenticate, world, act, token)
@@ -111,7 +111,7 @@ def test_reauthentication_rejects_earlier_provider_sign_in(world, seconds) -> No
 @pytest.mark.hostile("oidc")
 def test_reauthentication_without_auth_time_is_rejected(world) -> None:
     act, token = signed_in(world)
-    world.server.lies = ProviderFaults(
+    world.server.faults = ProviderFaults(
         claims=lambda claims: {k: v for k, v in claims.items() if k != "auth_time"}
     )
     assert_rejected("auth-time", reauthenticate, world, act, token)
@@ -120,7 +120,7 @@ def test_reauthentication_without_auth_time_is_rejected(world) -> None:
 @pytest.mark.hostile("oidc")
 def test_reauthentication_as_different_subject_is_rejected(world) -> None:
     act, token = signed_in(world)
-    world.server.lies = ProviderFaults(claims=lambda claims: {**claims, "sub": "somebody-else"})
+    world.server.faults = ProviderFaults(claims=lambda claims: {**claims, "sub": "somebody-else"})
     assert_rejected("other-person", reauthenticate, world, act, token)
     db.run(world._link, make_anonymous_actor(), person_id=world.aya, subject="somebody-else")
     assert_rejected("other-person", reauthenticate, world, act, token)

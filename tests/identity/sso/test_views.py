@@ -183,7 +183,7 @@ def test_callback_url_from_another_browser_does_not_sign_in(world, browser) -> N
 @pytest.mark.hostile("oidc")
 def test_provider_error_description_is_escaped_and_truncated(world, browser) -> None:
     evil = "<script>alert(1)</script><img src=x>\x07\u202e" + "x" * 500
-    world.server.lies = with_callback(error="server_error", error_description=evil)
+    world.server.faults = with_callback(error="server_error", error_description=evil)
     status, _, text = finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
     assert status == 403
     assert "<script>alert" not in text
@@ -205,7 +205,7 @@ def test_provider_error_description_is_hidden_if_state_is_invalid(world, browser
 
 
 def test_sso_error_page_tells_unlinked_user_how_to_link(world, browser) -> None:
-    world.server.lies = with_claims(sub="u-9")
+    world.server.faults = with_claims(sub="u-9")
     status, _, text = finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
     assert status == 403
     assert "Sign in with your password, then link your company account" in unescape(text)
@@ -215,7 +215,7 @@ def test_sso_error_page_tells_unlinked_user_how_to_link(world, browser) -> None:
 @pytest.mark.asvs("V10.1.1")
 def test_oidc_tokens_and_secret_are_absent_from_pages_cookies_and_database(world, browser) -> None:
     contents: list[str] = []
-    world.server.lies = with_token_response(access_token="at-very-secret")
+    world.server.faults = with_token_response(access_token="at-very-secret")
     status, _, text = finish_flow(world, browser, start_flow(browser, f"/oidc/{world.provider}/start"))
     assert status == 303
     contents.append(text + browser.client.get_cookie("rensho").value + browser.get("/account"))
@@ -244,7 +244,7 @@ def test_signed_in_user_cannot_start_another_sso_sign_in(world) -> None:
 
 
 def test_unreachable_provider_shows_error_page(world, browser) -> None:
-    world.server.lies = ProviderFaults(status={"/.well-known/openid-configuration": 500})
+    world.server.faults = ProviderFaults(status={"/.well-known/openid-configuration": 500})
     text = browser.get(f"/oidc/{world.provider}/start", 403)
     assert "unreachable" in text
 
@@ -256,7 +256,7 @@ def test_invitation_page_allows_accepting_with_sso(world, browser) -> None:
     world.invite()
     page = browser.get(f"/invitation/{TOKEN}")
     link = unescape(re.search(r'href="(/oidc/[^"]+)"', page)[1])
-    world.server.lies = with_claims(sub="u-7", email="mina2@mizuki.example")
+    world.server.faults = with_claims(sub="u-7", email="mina2@mizuki.example")
     status, location, _ = finish_flow(world, browser, start_flow(browser, link))
     assert (status, location) == (303, "/")
     assert "mina2@mizuki.example" in browser.get("/account")
@@ -283,7 +283,7 @@ def test_user_links_and_unlinks_company_account_with_step_up(world) -> None:
     browser.post(link, 422, page=page, password="wrong")
     text = browser.post(link, 200, page=page, password=PASSWORD)
     address = unescape(re.search(r'href="(http://127[^"]+)"', text)[1])
-    world.server.lies = with_claims(sub="u-5")
+    world.server.faults = with_claims(sub="u-5")
     assert finish_flow(world, browser, address)[:2] == (303, page)
     unlink_path = re.search(r"/account/company/links/\w+/unlink", browser.get(page))[0]
     other = Browser(world.app)
@@ -350,7 +350,7 @@ def test_administrator_adds_tests_edits_and_disables_provider(world) -> None:
     assert f"{provider_page.rpartition('/')[2]}/callback" in text
     assert "s" * 30 not in text
     assert "Only a real sign-in can confirm" in browser.post(provider_page, 200, do="ask")
-    world.server.lies = ProviderFaults(
+    world.server.faults = ProviderFaults(
         metadata=lambda fields: {**fields, "response_types_supported": [], "issuer": "https://other.example"}
     )
     text = browser.post(provider_page, 200, do="ask")

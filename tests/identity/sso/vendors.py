@@ -28,7 +28,7 @@ class Vendor:
         self.root = f"http://127.0.0.1:{self.server.server_port}"
         monkeypatch.setattr(self.server, "issuer", self.root + self.path)
         monkeypatch.setattr(self.server, "token", self._token)
-        self.server.lies = ProviderFaults(
+        self.server.faults = ProviderFaults(
             metadata=lambda document: {**document, **self.metadata()},
             claims=self._build_claims,
             userinfo=lambda _default: self.userinfo(),

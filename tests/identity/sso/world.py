@@ -57,7 +57,7 @@ class SsoWorld:
 
     def fill(self) -> "SsoWorld":
         discovery.clear_discovery_cache()
-        self.server.lies = ProviderFaults()
+        self.server.faults = ProviderFaults()
         db.run(self._fill, system_actor(datetime.now(UTC)))
         self.provider = self.add_provider(self.member)
         db.run(self._link, make_anonymous_actor(), person_id=self.mina)
@@ -168,7 +168,7 @@ class SsoWorld:
             registry=SsoRegistryAdapter(),
         )
 
-    def come(self, **more: Any):
+    def sign_in(self, **more: Any):
         """Run a complete sign-in, from the redirect to the callback."""
         return self.back(self.server.authorize(self.begin(**more)))
 

@@ -19,7 +19,7 @@ from portal.notifications.outbox import ATTACHMENTS_KEY
 from portal.signoffs.requests import service as requests
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
-from tests.signoffs.rounds.test_progress import OUTSIDER, list_mail, send
+from tests.signoffs.rounds.test_progress import OUTSIDER, list_mail, send_for_signature
 
 
 @pytest.fixture
@@ -80,7 +80,7 @@ def test_the_signature_is_not_recorded_if_issuing_fails(lite, house):
 def test_issued_email_attaches_the_edition_each_recipient_may_see(lite, house, shares_addressee_edition):
     choices = {"members_get_addressee_edition": shares_addressee_edition}
     db.run(members.update_association_settings, lite.staff, choices=choices, shown="")
-    send(lite)
+    send_for_signature(lite)
     lite.sign(0)
     lite.sign(1)
     lite.sign(2, "decline", reason="No.")

@@ -57,13 +57,13 @@ def test_pdf_contains_all_approved_text_unchanged(languages, tmp_path):
         page.split("\n", 1)[-1] if number else page
         for number, page in enumerate(extract_pdf_pages(pdf, "-raw"))
     )
-    pdf_text = strip_whitespace(without_furniture(body))
+    pdf_text = strip_whitespace(strip_headers_and_footers(body))
     for text in iter_printed_strings(record):
         for line in text.split("\n"):
             assert strip_whitespace(line) in pdf_text, line
 
 
-def without_furniture(text):
+def strip_headers_and_footers(text):
     """Remove page headers and footers, which interrupt a paragraph that spans two pages."""
     prefixes = ("Page ", "Addressee edition", "宛先版", "FCA-2026-0001   ")
     lines = [line for line in text.split("\n") if not line.startswith(prefixes)]

@@ -19,7 +19,14 @@ from portal.notifications.content.rendering import render_email
 from portal.notifications.mailer import get_mailer
 from portal.signoffs import service as signoffs
 from tests.application.small_app import client_of, submit
-from tests.signoffs.requests.helpers import EMAIL, ask, client_with, enter, open_vote, visitor
+from tests.signoffs.requests.helpers import (
+    EMAIL,
+    anonymous_actor,
+    client_with,
+    open_vote,
+    send_request,
+    start_code_session,
+)
 from tests.signoffs.rounds.test_progress import list_mail
 from tests.signoffs.stage import CONSENTS, SignoffScenario
 
@@ -51,7 +58,7 @@ class Issued:
         stage = self.stage
         stage.letter_id = self.run(supplements.start_supplement)
         stage.open("1", deadline=stage.staff.at + timedelta(days=3))
-        return ask(stage, SILENT, 2)
+        return send_request(stage, SILENT, 2)
 
 
 def issue_letter(app, stage, **later):
@@ -60,7 +67,7 @@ def issue_letter(app, stage, **later):
 
 
 def issue_open_vote(app, stage, **later):
-    tokens = ask(stage), ask(stage, SILENT, 2)
+    tokens = send_request(stage), send_request(stage, SILENT, 2)
     for member in (0, 1):
         stage.sign(member, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
     stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
@@ -99,13 +106,16 @@ def test_link_without_code_shows_only_what_is_public(issued):
     page = issued.open_link(issued.token)
     assert "The association withdrew letter" in page
     assert REASON not in page
-    member = client_with(issued.app, enter(issued.token))
+    member = client_with(issued.app, start_code_session(issued.token))
     assert REASON in issued.open_link(issued.token, member)
 
 
 def test_every_page_offered_after_issue_opens_with_a_code(issued):
     issued.run(letters.publish_issue)
-    member, issue_path = client_with(issued.app, enter(issued.token)), f"/issues/{issued.issue.id}"
+    member, issue_path = (
+        client_with(issued.app, start_code_session(issued.token)),
+        f"/issues/{issued.issue.id}",
+    )
     letter_page = f"/rounds/{issued.issue.round_id}/sign"
     panel = find_panel(member.get(letter_page).text)
     offered = panel.xpath(".//a/@href")
@@ -145,17 +155,17 @@ def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app
     issue_letter(app, stage, days=90)
     path = build_download_context(house, dict(list_mail("letters/issued"))[EMAIL])["download_path"]
     arguments = {"token": path.removeprefix("/download/"), "house": house}
-    assert db.read(resolve_download, visitor(days=91), **arguments)[0].endswith(".public.pdf")
-    ask(stage, "successor@company.example")
+    assert db.read(resolve_download, anonymous_actor(days=91), **arguments)[0].endswith(".public.pdf")
+    send_request(stage, "successor@company.example")
     with pytest.raises(NotFound):
-        db.read(resolve_download, visitor(days=91), **arguments)
+        db.read(resolve_download, anonymous_actor(days=91), **arguments)
 
 
 def test_end_of_embargo_and_withdrawal_are_each_emailed_once(issued):
     issued.run(embargo.set_embargo, until=issued.stage.staff.at + timedelta(hours=1))
     assert list_mail("letters/published") == []
     for _ in range(2):
-        embargo.run_publish_job(system_actor(visitor(hours=2).at), {"issue_id": issued.issue.id})
+        embargo.run_publish_job(system_actor(anonymous_actor(hours=2).at), {"issue_id": issued.issue.id})
     issued.run(letters.withdraw_issue, reason=REASON)
     with pytest.raises(Conflict):
         issued.run(letters.withdraw_issue, reason=REASON)
@@ -203,5 +213,5 @@ def test_supplement_offers_the_naming_choice_made_for_the_letter(app, stage_of):
     stage.withdraw(2)
     issued = issue_open_vote(app, stage)
     token = issued.send_supplement()
-    page = lxml.html.fromstring(issued.open_link(token, client_with(app, enter(token))))
+    page = lxml.html.fromstring(issued.open_link(token, client_with(app, start_code_session(token))))
     assert page.xpath("//input[@name='naming'][@checked]/@value") == ["unnamed"]

@@ -26,7 +26,7 @@ from tests.letters.authorities import FakeAuthorities, get_rsa_key
 from tests.letters.seal.test_timestamps import verify
 from tests.letters.seal_examples import AT, get_test_sealer, make_example_projection, render_stub_pdf
 from tests.letters.world import open_test_installation
-from tests.lib.test_http_client import resolves_to
+from tests.lib.test_http_client import fake_dns
 
 BASIC = "Basic " + base64.b64encode(b"user:s3cret/@").decode()
 ACCOUNT = {"RENSHO_TSA_USER": "user", "RENSHO_TSA_PASSWORD": "s3cret/@"}
@@ -163,7 +163,7 @@ def test_client_certificate_is_presented_to_the_timestamp_authority(
 def test_timestamp_authority_entered_in_the_browser_must_have_a_public_address(
     read_settings, monkeypatch, address
 ):
-    tried, settings = resolves_to(monkeypatch, address), read_settings("http://tsa.example")
+    tried, settings = fake_dns(monkeypatch, address), read_settings("http://tsa.example")
     with pytest.raises(PortalError, match="not on the public internet"):
         timestamps.check_authority(replace(settings, is_tsa_public_only=True))
     assert tried == []

@@ -9,7 +9,7 @@ from portal.lib.pdf import image_resize
 from portal.lib.pdf.images import UnusableImageError, describe_image, read_image
 
 
-def picture(mode="RGB", size=(300, 200), kind="PNG", **options):
+def make_image(mode="RGB", size=(300, 200), kind="PNG", **options):
     out = io.BytesIO()
     Image.new(mode, size, options.pop("colour", "teal")).save(out, kind, **options)
     return out.getvalue()
@@ -21,18 +21,18 @@ def picture(mode="RGB", size=(300, 200), kind="PNG", **options):
 )
 def test_any_supported_format_is_resized_to_embeddable_image(resize, mode, kind):
     colour = 90 if mode in {"L", "P"} else "teal" if mode != "CMYK" else (90, 0, 20, 10)
-    data = resize(picture(mode, kind=kind, colour=colour), (150, 150))
+    data = resize(make_image(mode, kind=kind, colour=colour), (150, 150))
     image = read_image(data)
     assert (image.width, image.height) == (150, 100)
     assert describe_image(data)["drawn"] == image.digest
 
 
 def test_small_image_is_not_enlarged():
-    assert read_image(image_resize.resize_to_png(picture(size=(40, 20)), (600, 600))).width == 40
+    assert read_image(image_resize.resize_to_png(make_image(size=(40, 20)), (600, 600))).width == 40
 
 
 def test_transparent_pixels_become_white():
-    data = image_resize.resize_to_png(picture("RGBA", colour=(0, 0, 0, 0)), (100, 100))
+    data = image_resize.resize_to_png(make_image("RGBA", colour=(0, 0, 0, 0)), (100, 100))
     assert Image.open(io.BytesIO(data)).getpixel((5, 5)) == (255, 255, 255)
 
 
@@ -40,14 +40,14 @@ def test_exif_rotation_is_applied_and_metadata_removed():
     exif = Image.Exif()
     exif[0x0112] = 6  # Orientation: rotated by 90°.
     exif[0x010E] = "taken at the home of a witness"
-    data = image_resize.resize_to_jpeg(picture(kind="JPEG", exif=exif), (300, 300))
+    data = image_resize.resize_to_jpeg(make_image(kind="JPEG", exif=exif), (300, 300))
     assert b"witness" not in data
     assert (read_image(data).width, read_image(data).height) == (200, 300)
 
 
 @pytest.mark.parametrize(
     "data",
-    [b"", b"%PDF-1.7", b"<svg/>", picture()[:60], picture(kind="TIFF"), picture(kind="BMP")],
+    [b"", b"%PDF-1.7", b"<svg/>", make_image()[:60], make_image(kind="TIFF"), make_image(kind="BMP")],
     ids=["nothing", "PDF", "SVG", "cut off", "TIFF", "BMP"],
 )
 def test_damaged_or_unsupported_image_is_rejected(data):
@@ -58,4 +58,4 @@ def test_damaged_or_unsupported_image_is_rejected(data):
 def test_image_over_pixel_limit_is_rejected(monkeypatch):
     monkeypatch.setattr(image_resize, "MAX_IMAGE_PIXELS", 300 * 200 - 1)
     with pytest.raises(UnusableImageError, match="too many pixels"):
-        image_resize.resize_to_jpeg(picture(), (100, 100))
+        image_resize.resize_to_jpeg(make_image(), (100, 100))

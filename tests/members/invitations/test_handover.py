@@ -106,12 +106,12 @@ def test_last_manager_cannot_leave_but_staff_can_end_the_seat(world):
 
 
 def test_managers_removing_each_other_concurrently_leaves_one(world):
-    from tests.signoffs.test_races import at_once
+    from tests.signoffs.test_races import run_concurrently
 
     second = make_person("m2@mizuki.example", "M")
     seat = give_seat(second, world.member, Role.manager)
     other = actor_for(second, Role.manager, member=world.member)
-    results = at_once(
+    results = run_concurrently(
         lambda: db.run(members.end_seat, world.manager, seat_id=seat.id) or "ended",
         lambda: db.run(members.end_seat, other, seat_id=world.boss_seat.id) or "ended",
     )

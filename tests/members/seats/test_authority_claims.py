@@ -484,10 +484,10 @@ def test_withdrawing_authority_requires_reason_and_ends_sessions(world):
 
 
 def test_concurrent_decisions_on_claim_leave_consistent_state(world):
-    from tests.signoffs.test_races import at_once
+    from tests.signoffs.test_races import run_concurrently
 
     claimed = submit_claim(world.manager, world.seat)
-    results = at_once(
+    results = run_concurrently(
         *(lambda act=act: verify_claim(act, claimed) for act in (world.staff, world.colleague)),
         lambda: refuse(world.colleague, claimed),
         lambda: withdraw(world.manager, claimed, reason=""),
@@ -531,11 +531,13 @@ def test_authority_expiry_warning_is_sent_once_thirty_days_ahead(world):
 
 
 def test_concurrent_workers_send_authority_expiry_warning_once(world):
-    from tests.signoffs.test_races import at_once
+    from tests.signoffs.test_races import run_concurrently
 
     end = AT + timedelta(days=20)
     make_verified_claim(world.seat, world.manager, world.staff, valid_until=end)
-    results = at_once(*(lambda: db.run(members.send_expiry_warnings, system_actor(AT)) for _ in range(4)))
+    results = run_concurrently(
+        *(lambda: db.run(members.send_expiry_warnings, system_actor(AT)) for _ in range(4))
+    )
     assert sum(result for result in results if isinstance(result, int)) == 1
     assert len(list_warned_recipients()) == 4
 

@@ -22,7 +22,7 @@ def cheap_key_derivation(monkeypatch) -> None:
     monkeypatch.setattr("portal.ops.backup.key_encryption.SCRYPT_COST", 1 << 4)
 
 
-def stamp(database: db.Database) -> None:
+def stamp_head_revision(database: db.Database) -> None:
     """Stamp a database that was copied from the template with the newest migration."""
     with database.write.begin() as connection:
         connection.exec_driver_sql("CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)")
@@ -38,7 +38,7 @@ def house(tmp_path) -> Installation:
     return opened
 
 
-def issue(stage, house: Installation) -> None:
+def carry_and_issue(stage, house: Installation) -> None:
     """Carry, countersign, issue and seal the letter of the stage's open round."""
     for exhibit in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
         house.files.put(str(exhibit.number).encode())  # The content that the stage's digest refers to.

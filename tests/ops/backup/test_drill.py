@@ -20,7 +20,7 @@ from portal.letters import service as letters
 from portal.letters.installation import open_installation
 from portal.letters.verification.service import check_file
 from portal.ops.backup import create, dump, restore
-from tests.ops.backup.conftest import issue, stamp
+from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
 
 pytestmark = pytest.mark.postgres
 
@@ -91,9 +91,9 @@ def test_backup_taken_under_load_restores_completely_into_the_other_database(
     now = datetime.now(UTC)  # The seal's certificate is valid from now.
     stage = stage_of(3, officers=1, at=now)
     stage.open("2/3", deadline=now + timedelta(days=14))
-    issue(stage, house)
+    carry_and_issue(stage, house)
     copy_signoffs(stage, SIGNOFFS)
-    stamp(database)
+    stamp_head_revision(database)
     path, started = tmp_path / "a.backup", time.monotonic()
     with WriteLoad(stage, house) as load:
         acknowledged = list(load.committed)  # These must be in the backup.

@@ -12,7 +12,7 @@ from portal.evidence import service as evidence
 from portal.lib.storage.store import OWNER_OBJECT_NAME
 from portal.ops.backup import create, ownership, restore
 from portal.worker import make_worker
-from tests.ops.backup.conftest import stamp
+from tests.ops.backup.conftest import stamp_head_revision
 
 PASSPHRASE = "three words and some more"
 
@@ -31,7 +31,7 @@ def build_png() -> bytes:
 def exhibit(sqlite_database, stage_of, house):
     """Return an exhibit with an image, whose digest is stored only in a JSON column."""
     stage = stage_of()
-    stamp(sqlite_database)
+    stamp_head_revision(sqlite_database)
     for existing in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
         house.files.put(str(existing.number).encode())  # The content that the stage's digest refers to.
     return db.run(

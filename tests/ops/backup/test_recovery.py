@@ -35,7 +35,7 @@ from portal.signoffs.rounds import closing
 from tests.conftest import _postgres
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.world import _build_settings
-from tests.ops.backup.conftest import issue, stamp
+from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
 from tests.ops.settings.test_issuance import install_seal
 from tests.signoffs.requests import helpers as requests
 from tests.signoffs.stage import create_test_campaign
@@ -90,7 +90,7 @@ def open_next_vote(stage) -> None:
 
 
 def back_up(database, house: Installation, path: Path) -> Path:
-    stamp(database)
+    stamp_head_revision(database)
     create.create_backup(path, system(), house=house, passphrase=PASSPHRASE)
     return path
 
@@ -133,7 +133,7 @@ def create_empty_installation(request, tmp_path):
         else:
             databases.append(_postgres(request))
         db.set_database(databases[-1])
-        stamp(databases[-1])
+        stamp_head_revision(databases[-1])
         return open_installation(_build_settings(folder))
 
     yield make
@@ -152,14 +152,14 @@ def stage(database, stage_of):
 def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
     database, stage, house, create_empty_installation, tmp_path
 ):
-    issue(stage, house)
+    carry_and_issue(stage, house)
     first_letter_id = stage.letter_id
     before = download(stage, house, first_letter_id)
     issue_id = db.read(lambda session, _act: letters.find_letter_issue(session, first_letter_id).id, system())
     db.run(embargo.set_embargo, stage.staff, issue_id=issue_id, until=system(hours=1).at, confirmed=True)
     open_next_vote(stage)
     backup = back_up(database, house, tmp_path / "night.zip")
-    issue(stage, house)
+    carry_and_issue(stage, house)
     lost = download(stage, house, stage.letter_id)
     lost_signoff = query("SELECT id FROM signoff ORDER BY id DESC")[0]
     receipt = db.read(
@@ -181,7 +181,7 @@ def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
     findings = db.read(preflight.check_round, stage.staff, round_id=stage.now().id, house=new)
     assert "recovery" in {finding.code for finding in findings}
 
-    issue(stage, new)
+    carry_and_issue(stage, new)
     after = download(stage, new, stage.letter_id)
     assert after.reference == lost.reference.replace("-0002", f"-{result.recovery.series}-0002")
     assert after.vkey == new.log_key.vkey
@@ -290,8 +290,8 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
     database, stage_of, house, create_empty_installation, tmp_path
 ):
     stage = requests.open_vote(stage_of(3, officers=1, at=datetime.now(UTC)))
-    token = requests.ask(stage)
-    requests.enter(token)
+    token = requests.send_request(stage)
+    requests.start_code_session(token)
     requests.get_code(token, minutes=2)
     for member in range(3):
         stage.sign(member)
@@ -311,7 +311,7 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
         f"SELECT secret FROM message WHERE template = 'signoffs/recovered' AND recipient = '{requests.EMAIL}'"
     )
     token = mailer.get_mailer().decrypt(secret)["path"].removeprefix("/sign/")
-    assert db.read(links.open_link, requests.visitor(), token=token).round.id == stage.round.id
+    assert db.read(links.open_link, requests.anonymous_actor(), token=token).round.id == stage.round.id
     closing.close_due_rounds(system(days=1))
     assert stage.now().state == "open"
 
@@ -341,7 +341,7 @@ def test_former_log_confirms_an_archival_copy_and_seal_lost_in_recovery(
         tsa_urls = (authorities.url + "tsa",)
         sealer = load_sealer(authorities.p12(tmp_path / "seal.p12", "open"), "open")
         house = replace(house, sealer=sealer, settings=replace(house.settings, tsa_urls=tsa_urls))
-        issue(stage, house)
+        carry_and_issue(stage, house)
         backup = back_up(database, house, tmp_path / "night.zip")
         lost_copy, lost_proof = create_archival_copy(stage, house)
 
@@ -390,7 +390,7 @@ def test_lost_letter_is_recognised_after_the_uploaded_seal_is_replaced(
     house = use_stored_settings(house)
     install_seal(house, "First")
     backup = back_up(database, house, tmp_path / "night.zip")
-    issue(stage, house)
+    carry_and_issue(stage, house)
     lost = download(stage, house, stage.letter_id)
     new = use_stored_settings(recover(backup, create_empty_installation("sqlite")).installation)
     install_seal(new, "Second")

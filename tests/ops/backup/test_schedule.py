@@ -22,7 +22,7 @@ from portal.ops.monitoring.backup_checks import check_backups
 from portal.ops.monitoring.findings import Level
 from portal.worker import make_workers
 from tests.letters.world import open_test_installation
-from tests.ops.backup.conftest import stamp
+from tests.ops.backup.conftest import stamp_head_revision
 
 NOON = datetime(2027, 3, 1, 3, tzinfo=UTC)  # In Tokyo.
 DAY, HOUR = timedelta(days=1), timedelta(hours=1)
@@ -36,7 +36,7 @@ def folder(tmp_path):
 
 @pytest.fixture
 def installation(sqlite_database, tmp_path, folder):
-    stamp(sqlite_database)
+    stamp_head_revision(sqlite_database)
     return open_installation(tmp_path, folder)
 
 
@@ -76,7 +76,7 @@ def extend_log(installation):
 
 
 def test_worker_backs_up_once_a_night_and_catches_up_after_downtime(database, tmp_path, folder):
-    stamp(database)
+    stamp_head_revision(database)
     installation = open_installation(tmp_path, folder)
     for hours in (0, 0, 1, 14.9, 15, 16, 24 * 5):
         run_worker(with_settings(installation, backup_keep=14), NOON + hours * HOUR)
@@ -86,7 +86,7 @@ def test_worker_backs_up_once_a_night_and_catches_up_after_downtime(database, tm
 
 
 def test_restart_on_an_empty_disk_writes_no_backup(sqlite_database, tmp_path, folder):
-    stamp(sqlite_database)
+    stamp_head_revision(sqlite_database)
     installation = open_installation(tmp_path, folder, is_set_up=False)
     run_worker(installation, NOON)
     assert not list_backups(folder)

@@ -27,7 +27,7 @@ from portal.ops.status import service
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import small_app, submit
 from tests.conftest import make_act
-from tests.ops.backup.conftest import stamp
+from tests.ops.backup.conftest import stamp_head_revision
 from tests.support.sessions import client_for
 
 PATH = "/settings/status"
@@ -44,7 +44,7 @@ def settings():
 
 @pytest.fixture
 def app(tmp_path, sqlite_database, settings):
-    stamp(sqlite_database)
+    stamp_head_revision(sqlite_database)
     with small_app(tmp_path, sqlite_database, **settings) as application:
         yield application
 

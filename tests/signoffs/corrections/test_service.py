@@ -21,7 +21,7 @@ from portal.signoffs.models import Amendment
 from portal.signoffs.rounds import reminders
 from tests.conftest import make_act
 from tests.signoffs.stage import AT, CONSENTS, DEADLINE
-from tests.signoffs.test_races import at_once
+from tests.signoffs.test_races import run_concurrently
 
 HOUR = timedelta(hours=1)
 WINDOW = 48 * HOUR
@@ -326,7 +326,7 @@ def test_concurrent_objection_and_close_cannot_both_succeed(stage):
     stage.sign(0)
     amend(stage)
     later = stage.at(stage.staff, WINDOW_END)
-    results = at_once(
+    results = run_concurrently(
         lambda: submit_objection(stage, 0, WINDOW_END - TICK),
         lambda: db.run(signoffs.close_round, later, round_id=stage.round.id),
     )
@@ -339,7 +339,7 @@ def test_concurrent_confirmations_and_signoffs_apply_correction_once(stage):
     """Each answer is either bound to the earlier text or rejected as stale."""
     stage.open("1/3")
     correction, colleague, shown = propose(stage), add_second_staff_user(stage), stage.round.revision_digest
-    results = at_once(
+    results = run_concurrently(
         *[lambda: confirm(stage, correction, colleague)] * 2, *(lambda n=n: stage.sign(n) for n in range(3))
     )
     assert results[0] == results[1]

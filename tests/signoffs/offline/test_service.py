@@ -30,7 +30,7 @@ from tests.conftest import make_act
 from tests.members.conftest import make_person
 from tests.signoffs.offline.test_validation import PDF
 from tests.signoffs.stage import AT, CONSENTS, make_submission
-from tests.signoffs.test_races import at_once
+from tests.signoffs.test_races import run_concurrently
 
 LATER = AT + timedelta(hours=2)
 
@@ -146,10 +146,10 @@ def test_recording_and_confirming_offline_answer_are_idempotent(voting):
 def test_concurrent_recording_and_confirming_create_one_signoff(voting):
     """Without the lock on the round, each confirmation would find the answer still pending."""
     key = new_id()
-    entry = at_once(*[lambda: record_answer(voting, key=key)] * 6)
+    entry = run_concurrently(*[lambda: record_answer(voting, key=key)] * 6)
     assert len({result.id for result in entry}) == 1
     others = [add_user(f"Other {n}") for n in range(6)]
-    results = at_once(*(lambda act=act: confirm(voting, entry[0], act) for act in others))
+    results = run_concurrently(*(lambda act=act: confirm(voting, entry[0], act) for act in others))
     assert len({result.digest for result in results}) == 1
     assert (count_rows(Signoff), count_rows(OfflineAnswer)) == (1, 1)
     assert len(list_emails("signoffs/recorded")) == 1
@@ -157,7 +157,9 @@ def test_concurrent_recording_and_confirming_create_one_signoff(voting):
 
 def test_direct_answer_wins_over_concurrent_offline_confirmation(voting):
     entry = record_answer(voting)
-    at_once(lambda: confirm(voting, entry), lambda: voting.sign(0, "decline", reason="No.", at=LATER))
+    run_concurrently(
+        lambda: confirm(voting, entry), lambda: voting.sign(0, "decline", reason="No.", at=LATER)
+    )
     signoff = get_current_signoffs(voting)[voting.member_ids[0]]
     assert (signoff.decision, signoff.recorded) == ("decline", None)
 

@@ -19,7 +19,7 @@ EMAIL = "counsel@company.example"
 PASSWORD = "kite harbour violin 57 maple"
 
 
-def visitor(**later):
+def anonymous_actor(**later):
     """Return an anonymous actor, now or that much later."""
     return replace(system_actor(datetime.now(UTC) + timedelta(**later)), roles=frozenset())
 
@@ -29,7 +29,7 @@ def configure(**settings):
         row = session.get_one(Association, 1)
         row.settings = {**row.settings, **settings}
 
-    db.run(store, visitor())
+    db.run(store, anonymous_actor())
 
 
 def open_vote(stage, assurance="standard"):
@@ -42,14 +42,16 @@ def open_vote(stage, assurance="standard"):
 def read_secret(template):
     """Return the secret of the newest queued email of this kind."""
     query = sa.select(Message.secret).where(Message.template == template).order_by(Message.id.desc())
-    return mailer.get_mailer().decrypt(db.read(lambda session, _act: session.scalar(query), visitor()))
+    return mailer.get_mailer().decrypt(
+        db.read(lambda session, _act: session.scalar(query), anonymous_actor())
+    )
 
 
 def latest_token():
     return read_secret("signoffs/request")["path"].removeprefix("/sign/")
 
 
-def ask(stage, email=EMAIL, member=0, *, act=None, use_case=requests.request_signature):
+def send_request(stage, email=EMAIL, member=0, *, act=None, use_case=requests.request_signature):
     """Send a request and return its token."""
     target = {"round_id": stage.round.id, "member_id": stage.member_ids[member]}
     db.run(use_case, act or stage.staff, **target, name="Kana Mori", email=email)
@@ -61,13 +63,13 @@ def manage(stage, use_case):
 
 
 def get_code(token, **later):
-    db.run(requests.send_code, visitor(**later), token=token)
+    db.run(requests.send_code, anonymous_actor(**later), token=token)
     return read_secret("signoffs/code")["code"]
 
 
-def enter(token, **later):
+def start_code_session(token, **later):
     """Open a code session."""
-    return codes.open_code_session(visitor(**later), token=token, code=get_code(token, **later))
+    return codes.open_code_session(anonymous_actor(**later), token=token, code=get_code(token, **later))
 
 
 def client_with(app, session_grant):
@@ -79,7 +81,12 @@ def client_with(app, session_grant):
 
 def create_account(email=EMAIL):
     return db.run(
-        identity.create_person, visitor(), email=email, name="Kana Mori", language="en", password=PASSWORD
+        identity.create_person,
+        anonymous_actor(),
+        email=email,
+        name="Kana Mori",
+        language="en",
+        password=PASSWORD,
     )
 
 

@@ -30,15 +30,15 @@ from tests.application.small_app import submit
 from tests.signoffs.requests.helpers import (
     EMAIL,
     PASSWORD,
+    anonymous_actor,
     answer,
-    ask,
     client_with,
     create_account,
-    enter,
     manage,
     open_vote,
     read_secret,
-    visitor,
+    send_request,
+    start_code_session,
 )
 from tests.signoffs.stage import create_test_campaign
 from tests.support.sessions import ensure_authenticator, start_test_session
@@ -53,7 +53,7 @@ def actor_at(app, session_grant, path):
 
 
 def get_signer_actor(app, vote, token):
-    act = actor_at(app, enter(token), f"/rounds/{vote.round.id}/sign")
+    act = actor_at(app, start_code_session(token), f"/rounds/{vote.round.id}/sign")
     return vote.at(act, act.at)
 
 
@@ -67,7 +67,7 @@ def asks_to_sign_in(response):
 
 
 def test_evidence_describes_requested_signers_authority_as_declared_not_verified(app, vote):
-    act = get_signer_actor(app, vote, ask(vote))
+    act = get_signer_actor(app, vote, send_request(vote))
     with pytest.raises(ValidationError):
         db.run(signoffs.submit_signoff, act, **answer(vote))
     receipt = sign(vote, act).document
@@ -87,7 +87,7 @@ def test_code_session_is_anonymous_outside_endpoint_allowlist(app, vote):
     """The person's own seats, even as administrator, are out of reach."""
     person = create_account()
     db.run(members.add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.administrator])
-    session_grant = enter(ask(vote))
+    session_grant = start_code_session(send_request(vote))
     ids = {"campaign_id": vote.campaign_id, "round_id": vote.round.id, "letter_id": vote.letter_id}
     reached = set()
     for rule in app.url_map.iter_rules():
@@ -119,12 +119,12 @@ def test_code_session_is_anonymous_outside_endpoint_allowlist(app, vote):
 def test_code_session_cannot_access_other_campaign_or_company(app, vote):
     other_receipt = db.run(
         signoffs.submit_signoff,
-        vote.at(vote.signatories[vote.member_ids[1]], visitor().at),
+        vote.at(vote.signatories[vote.member_ids[1]], anonymous_actor().at),
         **answer(vote, 1),
     )
     campaign_id, letter_id = db.run(create_test_campaign, vote.staff, member_ids=vote.member_ids)
-    token = ask(vote)
-    client = client_with(app, enter(token))
+    token = send_request(vote)
+    client = client_with(app, start_code_session(token))
     for path in (f"/campaigns/{campaign_id}", f"/campaigns/{campaign_id}/works", f"/drafts/{letter_id}"):
         assert asks_to_sign_in(client.get(path)), path
     assert client.get(f"/signoffs/{other_receipt.signoff.id}").status_code == 404
@@ -132,13 +132,13 @@ def test_code_session_cannot_access_other_campaign_or_company(app, vote):
     with pytest.raises(NotFound):
         db.read(campaigns.get_campaign, act, campaign_id)
     with pytest.raises(NotFound):
-        ask(vote, "friend@company.example", 1, act=act)
-    ask(vote, "other@company.example", 1)
+        send_request(vote, "friend@company.example", 1, act=act)
+    send_request(vote, "other@company.example", 1)
     assert list(db.read(requests.list_requests, act, round_id=vote.round.id)) == vote.member_ids[:1]
 
 
 def test_code_session_cannot_see_task_of_another_campaign(app, vote):
-    act = get_signer_actor(app, vote, ask(vote))
+    act = get_signer_actor(app, vote, send_request(vote))
     columns = {"person_id": act.person_id, "member_id": act.member_id, "title": msg("Letter").as_json()}
     task = db.run(lambda session, _act: insert(session, "errand", **columns, asker={}, steps=[]), act)
     with pytest.raises(NotFound):
@@ -148,7 +148,7 @@ def test_code_session_cannot_see_task_of_another_campaign(app, vote):
 
 @pytest.mark.parametrize("change", ["revoke", "second factor"])
 def test_code_session_ends_on_revocation_or_second_factor_enrolment(app, vote, change):
-    session_grant = enter(ask(vote))
+    session_grant = start_code_session(send_request(vote))
     if change == "revoke":
         manage(vote, requests.revoke_request)
     else:
@@ -157,7 +157,7 @@ def test_code_session_ends_on_revocation_or_second_factor_enrolment(app, vote, c
 
 
 def test_revoking_request_rejects_answer_in_flight(app, vote):
-    act = get_signer_actor(app, vote, ask(vote))
+    act = get_signer_actor(app, vote, send_request(vote))
     db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
     manage(vote, requests.revoke_request)
     with pytest.raises(Forbidden):
@@ -165,7 +165,7 @@ def test_revoking_request_rejects_answer_in_flight(app, vote):
 
 
 def test_code_session_actor_cannot_sign_in_new_round(app, vote):
-    act = get_signer_actor(app, vote, ask(vote))
+    act = get_signer_actor(app, vote, send_request(vote))
     db.run(requests.declare_authority, act, round_id=vote.round.id, title="General Counsel")
     db.run(signoffs.cancel_round, vote.staff, round_id=vote.round.id, reason="Starting again.")
     with pytest.raises(NotFound):
@@ -173,50 +173,59 @@ def test_code_session_actor_cannot_sign_in_new_round(app, vote):
 
 
 def test_works_delegate_cannot_sign_and_loses_access_when_signer_is_replaced(app, vote):
-    token = ask(
+    token = send_request(
         vote,
         "works@company.example",
-        act=get_signer_actor(app, vote, ask(vote)),
+        act=get_signer_actor(app, vote, send_request(vote)),
         use_case=requests.request_works,
     )
     delegate = get_signer_actor(app, vote, token)
     assert delegate.roles == {Role.contributor}
-    for attempt in (lambda: sign(vote, delegate), lambda: ask(vote, "works@company.example", act=delegate)):
+    for attempt in (
+        lambda: sign(vote, delegate),
+        lambda: send_request(vote, "works@company.example", act=delegate),
+    ):
         with pytest.raises(Forbidden):
             attempt()
-    ask(vote, "other@company.example")
+    send_request(vote, "other@company.example")
     with pytest.raises(NotFound):
-        enter(token)
+        start_code_session(token)
 
 
 def test_evidence_records_that_signer_forwarded_request(app, vote):
-    token = ask(vote, "chief@company.example", act=get_signer_actor(app, vote, ask(vote)))
+    token = send_request(vote, "chief@company.example", act=get_signer_actor(app, vote, send_request(vote)))
     request = sign(vote, get_signer_actor(app, vote, token)).document["act"]["evidence"]["signature_request"]
     assert (request["sent_by"], request["sent_by_staff"]) == ("Kana Mori", False)
 
 
 def test_delegation_is_rate_limited(app, vote):
-    act = get_signer_actor(app, vote, ask(vote))
+    act = get_signer_actor(app, vote, send_request(vote))
     for _ in range(5):
-        ask(vote, "works@company.example", act=act, use_case=requests.request_works)
+        send_request(vote, "works@company.example", act=act, use_case=requests.request_works)
     with pytest.raises(RateLimitExceeded):
-        ask(vote, "works@company.example", act=act, use_case=requests.request_works)
+        send_request(vote, "works@company.example", act=act, use_case=requests.request_works)
 
 
 def test_code_user_gets_password_by_invitation_but_not_by_reset(app, vote):
-    person_id = enter(ask(vote)).person_id
-    identity.request_password_reset(visitor(), email=EMAIL)
-    payload = db.read(lambda s, _act: s.scalar(sa.select(Job.payload).where(Job.kind == JOB)), visitor())
+    person_id = start_code_session(send_request(vote)).person_id
+    identity.request_password_reset(anonymous_actor(), email=EMAIL)
+    payload = db.read(
+        lambda s, _act: s.scalar(sa.select(Job.payload).where(Job.kind == JOB)), anonymous_actor()
+    )
     identity.send_reset_link(vote.staff, payload)
-    templates = db.read(lambda s, _act: set(s.scalars(sa.text("SELECT template FROM message"))), visitor())
+    templates = db.read(
+        lambda s, _act: set(s.scalars(sa.text("SELECT template FROM message"))), anonymous_actor()
+    )
     assert "identity/reset" not in templates
-    assert db.read(lambda session, _act: members.list_person_seats(session, person_id), visitor()) == ()
+    assert (
+        db.read(lambda session, _act: members.list_person_seats(session, person_id), anonymous_actor()) == ()
+    )
 
     def invite_and_accept(member):
         invitee = {"email": EMAIL, "name": "Kana Mori", "roles": [Role.viewer]}
         db.run(members.invite_person, vote.staff, **invitee, member_id=vote.member_ids[member])
         token = read_secret("invitation")["path"].rpartition("/")[2]
-        return db.run(members.accept_invitation, visitor(), token=token, password=PASSWORD)
+        return db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD)
 
     assert invite_and_accept(0).person_id == person_id
     with pytest.raises(Conflict, match="Sign in"):
@@ -229,23 +238,26 @@ def test_invitation_cannot_take_over_passwordless_account_with_seat(vote):
     db.run(members.invite_person, vote.staff, **invitee, member_id=vote.member_ids[0])
     token = read_secret("invitation")["path"].rpartition("/")[2]
     with pytest.raises(Conflict, match="Sign in"):
-        db.run(members.accept_invitation, visitor(), token=token, password=PASSWORD)
+        db.run(members.accept_invitation, anonymous_actor(), token=token, password=PASSWORD)
 
 
 def test_password_session_gets_signer_role_only_for_requested_email_address(app, vote):
-    token = ask(vote)
+    token = send_request(vote)
     for email, expected in ((EMAIL, {Role.signatory}), ("forwarded@company.example", set())):
-        factors = [Factor(FactorKind.password, visitor().at)]
+        factors = [Factor(FactorKind.password, anonymous_actor().at)]
         session_grant = db.run(
-            identity.open_session, visitor(), person_id=create_account(email).id, factors=factors
+            identity.open_session, anonymous_actor(), person_id=create_account(email).id, factors=factors
         )
         assert actor_at(app, session_grant, f"/sign/{token}").roles == expected
 
 
 def test_stale_code_session_needs_new_code_to_withdraw(app, vote):
-    token = ask(vote)
+    token = send_request(vote)
     sign(vote, get_signer_actor(app, vote, token))
-    client, path = client_with(app, enter(token, minutes=-16)), f"/rounds/{vote.round.id}/withdraw"
+    client, path = (
+        client_with(app, start_code_session(token, minutes=-16)),
+        f"/rounds/{vote.round.id}/withdraw",
+    )
     fields = {"key": "another-form-key", "shown": "undoes"}
     assert "We have emailed you a code" in submit(client, path, **fields).text
     assert submit(client, path, **fields, code="wrong").status_code == 422
@@ -253,13 +265,13 @@ def test_stale_code_session_needs_new_code_to_withdraw(app, vote):
 
 
 def test_forwarded_link_reveals_no_private_data_and_grants_no_access(app, vote):
-    token = ask(vote)
+    token = send_request(vote)
     signoff_id = sign(vote, get_signer_actor(app, vote, token)).signoff.id
     client, count = app.test_client(), sa.text("SELECT count(*) FROM message")
-    before = db.read(lambda session, _act: session.scalar(count), visitor())
+    before = db.read(lambda session, _act: session.scalar(count), anonymous_actor())
     page = client.get(f"/sign/{token}")
     client.get(f"/sign/{token}/code")
-    assert db.read(lambda session, _act: session.scalar(count), visitor()) == before
+    assert db.read(lambda session, _act: session.scalar(count), anonymous_actor()) == before
     assert (page.status_code, page.headers["Referrer-Policy"]) == (200, "strict-origin")
     for private in (EMAIL, signoff_id, "General Counsel"):
         assert private not in page.text
@@ -277,7 +289,7 @@ def test_staff_user_signing_for_company_regains_staff_seat_on_other_pages(app, v
     db.run(members.add_seat, vote.staff, person_id=person.id, member_id=None, roles=[Role.case_manager])
     ensure_authenticator(person.id)
     client, page = client_with(app, start_test_session(person.id)), f"/rounds/{vote.round.id}/sign"
-    assert client.get(f"/sign/{ask(vote)}").location == page
+    assert client.get(f"/sign/{send_request(vote)}").location == page
     assert "Approve and sign" in client.get(page).text
     assert client.get("/members").status_code == 200
     assert client.get(page).status_code == 404

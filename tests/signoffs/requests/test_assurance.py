@@ -21,14 +21,14 @@ from tests.application.small_app import submit
 from tests.signoffs.corrections import test_service as corrections
 from tests.signoffs.requests.helpers import (
     PASSWORD,
+    anonymous_actor,
     answer,
-    ask,
     client_with,
     configure,
     create_account,
     manage,
     open_vote,
-    visitor,
+    send_request,
 )
 from tests.support.sessions import ensure_authenticator, start_test_session
 
@@ -37,11 +37,11 @@ def find_proof(app, stage, permission=Permission.signoff_place, minutes=1, path=
     """Return the proof that a session has this many minutes after signing in."""
     token = start_test_session(stage.staff.person_id).token
     with app.test_request_context(path or f"/rounds/{stage.round.id}/sign"):
-        return hooks.find_recent_step_up(token, permission, "about", visitor(minutes=minutes))
+        return hooks.find_recent_step_up(token, permission, "about", anonymous_actor(minutes=minutes))
 
 
 def test_assurance_defaults_to_strict(app, draft):
-    draft.open(deadline=visitor(days=3).at)
+    draft.open(deadline=anonymous_actor(days=3).at)
     assert "assurance" not in draft.round.frame
     assert get_assurance(draft.round.frame) is Assurance.strict
     assert find_proof(app, draft) is None
@@ -71,7 +71,7 @@ def test_sign_in_replaces_step_up_for_15_minutes_at_standard(app, vote):
 
 
 def test_evidence_omits_step_up_when_recent_sign_in_was_used(vote):
-    act = vote.at(vote.signatories[vote.member_ids[0]], visitor().at)
+    act = vote.at(vote.signatories[vote.member_ids[0]], anonymous_actor().at)
     act = replace(act, proof=replace(act.proof, from_sign_in=True))
     receipt = db.run(signoffs.submit_signoff, act, **answer(vote)).document
     assert receipt["act"]["evidence"]["proof"] is None
@@ -81,7 +81,7 @@ def test_evidence_omits_step_up_when_recent_sign_in_was_used(vote):
 
 
 def test_staff_need_a_second_factor_at_standard(app, vote):
-    entered = db.run(identity.open_session, visitor(), person_id=vote.staff.person_id, factors=[])
+    entered = db.run(identity.open_session, anonymous_actor(), person_id=vote.staff.person_id, factors=[])
     assert client_with(app, entered).get("/members").location.startswith("/account/second-factor")
 
 
@@ -105,11 +105,11 @@ def test_second_person_is_needed_at_strict_or_when_colleague_exists(vote):
 def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(app, draft):
     vote = open_vote(draft, "strict")
     with pytest.raises(StepUpRequiredError):
-        ask(vote, act=replace(vote.staff, proof=None))
+        send_request(vote, act=replace(vote.staff, proof=None))
     with pytest.raises(Forbidden, match="Ask the association"):
-        ask(vote, act=vote.at(vote.signatories[vote.member_ids[0]], visitor().at))
-    token = ask(vote)
-    assert db.read(requests.open_link, visitor(), token=token).awaits_enrolment
+        send_request(vote, act=vote.at(vote.signatories[vote.member_ids[0]], anonymous_actor().at))
+    token = send_request(vote)
+    assert db.read(requests.open_link, anonymous_actor(), token=token).awaits_enrolment
     client, page = app.test_client(), f"/rounds/{vote.round.id}/sign"
     fields = {"answer": "accept", "name": "Kana Mori", "password": PASSWORD}
     assert submit(client, f"/invitation/{token}?next={page}", **fields).location == page
@@ -117,9 +117,9 @@ def test_signature_request_at_strict_is_invitation_with_step_up_and_enrolment(ap
 
 
 def test_revoking_a_strict_request_revokes_its_invitation(draft):
-    token = ask(open_vote(draft, "strict"))
+    token = send_request(open_vote(draft, "strict"))
     manage(draft, requests.revoke_request)
-    assert db.read(members.read_invitation, visitor(), token=token).state == "revoked"
+    assert db.read(members.read_invitation, anonymous_actor(), token=token).state == "revoked"
 
 
 def test_step_up_accepts_correct_password_despite_wrong_code(vote):
@@ -127,7 +127,9 @@ def test_step_up_accepts_correct_password_despite_wrong_code(vote):
     ensure_authenticator(person.id)
     credentials = identity.SubmittedCredentials(password=PASSWORD, code="00000")
     token = start_test_session(person.id).token
-    proof, _grant = identity.perform_step_up(token, Permission.signoff_place, "about", credentials, visitor())
+    proof, _grant = identity.perform_step_up(
+        token, Permission.signoff_place, "about", credentials, anonymous_actor()
+    )
     assert [factor.kind for factor in proof.factors] == ["password"]
 
 

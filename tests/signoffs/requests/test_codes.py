@@ -15,36 +15,36 @@ from portal.signoffs.requests.recipients import list_round_recipients
 from tests.application.rows import insert
 from tests.signoffs.requests.helpers import (
     EMAIL,
-    ask,
+    anonymous_actor,
     configure,
     create_account,
-    enter,
     get_code,
     latest_token,
     manage,
     open_vote,
-    visitor,
+    send_request,
+    start_code_session,
 )
 from tests.support.sessions import ensure_authenticator
 
 
 def open_link(token, **later):
-    return db.read(requests.open_link, visitor(**later), token=token)
+    return db.read(requests.open_link, anonymous_actor(**later), token=token)
 
 
 def use_code(token, code, **later):
-    return codes.open_code_session(visitor(**later), token=token, code=code)
+    return codes.open_code_session(anonymous_actor(**later), token=token, code=code)
 
 
 def dump_database():
     def dump(session, _act):
         return repr([session.execute(sa.select(table)).all() for table in db.Base.metadata.tables.values()])
 
-    return db.read(dump, visitor())
+    return db.read(dump, anonymous_actor())
 
 
 def test_opening_link_writes_nothing_and_masks_email_address(vote):
-    token = ask(vote)
+    token = send_request(vote)
     before = dump_database()
     link = open_link(token)
     assert dump_database() == before
@@ -58,7 +58,7 @@ def test_opening_link_writes_nothing_and_masks_email_address(vote):
 
 @pytest.mark.asvs("6.5.2")
 def test_links_and_codes_are_stored_hashed(vote):
-    token = ask(vote)
+    token = send_request(vote)
     code, stored = get_code(token), dump_database()
     assert token not in stored
     assert f"'{code}'" not in stored
@@ -66,7 +66,7 @@ def test_links_and_codes_are_stored_hashed(vote):
 
 
 def test_personal_link_expires_30_days_after_deadline(vote):
-    token = ask(vote)
+    token = send_request(vote)
     assert open_link(token, days=32)
     with pytest.raises(NotFound):
         open_link(token, days=34)
@@ -74,12 +74,12 @@ def test_personal_link_expires_30_days_after_deadline(vote):
 
 @pytest.mark.parametrize("change", ["revoke", "resend", "replace", "erase"])
 def test_revoked_link_and_its_code_are_rejected(vote, change):
-    token = ask(vote)
+    token = send_request(vote)
     code = get_code(token)
     {
         "revoke": lambda: manage(vote, requests.revoke_request),
         "resend": lambda: manage(vote, requests.resend_request),
-        "replace": lambda: ask(vote, "other@company.example"),
+        "replace": lambda: send_request(vote, "other@company.example"),
         "erase": lambda: db.run(
             erase_signer, vote.staff, emails=[EMAIL], name="—", instead="x@erased.invalid"
         ),
@@ -90,7 +90,7 @@ def test_revoked_link_and_its_code_are_rejected(vote, change):
 
 
 def test_reminder_adds_link_and_earlier_link_stays_valid(vote):
-    first = ask(vote)
+    first = send_request(vote)
     manage(vote, requests.remind_request)
     assert latest_token() != first
     assert open_link(first).id == open_link(latest_token()).id
@@ -98,7 +98,7 @@ def test_reminder_adds_link_and_earlier_link_stays_valid(vote):
 
 @pytest.mark.asvs("6.5.1", "6.6.2")
 def test_emailed_code_is_single_use_short_lived_and_bound_to_link(vote):
-    token, other = ask(vote), ask(vote, "other@company.example", 1)
+    token, other = send_request(vote), send_request(vote, "other@company.example", 1)
     get_code(other)
     replaced, code = get_code(token), get_code(token)
     for attempt in (
@@ -117,7 +117,7 @@ def test_emailed_code_is_single_use_short_lived_and_bound_to_link(vote):
 
 @pytest.mark.asvs("6.6.3")
 def test_code_guesses_are_rate_limited(vote):
-    token, act = ask(vote), visitor()
+    token, act = send_request(vote), anonymous_actor()
     code = get_code(token)
     for _ in range(5):
         with pytest.raises(ValidationError):
@@ -127,18 +127,18 @@ def test_code_guesses_are_rate_limited(vote):
 
 
 def test_slow_code_guessing_locks_link_until_resent(vote):
-    token = ask(vote)
+    token = send_request(vote)
     for hours in range(codes.MAX_WRONG_CODES):
         with pytest.raises(ValidationError):
             use_code(token, "wrong", hours=2 * hours)
     with pytest.raises(Forbidden, match="Too many"):
         get_code(token, days=2)
     manage(vote, requests.resend_request)
-    assert enter(latest_token())
+    assert start_code_session(latest_token())
 
 
 def test_code_requests_are_rate_limited(vote):
-    token, act = ask(vote), visitor()
+    token, act = send_request(vote), anonymous_actor()
     for _ in range(3):
         db.run(requests.send_code, act, token=token)
     with pytest.raises(RateLimitExceeded):
@@ -147,7 +147,7 @@ def test_code_requests_are_rate_limited(vote):
 
 @pytest.mark.parametrize("reason", ["second factor", "everyone", "provider", "linked", "disabled"])
 def test_emailed_code_is_rejected_if_account_needs_stronger_sign_in_or_is_disabled(vote, reason):
-    person, token = create_account(), ask(vote)
+    person, token = create_account(), send_request(vote)
     code = get_code(token)
 
     def add_provider(session, _act, domain):
@@ -169,14 +169,14 @@ def test_emailed_code_is_rejected_if_account_needs_stronger_sign_in_or_is_disabl
 
 
 def test_emailed_code_is_unavailable_at_strict(draft):
-    token = ask(open_vote(draft, "strict"))
+    token = send_request(open_vote(draft, "strict"))
     with pytest.raises(Forbidden):
         get_code(token)
 
 
 def test_round_recipients_include_requested_signer_but_not_works_delegate(vote):
-    ask(vote)
-    ask(vote, "works@company.example", use_case=requests.request_works)
+    send_request(vote)
+    send_request(vote, "works@company.example", use_case=requests.request_works)
     recipients = db.read(
         lambda s, _act: list_round_recipients(s, vote.round.id, vote.member_ids[:2]), vote.staff
     )

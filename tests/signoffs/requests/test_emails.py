@@ -5,18 +5,18 @@ import sqlalchemy as sa
 from portal import db
 from portal.notifications import delivery, mailer
 from portal.notifications.models import Message
-from tests.signoffs.requests.helpers import EMAIL, ask, open_vote, visitor
+from tests.signoffs.requests.helpers import EMAIL, anonymous_actor, open_vote, send_request
 
 
 def render_for_signer(template):
     query = sa.select(Message.context).where(Message.template == template, Message.recipient == EMAIL)
-    contexts = db.read(lambda session, _act: session.scalars(query).all(), visitor())
+    contexts = db.read(lambda session, _act: session.scalars(query).all(), anonymous_actor())
     return [delivery.render_email(template, "en", context, mailer.get_mailer())[1] for context in contexts]
 
 
 def test_receipt_email_without_link_refers_signer_to_request_email(lite):
     open_vote(lite)
-    ask(lite)
+    send_request(lite)
     lite.carry(0, 1, 2)
     (receipt,) = render_for_signer("signoffs/receipt")
     assert "use the personal link" in receipt
@@ -25,6 +25,6 @@ def test_receipt_email_without_link_refers_signer_to_request_email(lite):
 
 def test_at_strict_only_enrolled_users_get_the_receipt(lite):
     open_vote(lite, "strict")
-    ask(lite)
+    send_request(lite)
     lite.sign(0)
     assert render_for_signer("signoffs/receipt") == []

@@ -17,7 +17,7 @@ from portal.signoffs.models import DeadlineChange
 from portal.signoffs.rounds import closing, extension
 from tests.signoffs.stage import AT, DEADLINE, DUE
 from tests.signoffs.stage import LATER as DUE_LATER
-from tests.signoffs.test_races import _postgres_database, at_once
+from tests.signoffs.test_races import _postgres_database, run_concurrently
 
 LATER = DEADLINE + timedelta(days=7)
 
@@ -127,7 +127,7 @@ def test_vote_on_superseded_revision_cannot_be_extended(lite):
 def test_concurrent_close_and_extension_have_one_consistent_outcome(stage):
     for _ in range(4):
         stage.open()
-        results = at_once(
+        results = run_concurrently(
             *[lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), stage.round.id)] * 2,
             *[lambda: extend(stage, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE)] * 2,
         )
@@ -157,7 +157,7 @@ def test_round_both_lapses_and_is_extended_if_lock_is_removed(stage_of, request,
 
         monkeypatch.setattr(closing.db, "lock_row", unlocked)
         monkeypatch.setattr(closing.drafting, "lock_letter", lambda *_a: None)
-        at_once(
+        run_concurrently(
             lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), stage.round.id),
             lambda: extend(stage, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE),
         )
@@ -195,7 +195,7 @@ def test_vote_visibility_can_be_restricted_but_not_widened(lite, current, reques
 
 def test_concurrent_visibility_changes_end_at_most_restrictive(stage):
     stage.open(visibility=signoffs.Visibility.names)
-    at_once(
+    run_concurrently(
         *(
             lambda level=level: db.run(
                 signoffs.restrict_visibility,

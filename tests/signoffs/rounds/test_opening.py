@@ -236,7 +236,7 @@ def path(site):  # noqa: F811
     return f"/drafts/{site.stage.letter_id}/rounds/new"
 
 
-def sent(page):
+def read_review_form(page):
     """Return the fields that a browser would submit from the page's form, excluding buttons."""
     form = re.search(r'<form method="post" action="/drafts/.*?</form>', page, re.DOTALL).group()
     fields = {}
@@ -259,7 +259,7 @@ def sent(page):
 
 def press(site, page, status=200, **more):  # noqa: F811
     """Submit the form with the input and button in *more*. Return the next page, or the redirect's URL."""
-    fields = {**sent(page), **{name.replace("__", "."): value for name, value in more.items()}}
+    fields = {**read_review_form(page), **{name.replace("__", "."): value for name, value in more.items()}}
     response = site.client(site.stage.staff).post(path(site), data=fields)
     assert response.status_code == status, response.get_data(as_text=True)[:6000]
     return response.get_data(as_text=True) if status != 303 else response.location

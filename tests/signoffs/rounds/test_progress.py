@@ -18,7 +18,7 @@ MAJORITY_OF_ANSWERS = {"kind": "share", "more_than": "1/2", "of": "answered", "b
 OUTSIDER = "counsel@company-2.example"
 
 
-def send(stage, rule="2/3"):
+def send_for_signature(stage, rule="2/3"):
     """Open a round at Standard assurance, and ask a person without an account to sign for member 2."""
     db.run(members.update_association_settings, stage.staff, choices={"assurance": "standard"}, shown="")
     stage.open(rule, deadline=stage.staff.at + timedelta(days=14))
@@ -48,7 +48,7 @@ def list_mail(template):
 
 
 def test_round_auto_closes_when_all_have_answered_even_with_decline(stage):
-    send(stage)
+    send_for_signature(stage)
     stage.sign(0)
     stage.sign(1)
     assert run_worker(stage) == run_worker(stage) == "open"
@@ -59,7 +59,7 @@ def test_round_auto_closes_when_all_have_answered_even_with_decline(stage):
 
 
 def test_fully_answered_round_without_quorum_stays_open(lite):
-    send(lite, "unanimity")
+    send_for_signature(lite, "unanimity")
     lite.sign(0)
     lite.sign(1)
     lite.sign(2, "abstain")
@@ -71,7 +71,7 @@ def test_fully_answered_round_without_quorum_stays_open(lite):
 
 def test_round_does_not_auto_close_while_reservation_holds_approval(lite):
     condition = {"kind": "count", "at_least": 2}
-    send(lite, {"format": "rensho/quorum/1", "reservations": "hold", "condition": condition})
+    send_for_signature(lite, {"format": "rensho/quorum/1", "reservations": "hold", "condition": condition})
     lite.sign(0)
     lite.sign(1)
     lite.sign(2, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
@@ -87,14 +87,14 @@ def test_round_without_signature_requests_does_not_auto_close(lite):
 
 
 def test_round_cannot_close_while_missing_answers_could_defeat_quorum(lite):
-    send(lite, MAJORITY_OF_ANSWERS)
+    send_for_signature(lite, MAJORITY_OF_ANSWERS)
     with pytest.raises(Conflict, match="could change the result"):
         lite.carry(0)
     assert lite.carry(1).state == "carried"
 
 
 def test_reminder_goes_only_to_requested_signer_if_there_is_one(lite):
-    send(lite)
+    send_for_signature(lite)
     result = reminders.send_manual_reminders(lite.staff, round_id=lite.round.id)
     assert result.sent == 3
     assert len(list_mail("signoffs/reminder")) == 2

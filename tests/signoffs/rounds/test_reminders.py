@@ -22,7 +22,7 @@ from portal.signoffs.rounds import reminder_schedule, reminders
 from tests.signoffs.rounds.test_extension import extend, publish_new_revision
 from tests.signoffs.stage import AT, DEADLINE
 from tests.signoffs.test_emails import MAIL
-from tests.signoffs.test_races import at_once
+from tests.signoffs.test_races import run_concurrently
 
 DAY = timedelta(days=1)
 WEEK, THREE, ONE = (DEADLINE - days * DAY for days in (7, 3, 1))
@@ -148,7 +148,7 @@ def test_association_settings_control_reminder_days_and_maximum(lite):
 
 def test_concurrent_workers_send_each_reminder_once(stage):
     stage.open()
-    results = at_once(*[lambda: send_due(WEEK)] * 4)
+    results = run_concurrently(*[lambda: send_due(WEEK)] * 4)
     assert sum(results) == 3
     assert len(list_reminder_emails()) == 3
     assert {n: len(entries) for n, entries in get_history(stage).items()} == {0: 1, 1: 1, 2: 1}
@@ -240,7 +240,7 @@ def test_manual_reminders_skip_answered_and_recently_reminded_members(stage):
 
 def test_concurrent_manual_reminders_are_sent_once(stage):
     stage.open()
-    assert sum(result.sent for result in at_once(*[lambda: remind(stage)] * 4)) == 3
+    assert sum(result.sent for result in run_concurrently(*[lambda: remind(stage)] * 4)) == 3
     assert len(list_reminder_emails()) == 3
 
 

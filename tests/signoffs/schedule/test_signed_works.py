@@ -22,7 +22,7 @@ from tests.faults.clients import hidden_fields
 from tests.identity.pages import small_app
 from tests.letters.world import open_test_installation
 from tests.signoffs.corrections.test_service import add_second_staff_user, amend
-from tests.signoffs.rounds.test_progress import OUTSIDER, list_mail, run_worker, send
+from tests.signoffs.rounds.test_progress import OUTSIDER, list_mail, run_worker, send_for_signature
 from tests.signoffs.stage import build_scenario
 from tests.signoffs.views.test_voting import Site
 
@@ -143,7 +143,7 @@ def test_later_works_list_can_only_restrict_signed_list(stage, schedule):
 
 def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, stage):
     submit(stage, 2, OLD, SECRET)
-    send(stage)
+    send_for_signature(stage)
     for member in range(3):
         stage.sign(member)
     submit(stage, 2, OLD)
@@ -160,7 +160,7 @@ def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, st
 
 def test_changed_list_warning_stays_during_an_objection_period(site, stage):
     submit(stage, 2, OLD, SECRET)
-    send(stage)
+    send_for_signature(stage)
     stage.sign(2)
     submit(stage, 2, OLD)
     amend(stage, act=add_second_staff_user(stage, stage.staff.at))

@@ -12,7 +12,7 @@ from portal.web import code_sessions
 from tests.signoffs.stage import create_test_campaign
 from tests.signoffs.views import test_links
 from tests.signoffs.views.browsing import open_link, sign
-from tests.signoffs.views.test_links import ask, read_secrets
+from tests.signoffs.views.test_links import read_secrets, request_signer
 from tests.signoffs.views.test_signing_page import get_answer
 from tests.signoffs.views.test_voting import open_vote
 from tests.support.sessions import restore_step_up
@@ -43,7 +43,7 @@ def copy_cookie(site, page):
 
 def test_one_browser_signs_two_letters_and_sign_out_ends_both_code_sessions(site, round_id):
     stage = site.stage
-    ask(site, round_id)
+    request_signer(site, round_id)
     stage.campaign_id, stage.letter_id = db.run(
         create_test_campaign, stage.staff, member_ids=stage.member_ids
     )
@@ -65,7 +65,7 @@ def test_one_browser_signs_two_letters_and_sign_out_ends_both_code_sessions(site
 
 
 def test_parallel_code_sessions_keep_forms_and_receipts_per_company(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     ask_other(site, round_id)
     first = start_session(open_link(site))
     second = start_session(open_link(site, OTHER, beside=first), email=OTHER)
@@ -78,7 +78,7 @@ def test_parallel_code_sessions_keep_forms_and_receipts_per_company(site, round_
 
 def test_oldest_code_session_ends_when_cookie_limit_is_reached(site, round_id, monkeypatch):
     monkeypatch.setattr(code_sessions, "MAX_CODE_SESSIONS", 1)
-    ask(site, round_id)
+    request_signer(site, round_id)
     ask_other(site, round_id)
     first = start_session(open_link(site))
     stolen = copy_cookie(site, first)
@@ -88,7 +88,7 @@ def test_oldest_code_session_ends_when_cookie_limit_is_reached(site, round_id, m
 
 def test_code_session_survives_step_up_and_use_of_another_session(site, round_id):
     restore_step_up(site.app)
-    ask(site, round_id)
+    request_signer(site, round_id)
     ask_other(site, round_id)
     first = start_session(open_link(site))
     second = start_session(open_link(site, OTHER, beside=first), email=OTHER)
@@ -106,7 +106,7 @@ def test_code_session_survives_step_up_and_use_of_another_session(site, round_id
 
 
 def test_csrf_token_issued_before_code_is_not_valid_for_code_session(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     link = open_link(site)
     planted = link.html.xpath("//input[@name='csrf_token']/@value")[0]
     page = start_session(link)
@@ -129,21 +129,21 @@ def test_csrf_token_issued_before_code_is_not_valid_for_code_session(site, round
     ],
 )
 def test_stale_csrf_token_is_rejected_from_other_origin_or_if_missing(site, round_id, forged):
-    ask(site, round_id)
+    request_signer(site, round_id)
     link = open_link(site)
     assert link.press("Approve and sign", title="A", **{"csrf_token": "stale"} | forged).status == 400
     assert not read_secrets("signoffs/code")
 
 
 def test_stale_csrf_token_over_https_needs_origin_header(site, round_id):
-    signer, data = ask(site, round_id), {"csrf_token": "stale", "task": "view"}
+    signer, data = request_signer(site, round_id), {"csrf_token": "stale", "task": "view"}
     url, headers = f"https://localhost{signer.path}", {"Origin": "https://localhost"}
     assert signer.client.post(url, data=data).status_code == 400
     assert signer.client.post(url, data=data, headers=headers).status_code == 200
 
 
 def test_expired_code_session_signs_with_new_code_and_keeps_input(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     page = start_session(link := open_link(site))
     expire_sessions(site)
     assert page.open(page.path).path == link.path
@@ -152,7 +152,7 @@ def test_expired_code_session_signs_with_new_code_and_keeps_input(site, round_id
 
 
 def test_expired_code_session_resumes_page_or_form_after_new_code(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     receipt = sign(open_link(site))
     expire_sessions(site)
     ended = receipt.open(receipt.path)

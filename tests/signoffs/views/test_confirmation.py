@@ -12,10 +12,10 @@ from portal.identity.models import Person
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.voiding.service import void_approval
-from tests.signoffs.requests.helpers import configure, enter, latest_token
+from tests.signoffs.requests.helpers import configure, latest_token, start_code_session
 from tests.signoffs.views import test_links
 from tests.signoffs.views.browsing import Page, open_link, sign
-from tests.signoffs.views.test_links import ask, read_secrets
+from tests.signoffs.views.test_links import read_secrets, request_signer
 from tests.signoffs.views.test_signing_page import get_answer
 from tests.signoffs.views.test_voting import SIGN, open_vote
 
@@ -36,7 +36,7 @@ def revise(site, round_id):
 
 
 def test_works_list_is_confirmed_after_code_and_answer_input_is_kept(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     submit_list(site, round_id)
     page = open_link(site)
     section = page.html.xpath("//select[@name='section']/option/@value")[-1]
@@ -55,7 +55,7 @@ def test_works_list_is_confirmed_after_code_and_answer_input_is_kept(site, round
 
 @pytest.mark.parametrize("choice", [{"naming": "unnamed"}, {"listing": "withheld"}, {"corrections": None}])
 def test_default_consents_do_not_widen_earlier_choice_even_after_decline(site, round_id, choice):
-    ask(site, round_id)
+    request_signer(site, round_id)
     sign(open_link(site), **choice)
     chosen = get_answer(site, round_id).consents
     open_link(site).press("Decline", reason="Not now.").enter_code("Confirm and send")
@@ -67,7 +67,7 @@ def test_default_consents_do_not_widen_earlier_choice_even_after_decline(site, r
 
 
 def test_new_revision_keeps_consents_and_job_title_unless_explicitly_changed(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     sign(open_link(site), naming="unnamed")
     round_id = revise(site, round_id)
     page = open_link(site)
@@ -84,7 +84,7 @@ def test_new_revision_keeps_consents_and_job_title_unless_explicitly_changed(sit
 
 
 def test_confirmation_page_requires_job_title_if_none_was_given(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     revise(site, round_id)
     page = sign(open_link(site), title="")
     assert "Confirm your answer" in page.text
@@ -106,12 +106,12 @@ def test_voided_approval_does_not_widen_earlier_naming_choice(site, round_id):
         site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN | {"naming": naming})
     target = {"round_id": round_id, "signoff_id": get_answer(site, round_id).id}
     db.run(void_approval, site.stage.staff, **target, reason="Signed without authority.")
-    ask(site, round_id)
+    request_signer(site, round_id)
     assert sign(open_link(site)).value("naming") == "unnamed"
 
 
 def test_declining_asks_for_reason_but_not_job_title_or_works_list(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     submit_list(site, round_id)
     page = open_link(site).press("Decline")
     assert (page.status, page.html.xpath("//*[@autofocus]/@name")) == (200, ["reason"])
@@ -124,7 +124,7 @@ def test_declining_asks_for_reason_but_not_job_title_or_works_list(site, round_i
 
 
 def test_two_person_rule_notice_is_shown_to_signer_without_colleague(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     configure(two_people=True)
     explanation = "A colleague must prepare the answer before you can sign it."
     page = open_link(site).press("View your company’s answer").enter_code("Continue")
@@ -134,13 +134,13 @@ def test_two_person_rule_notice_is_shown_to_signer_without_colleague(site, round
     )
     db.run(lambda session, _act: session.execute(disable).close(), site.stage.staff)
     assert f"{explanation} To add a colleague, contact the association" in page.open(page.path).text
-    manager = {"person_id": enter(latest_token()).person_id, "roles": [Role.manager]}
+    manager = {"person_id": start_code_session(latest_token()).person_id, "roles": [Role.manager]}
     db.run(members.add_seat, site.stage.staff, member_id=site.stage.member_ids[0], **manager)
     assert f"{explanation} Invite a colleague" in page.open(page.path).text
 
 
 def test_link_page_does_not_reveal_company_answer_or_works_list(site, round_id):
-    signer = ask(site, round_id)
+    signer = request_signer(site, round_id)
 
     def read():
         html = site.app.test_client().get(signer.path).text
@@ -154,7 +154,7 @@ def test_link_page_does_not_reveal_company_answer_or_works_list(site, round_id):
 
 
 def test_stale_signing_forms_show_current_round_and_keep_input(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     in_session = open_link(site).press("View your company’s answer").enter_code("Continue")
     link = open_link(site)
     code = link.press("Approve and sign", title="Director", naming="unnamed")
@@ -180,7 +180,7 @@ def test_stale_signing_forms_show_current_round_and_keep_input(site, round_id):
 
 
 def test_withheld_list_stays_withheld_when_naming_is_widened_on_confirmation(site, round_id):
-    ask(site, round_id)
+    request_signer(site, round_id)
     submit_list(site, round_id)
     sign(open_link(site), listing="withheld").press("Confirm and sign")
     sign(open_link(site), naming="unnamed").press("Confirm and sign", naming="public")

@@ -59,7 +59,7 @@ class Signer:
         return self.client.post(path, data=read_defaults(page.text) | fields, follow_redirects=True)
 
 
-def ask(site, round_id):
+def request_signer(site, round_id):
     db.run(
         requests.request_signature,
         site.stage.staff,
@@ -94,7 +94,7 @@ def round_id(site, monkeypatch):
 
 
 def test_signing_by_link_keeps_answer_after_wrong_code_and_ends_at_receipt(site, round_id):
-    signer = ask(site, round_id)
+    signer = request_signer(site, round_id)
     assert "Enter your job title." in signer.start(422, title=" ")
     assert not read_secrets("signoffs/code")
     wrong = signer.confirm(signer.start(naming="unnamed", corrections=""), "no code")
@@ -120,7 +120,7 @@ def test_signing_by_link_keeps_answer_after_wrong_code_and_ends_at_receipt(site,
 def test_resubmitting_final_answer_after_lost_response_returns_receipt(site, round_id):
     for n in (1, 2):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
-    signer = ask(site, round_id)
+    signer = request_signer(site, round_id)
     page = signer.start()
     before = signer.client.get_cookie("rensho").value
     receipt = signer.confirm(page)
@@ -136,7 +136,7 @@ def test_resubmitting_final_answer_after_lost_response_returns_receipt(site, rou
 def test_link_without_code_shows_letter_but_no_answers(site, round_id):
     for n in range(2):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **{**SIGN, "naming": ("unnamed", "public")[n]})
-    signer = ask(site, round_id)
+    signer = request_signer(site, round_id)
     response = signer.client.get(signer.path)
     assert response.headers["Referrer-Policy"] == "strict-origin"
     assert "Thank you for your help." in response.text
@@ -149,7 +149,7 @@ def test_link_without_code_shows_letter_but_no_answers(site, round_id):
 
 
 def test_entering_code_does_not_sign_undisplayed_text_or_works_list(site, round_id):
-    signer = ask(site, round_id)
+    signer = request_signer(site, round_id)
     page = signer.start()
     assert "The text has changed. Read it again" in signer.confirm(page, revision="sha256:other").text
     me = site.member(0)
@@ -163,7 +163,7 @@ def test_entering_code_does_not_sign_undisplayed_text_or_works_list(site, round_
 
 
 def test_a_signer_uploads_works_and_signs_with_one_code(site, round_id):
-    signer, vote = ask(site, round_id), f"/rounds/{round_id}"
+    signer, vote = request_signer(site, round_id), f"/rounds/{round_id}"
     page = signer.confirm(signer.start(task="works", title=""))
     page = signer.send(page, f"{vote}/works", file=(io.BytesIO(b"Title\nMoon\nSun"), "works.csv"))
     page = signer.send(page, f"{vote}/works/confirm")
@@ -173,7 +173,7 @@ def test_a_signer_uploads_works_and_signs_with_one_code(site, round_id):
 
 
 def test_signer_delegates_works_list_and_forwards_signature_request(site, round_id):
-    signer, vote = ask(site, round_id), f"/rounds/{round_id}"
+    signer, vote = request_signer(site, round_id), f"/rounds/{round_id}"
     page = signer.confirm(signer.start(task="delegate"))
     signer.send(page, f"{vote}/works/request", name="Mori Yui", email="rights@company.example")
     clerk = Signer(site, "rights@company.example")
@@ -198,7 +198,7 @@ def test_returning_signer_sees_changes_first_and_can_comment(site, round_id):
         lambda s, act: campaigns.ensure_joined(s, act, site.stage.campaign_id, site.stage.member_ids[0]),
         site.stage.staff,
     )
-    signer = ask(site, open_vote(site))
+    signer = request_signer(site, open_vote(site))
     page = signer.client.get(signer.path).text
     assert page.index("<ins>Newcomer</ins>") < page.index("Full letter")
     comments = signer.confirm(signer.start(task="comment"))
@@ -207,7 +207,7 @@ def test_returning_signer_sees_changes_first_and_can_comment(site, round_id):
 
 
 def test_link_at_strict_leads_to_account_setup_instead_of_code(site):
-    signer = ask(site, open_vote(site))
+    signer = request_signer(site, open_vote(site))
     page = signer.client.get(signer.path).text
     assert "Set up your account" in page
     assert "Approve and sign" not in page

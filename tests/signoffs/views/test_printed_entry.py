@@ -23,7 +23,7 @@ from portal.signoffs.answers.entry import build_entry, describe_signer
 from portal.signoffs.rounds import closing
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.views import test_voting
-from tests.signoffs.views.test_links import ask
+from tests.signoffs.views.test_links import request_signer
 from tests.signoffs.views.test_signing_page import get_answer, read_defaults
 from tests.signoffs.views.test_voting import open_vote
 
@@ -138,7 +138,7 @@ def test_logo_is_private_to_member_and_upload_must_be_valid_image(site):
 
 def test_requested_signer_uploads_logo_in_code_session(site):
     round_id = open_with(site, "logos")
-    signer = ask(site, round_id)
+    signer = request_signer(site, round_id)
     page = signer.confirm(signer.start(task="logo"))
     letter = signer.send(page, page.request.path, logo=make_logo("red"))
     assert letter.request.path == f"/rounds/{round_id}/sign"
@@ -157,7 +157,7 @@ def test_signers_and_legal_names_are_printed_only_where_the_member_is_named(site
         site.post(site.stage.staff, path, **row, country=("CN", "KR")[n])  # An older form lacks the field.
     upload(site, 0, "red")
     round_id = open_with(site, "signers")
-    signer = ask(site, round_id)
+    signer = request_signer(site, round_id)
     assert "海角动画有限公司" in signer.client.get(signer.path).text
     assert signer.client.get(f"{signer.path}/logo.png").status_code == 404
     page = signer.confirm(signer.start())  # The scenario has a works list, which the link did not show.

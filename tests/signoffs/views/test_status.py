@@ -2,7 +2,7 @@
 
 import re
 
-from tests.signoffs.rounds.test_progress import MAJORITY_OF_ANSWERS, OUTSIDER, list_mail, send
+from tests.signoffs.rounds.test_progress import MAJORITY_OF_ANSWERS, OUTSIDER, list_mail, send_for_signature
 from tests.signoffs.views.test_voting import site
 
 __all__ = ["site"]
@@ -10,7 +10,7 @@ __all__ = ["site"]
 
 def test_staff_resend_request_and_change_signer_on_status_page(site):
     stage, staff = site.stage, site.stage.staff
-    send(stage, MAJORITY_OF_ANSWERS)
+    send_for_signature(stage, MAJORITY_OF_ANSWERS)
     stage.sign(0)
     status = f"/rounds/{stage.round.id}"
     signer = f"{status}/signers/{stage.member_ids[2]}"
@@ -33,7 +33,7 @@ def test_staff_resend_request_and_change_signer_on_status_page(site):
 
 def test_missing_quorum_conditions_are_translated_on_status_page(site):
     stage = site.stage
-    send(stage, MAJORITY_OF_ANSWERS)
+    send_for_signature(stage, MAJORITY_OF_ANSWERS)
     site.post(stage.staff, "/language", page="/account", language="ja")
     needed = re.search("成立まで：(.*?)</p>", site.get(stage.staff, f"/rounds/{stage.round.id}"))[1]
     assert needed.strip()
@@ -42,7 +42,7 @@ def test_missing_quorum_conditions_are_translated_on_status_page(site):
 
 def test_officer_countersigns_and_issues_from_status_page(site):
     stage, staff = site.stage, site.stage.staff
-    send(stage)
+    send_for_signature(stage)
     for member in range(3):
         stage.sign(member)
     status = f"/rounds/{stage.round.id}"

@@ -17,13 +17,13 @@ from tests.signoffs.requests.conftest import draft, vote
 from tests.signoffs.requests.helpers import (
     EMAIL,
     PASSWORD,
+    anonymous_actor,
     answer,
-    ask,
     client_with,
     create_account,
-    enter,
     manage,
-    visitor,
+    send_request,
+    start_code_session,
 )
 from tests.signoffs.requests.test_access import get_signer_actor
 from tests.signoffs.rounds.test_progress import list_mail
@@ -84,7 +84,13 @@ def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
     db.run(members.end_seat, stage.staff, seat_id=get_seat(stage, 0).id)
     db.run(members.grant_roles, stage.staff, seat_id=get_seat(stage, 1).id, roles=[Role.viewer])
     hand_over(stage.staff, get_seat(stage, 2))
-    db.run(members.accept_invitation, visitor(), token=_newest_token(), name="Successor", password=PASSWORD)
+    db.run(
+        members.accept_invitation,
+        anonymous_actor(),
+        token=_newest_token(),
+        name="Successor",
+        password=PASSWORD,
+    )
     assert sorted(list_changes(stage)) == ["left", "left", "removed"]
     page = site.get(stage.officers[0], f"/rounds/{stage.round.id}/countersign")
     assert page.count("signed, but their access was later removed") == 1
@@ -92,7 +98,7 @@ def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
 
 
 def sign_by_link(app, stage):
-    token = ask(stage)
+    token = send_request(stage)
     act = get_signer_actor(app, stage, token)
     db.run(requests.declare_authority, act, round_id=stage.round.id, title="General Counsel")
     return token, act, db.run(signoffs.submit_signoff, act, **answer(stage)).signoff
@@ -102,24 +108,24 @@ def test_approval_is_flagged_if_signer_is_replaced_but_not_if_link_is_resent(app
     sign_by_link(app, vote)
     manage(vote, requests.resend_request)
     assert list_changes(vote) == []
-    ask(vote, "right@company.example")
+    send_request(vote, "right@company.example")
     assert list_changes(vote) == ["removed"]
 
 
 def test_voiding_approval_revokes_signers_link_and_code_session(app, vote):
     token, _act, approval = sign_by_link(app, vote)
-    client, page = client_with(app, enter(token)), f"/rounds/{vote.round.id}/sign"
+    client, page = client_with(app, start_code_session(token)), f"/rounds/{vote.round.id}/sign"
     assert client.get(page).status_code == 200
     void(vote, approval, act=vote.at(vote.staff, datetime.now(UTC)))
     assert client.get(page).status_code != 200
     with pytest.raises(NotFound):
-        db.run(requests.send_code, visitor(), token=token)
+        db.run(requests.send_code, anonymous_actor(), token=token)
     assert {EMAIL, "legal0@example.example"} < set(dict(list_mail("signoffs/voided")))
 
 
 @pytest.mark.parametrize("is_passed_on", [True, False])
 def test_voiding_revokes_successors_link_only_if_voided_signer_chose_them(app, vote, is_passed_on):
     _token, act, approval = sign_by_link(app, vote)
-    ask(vote, "next@company.example", act=act if is_passed_on else None)
+    send_request(vote, "next@company.example", act=act if is_passed_on else None)
     void(vote, approval)
     assert bool(db.read(requests.list_requests, vote.staff, round_id=vote.round.id)) is not is_passed_on

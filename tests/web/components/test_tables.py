@@ -353,7 +353,7 @@ def test_works_lists_are_sorted_and_filtered_for_member_and_staff(app):
         WorkRow("Beta", kind=WorkKind.tv),
         WorkRow("漢字だけ", kind=WorkKind.manga, published="2020"),
     )
-    scenario.give(scenario.one, *works)
+    scenario.submit_works(scenario.one, *works)
     titles = tuple(row.title for row in works)
     path = f"/campaigns/{scenario.campaign_id}/works"
     own, submitted = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)

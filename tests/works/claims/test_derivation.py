@@ -34,7 +34,7 @@ def add_member(scenario):
     with db.transaction() as session:
         insert(session, "person", id=act.person_id)
         insert(session, "member", id=act.member_id, names={"en": act.member_id})
-        insert(session, "participation", **scenario.here(act), state="joined")
+        insert(session, "participation", **scenario.scope(act), state="joined")
     return act
 
 
@@ -43,7 +43,7 @@ def read(scenario, function, *args):
 
 
 def own_claims(scenario, act):
-    return db.read(works.list_own_claims, act, **scenario.here(act))
+    return db.read(works.list_own_claims, act, **scenario.scope(act))
 
 
 def doi(number):
@@ -82,14 +82,14 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
     submissions = []
 
     def submit(act):
-        db.run(reopen_list, act, **scenario.here(act))
-        submissions.append(scenario.give(act, *(random_work(rng) for _ in range(4))))
+        db.run(reopen_list, act, **scenario.scope(act))
+        submissions.append(scenario.submit_works(act, *(random_work(rng) for _ in range(4))))
 
     def answer(act):
         for claim in own_claims(scenario, act):
             choice = rng.choice([None, NOT_OURS, ClaimAnswer(True), ClaimAnswer(True, Fraction(2, 3))])
             if choice:
-                db.run(works.answer_claims, act, **scenario.here(act), keys=[claim.key], answer=choice)
+                db.run(works.answer_claims, act, **scenario.scope(act), keys=[claim.key], answer=choice)
 
     def rule(_act):
         keys = [
@@ -119,7 +119,7 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         decision.is_indexed = None
 
     def reopen(act):
-        db.run(reopen_list, act, **scenario.here(act))
+        db.run(reopen_list, act, **scenario.scope(act))
 
     def merge(act):
         acts.remove(act)
@@ -184,11 +184,11 @@ def test_cached_claim_count_is_invalidated_by_list_decision_or_release(scenario,
         assert db.read(open_count.list_outdated_campaigns, scenario.staff) == []
         assert read(scenario, works.count_open_claims) == expected
 
-    scenario.give(scenario.one, WorkRow("Mist"), WorkRow("Fog"))
+    scenario.submit_works(scenario.one, WorkRow("Mist"), WorkRow("Fog"))
     assert db.read(open_count.list_outdated_campaigns, scenario.staff) == []
-    scenario.give(scenario.other, WorkRow("Mist"))
+    scenario.submit_works(scenario.other, WorkRow("Mist"))
     check(1)
-    scenario.give(add_member(scenario), WorkRow("Fog"))
+    scenario.submit_works(add_member(scenario), WorkRow("Fog"))
     check(2)
     db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
     check(0)
@@ -198,10 +198,10 @@ def test_cached_claim_count_is_invalidated_by_list_decision_or_release(scenario,
 
 def test_works_linked_by_a_chain_of_keys_form_one_claim(scenario):
     third, fourth = add_member(scenario), add_member(scenario)
-    scenario.give(scenario.one, WorkRow("Mist"))
-    scenario.give(scenario.other, WorkRow("Mist", url="https://c.example/1"))
-    scenario.give(third, WorkRow("Fog", url="https://c.example/1", identifiers=doi(1)))
-    scenario.give(fourth, WorkRow("Haze", identifiers=doi(1)))
+    scenario.submit_works(scenario.one, WorkRow("Mist"))
+    scenario.submit_works(scenario.other, WorkRow("Mist", url="https://c.example/1"))
+    scenario.submit_works(third, WorkRow("Fog", url="https://c.example/1", identifiers=doi(1)))
+    scenario.submit_works(fourth, WorkRow("Haze", identifiers=doi(1)))
     (claim,) = read(scenario, derivation.derive_member_claims, scenario.one.member_id).claims
     assert len(claim.rows) == 4
     assert (claim,) == read(scenario, service.list_shared_claims)
@@ -235,22 +235,22 @@ def test_the_cost_of_a_members_claims_does_not_grow_with_other_works(database, m
         scenario = make_works_scenario()
         ours = [WorkRow(f"Ours {size} {n}") for n in range(3)]
         theirs = [WorkRow(f"Theirs {size} {n}") for n in range(size * 10)]
-        scenario.give(scenario.other, *ours, *theirs)
+        scenario.submit_works(scenario.other, *ours, *theirs)
         for act in [add_member(scenario) for _ in range(size)]:
-            scenario.give(act, *theirs)
+            scenario.submit_works(act, *theirs)
         db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Credits.")
-        submission = scenario.give(
+        submission = scenario.submit_works(
             scenario.one, *ours, *(WorkRow(f"Unshared {size} {n}") for n in range(size * 50))
         )
         keys = [claim.key for claim in own_claims(scenario, scenario.other)]
-        db.run(works.mark_joint, scenario.other, **scenario.here(scenario.other), keys=keys)
+        db.run(works.mark_joint, scenario.other, **scenario.scope(scenario.other), keys=keys)
         with count_sqlite_steps() as steps, count_queries() as counted:
             assert read(scenario, works.count_open_claims, scenario.one.member_id) == 3
             assert db.read(_find_new_claims, scenario.staff, submission_id=submission.id)[1] == {
                 scenario.one.member_id: 3
             }
             keys = [claim.key for claim in own_claims(scenario, scenario.one)]
-            assert db.run(works.mark_joint, scenario.one, **scenario.here(scenario.one), keys=keys) == 3
+            assert db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=keys) == 3
         return counted, len(steps)
 
     (few, few_steps), (many, many_steps) = measure(1), measure(8)

@@ -20,7 +20,7 @@ from portal.works.formats.spreadsheet import read_works_file
 from portal.works.submissions.service import key_hash
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, submit
-from tests.signoffs.test_races import at_once
+from tests.signoffs.test_races import run_concurrently
 from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario
 
 
@@ -59,19 +59,19 @@ ALSO_MIST = WorkRow(
 
 
 def test_shared_work_is_scheduled_only_after_both_members_confirm(scenario):
-    scenario.give(scenario.one, MIST, ROCKET)
-    scenario.give(scenario.other, WorkRow("Salt"), ALSO_MIST, consent="addressee")
+    scenario.submit_works(scenario.one, MIST, ROCKET)
+    scenario.submit_works(scenario.other, WorkRow("Salt"), ALSO_MIST, consent="addressee")
     assert (
         open_claims(scenario),
         open_claims(scenario, scenario.one),
         open_claims(scenario, scenario.asked),
     ) == (1, 1, 0)
     assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [ROCKET.title, "Salt"]
-    (own_claim,) = db.read(works.list_own_claims, scenario.one, **scenario.here(scenario.one))
+    (own_claim,) = db.read(works.list_own_claims, scenario.one, **scenario.scope(scenario.one))
     assert own_claim.row == replace(MIST, consent=WorkListing.public)
     assert "secret" not in repr(own_claim)
     assert scenario.other.member_id not in repr(own_claim)
-    db.run(works.mark_joint, scenario.one, **scenario.here(scenario.one), keys=[own_claim.key])
+    db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=[own_claim.key])
     assert (
         open_claims(scenario),
         open_claims(scenario, scenario.one),
@@ -79,7 +79,10 @@ def test_shared_work_is_scheduled_only_after_both_members_confirm(scenario):
     ) == (1, 0, 1)
     assert len(schedule(scenario, scenario.one, scenario.other)) == 2
     db.run(
-        works.mark_joint, scenario.other, **scenario.here(scenario.other), keys=[own_claim.key, own_claim.key]
+        works.mark_joint,
+        scenario.other,
+        **scenario.scope(scenario.other),
+        keys=[own_claim.key, own_claim.key],
     )
     assert (open_claims(scenario), open_claims(scenario, scenario.other)) == (0, 0)
     rows = schedule(scenario, scenario.one, scenario.other)
@@ -97,8 +100,8 @@ def test_shared_work_is_scheduled_only_after_both_members_confirm(scenario):
 
 
 def test_schedule_names_only_signatories_as_owners(scenario):
-    scenario.give(scenario.one, MIST)
-    scenario.give(scenario.other, ALSO_MIST)
+    scenario.submit_works(scenario.one, MIST)
+    scenario.submit_works(scenario.other, ALSO_MIST)
     assert schedule(scenario, scenario.one) == ()  # the other claims it too, though it does not sign
     assert (
         len(
@@ -122,8 +125,8 @@ def test_schedule_names_only_signatories_as_owners(scenario):
 
 
 def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
-    scenario.give(scenario.one, MIST)
-    scenario.give(scenario.other, ALSO_MIST)
+    scenario.submit_works(scenario.one, MIST)
+    scenario.submit_works(scenario.other, ALSO_MIST)
     with pytest.raises(ValidationError):
         db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="")
     assert (
@@ -141,7 +144,7 @@ def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
     assert open_claims(scenario) == 0
     third = scenario.asked
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
-    scenario.give(third, MIST)
+    scenario.submit_works(third, MIST)
     assert open_claims(scenario) == 1
     assert schedule(scenario, scenario.one, scenario.other, third) == ()
     db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="All three.")
@@ -153,27 +156,27 @@ def test_settling_requires_reason_and_new_claimant_reopens_claim(scenario):
 
 
 def test_claim_disappears_when_work_is_removed_from_one_list(scenario):
-    scenario.give(scenario.one, MIST)
-    second = scenario.give(scenario.other, ALSO_MIST, WorkRow("Salt"))
-    (own_claim,) = db.read(works.list_own_claims, scenario.one, **scenario.here(scenario.one))
+    scenario.submit_works(scenario.one, MIST)
+    second = scenario.submit_works(scenario.other, ALSO_MIST, WorkRow("Salt"))
+    (own_claim,) = db.read(works.list_own_claims, scenario.one, **scenario.scope(scenario.one))
     db.run(
         works.return_submission,
         scenario.staff,
-        **scenario.here(scenario.other),
+        **scenario.scope(scenario.other),
         submission_id=second.id,
         reason="Look again.",
     )
     assert open_claims(scenario) == 0
-    scenario.give(scenario.other, WorkRow("Salt"))
+    scenario.submit_works(scenario.other, WorkRow("Salt"))
     assert open_claims(scenario) == 0
     with pytest.raises(NotFound):
-        db.run(works.mark_joint, scenario.one, **scenario.here(scenario.one), keys=[own_claim.key])
+        db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=[own_claim.key])
     assert [row.title for row in schedule(scenario, scenario.one, scenario.other)] == [MIST.title, "Salt"]
 
 
 def test_member_that_left_campaign_has_no_claims(scenario):
-    scenario.give(scenario.one, MIST)
-    scenario.give(scenario.other, ALSO_MIST)
+    scenario.submit_works(scenario.one, MIST)
+    scenario.submit_works(scenario.other, ALSO_MIST)
     statement = sa.text("UPDATE participation SET state = 'left' WHERE member_id = :m")
     db.run(lambda s, _a: s.execute(statement, {"m": scenario.other.member_id}), scenario.staff)
     assert open_claims(scenario) == 0
@@ -181,8 +184,8 @@ def test_member_that_left_campaign_has_no_claims(scenario):
 
 
 def test_claim_log_entries_contain_no_titles_or_reasons(scenario):
-    scenario.give(scenario.one, MIST)
-    scenario.give(scenario.other, ALSO_MIST)
+    scenario.submit_works(scenario.one, MIST)
+    scenario.submit_works(scenario.other, ALSO_MIST)
     db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="A private reason")
     entries = db.read(lambda s, _a: list(s.scalars(sa.text("SELECT content FROM log_entry"))), scenario.staff)
     text = " ".join(entries)
@@ -195,14 +198,14 @@ def test_claim_log_entries_contain_no_titles_or_reasons(scenario):
 
 
 def claims_by_title(scenario, act):
-    return {item.row.title: item for item in db.read(works.list_own_claims, act, **scenario.here(act))}
+    return {item.row.title: item for item in db.read(works.list_own_claims, act, **scenario.scope(act))}
 
 
 def answer_claims(scenario, act, answer, *titles, days=0):
     """Answer the member's claims on *titles*, or on all of them if none is given."""
     act, claims = replace(act, at=AT + timedelta(days=days)), claims_by_title(scenario, act)
     keys = [claims[title].key for title in titles or claims]
-    return db.run(works.answer_claims, act, **scenario.here(act), keys=keys, answer=answer)
+    return db.run(works.answer_claims, act, **scenario.scope(act), keys=keys, answer=answer)
 
 
 def share_answer(share, *rights):
@@ -210,8 +213,8 @@ def share_answer(share, *rights):
 
 
 def test_claim_stays_open_while_shares_exceed_100_percent(scenario):
-    scenario.give(scenario.one, MIST)
-    scenario.give(scenario.other, ALSO_MIST)
+    scenario.submit_works(scenario.one, MIST)
+    scenario.submit_works(scenario.other, ALSO_MIST)
     answer_claims(scenario, scenario.one, share_answer("2/3"))
     assert claims_by_title(scenario, scenario.one)[MIST.title].stands is MemberClaimStatus.waits
     answer_claims(scenario, scenario.other, share_answer("1/2"))
@@ -226,13 +229,13 @@ def test_claim_stays_open_while_shares_exceed_100_percent(scenario):
 
 
 def test_mark_joint_uses_listed_shares_and_preserves_explicit_answers(scenario):
-    scenario.give(scenario.one, replace(MIST, share=Fraction(2, 3), rights=(WorkRight.adaptation,)))
-    scenario.give(scenario.other, replace(ALSO_MIST, share=Fraction(1, 2), since="2012"))
+    scenario.submit_works(scenario.one, replace(MIST, share=Fraction(2, 3), rights=(WorkRight.adaptation,)))
+    scenario.submit_works(scenario.other, replace(ALSO_MIST, share=Fraction(1, 2), since="2012"))
     for act in (scenario.one, scenario.other):
         db.run(
             works.mark_joint,
             act,
-            **scenario.here(act),
+            **scenario.scope(act),
             keys=[item.key for item in claims_by_title(scenario, act).values()],
         )
     (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
@@ -242,13 +245,13 @@ def test_mark_joint_uses_listed_shares_and_preserves_explicit_answers(scenario):
     answer_claims(scenario, scenario.one, share_answer("1/2"), days=1)
     keys = [item.key for item in claims_by_title(scenario, scenario.one).values()]
     assert (
-        db.run(works.mark_joint, scenario.one, **scenario.here(scenario.one), keys=keys) == 0
+        db.run(works.mark_joint, scenario.one, **scenario.scope(scenario.one), keys=keys) == 0
     )  # the member's explicit answer is not overwritten
 
 
 def test_disclaimed_work_is_excluded_from_schedule_until_reclaimed(scenario):
-    mine = scenario.give(scenario.one, MIST, ROCKET)
-    others = scenario.give(scenario.other, ALSO_MIST)
+    mine = scenario.submit_works(scenario.one, MIST, ROCKET)
+    others = scenario.submit_works(scenario.other, ALSO_MIST)
     answer_claims(scenario, scenario.one, NOT_OURS)
     assert (
         open_claims(scenario),
@@ -266,7 +269,7 @@ def test_disclaimed_work_is_excluded_from_schedule_until_reclaimed(scenario):
     )  # as submitted
 
     # After the other list is returned, the work stays disclaimed and the member can still reclaim it.
-    scope = scenario.here(scenario.other)
+    scope = scenario.scope(scenario.other)
     db.run(works.return_submission, scenario.staff, **scope, submission_id=others.id, reason="Look again.")
     assert [row.title for row in schedule(scenario, scenario.one)] == [ROCKET.title]
     (claim,) = claims_by_title(scenario, scenario.one).values()
@@ -281,7 +284,7 @@ def test_disclaimed_work_is_excluded_from_schedule_until_reclaimed(scenario):
 def test_member_that_disclaimed_a_work_does_not_hold_up_the_claim(scenario):
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
     acts = (scenario.one, scenario.other, scenario.asked)
-    submission_ids = {act.member_id: scenario.give(act, MIST).id for act in acts}
+    submission_ids = {act.member_id: scenario.submit_works(act, MIST).id for act in acts}
 
     def count_unsettled(*signers):
         ids = {act.member_id: submission_ids[act.member_id] for act in signers}
@@ -306,18 +309,18 @@ def test_member_that_disclaimed_a_work_does_not_hold_up_the_claim(scenario):
 def test_claim_answer_survives_change_of_match_key(scenario):
     """A claim's key depends on the other lists, but an answer belongs to the member's own row."""
     isbn = parse_identifier("isbn", "9784088725093")
-    scenario.give(scenario.one, replace(MIST, identifiers=(isbn,)))
-    first = scenario.give(scenario.other, ALSO_MIST)
+    scenario.submit_works(scenario.one, replace(MIST, identifiers=(isbn,)))
+    first = scenario.submit_works(scenario.other, ALSO_MIST)
     before = claims_by_title(scenario, scenario.one)[MIST.title].key
     answer_claims(scenario, scenario.one, NOT_OURS)
     db.run(
         works.return_submission,
         scenario.staff,
-        **scenario.here(scenario.other),
+        **scenario.scope(scenario.other),
         submission_id=first.id,
         reason="The number?",
     )
-    scenario.give(scenario.other, replace(ALSO_MIST, identifiers=(isbn,)))
+    scenario.submit_works(scenario.other, replace(ALSO_MIST, identifiers=(isbn,)))
     (claim,) = claims_by_title(scenario, scenario.one).values()
     assert claim.key != before
     assert claim.stands is MemberClaimStatus.given_up
@@ -328,11 +331,11 @@ SEASONS = [WorkRow("霧", title_en=f"Mist Season {n}", kind=WorkKind.tv, publish
 
 def test_seasons_of_one_title_are_separate_claims(scenario):
     for act in (scenario.one, scenario.other):
-        scenario.give(act, *SEASONS)
-    (first, second) = db.read(works.list_own_claims, scenario.one, **scenario.here(scenario.one))
+        scenario.submit_works(act, *SEASONS)
+    (first, second) = db.read(works.list_own_claims, scenario.one, **scenario.scope(scenario.one))
     assert [first.row.title_en, second.row.title_en] == ["Mist Season 1", "Mist Season 2"]
     for act in (scenario.one, scenario.other):
-        assert db.run(works.mark_joint, act, **scenario.here(act), keys=[first.key]) == 1
+        assert db.run(works.mark_joint, act, **scenario.scope(act), keys=[first.key]) == 1
     assert [row.titles["en"] for row in schedule(scenario, scenario.one, scenario.other)] == ["Mist Season 1"]
     db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="Both produced it.")
     assert len(schedule(scenario, scenario.one, scenario.other)) == 2
@@ -342,20 +345,20 @@ def test_disclaiming_a_work_does_not_affect_others_with_same_title(scenario):
     """All the photographs are called 無題 (untitled), and one of them is disclaimed."""
     untitled = [WorkRow("無題", code=str(n), kind=WorkKind.photograph) for n in (1, 2, 3)]
     named = replace(untitled[0], title_en="Salt road")
-    scenario.give(scenario.one, named, *untitled[1:])
-    others = scenario.give(scenario.other, WorkRow("Salt road", kind=WorkKind.photograph))
+    scenario.submit_works(scenario.one, named, *untitled[1:])
+    others = scenario.submit_works(scenario.other, WorkRow("Salt road", kind=WorkKind.photograph))
     assert answer_claims(scenario, scenario.one, NOT_OURS) == 1
     rows = schedule(scenario, scenario.one, scenario.other)
     assert [row.title for row in rows] == ["無題", "無題", "Salt road"]
     db.run(
         works.return_submission,
         scenario.staff,
-        **scenario.here(scenario.other),
+        **scenario.scope(scenario.other),
         submission_id=others.id,
         reason="Again.",
     )
     assert len(schedule(scenario, scenario.one)) == 2
-    (claim,) = db.read(works.list_own_claims, scenario.one, **scenario.here(scenario.one))
+    (claim,) = db.read(works.list_own_claims, scenario.one, **scenario.scope(scenario.one))
     assert (claim.row.title_en, claim.stands) == ("Salt road", MemberClaimStatus.given_up)
 
 
@@ -363,17 +366,17 @@ def test_url_shared_by_many_works_creates_no_claim(scenario):
     """This holds although the query returns only the rows that share a key with another list."""
     site = "https://a.example/anime"
     db.run(lambda s, _a: s.execute(sa.text("UPDATE participation SET state = 'joined'")), scenario.staff)
-    scenario.give(scenario.one, *(WorkRow(f"Work {n}", url=site) for n in range(49)))
-    scenario.give(scenario.other, WorkRow("Salt", url=site))
+    scenario.submit_works(scenario.one, *(WorkRow(f"Work {n}", url=site) for n in range(49)))
+    scenario.submit_works(scenario.other, WorkRow("Salt", url=site))
     assert open_claims(scenario) == 0
     assert len(schedule(scenario, scenario.one, scenario.other)) == 50
-    scenario.give(scenario.asked, WorkRow("Work 7"), WorkRow("Salt"))
+    scenario.submit_works(scenario.asked, WorkRow("Work 7"), WorkRow("Salt"))
     assert open_claims(scenario) == 2
 
 
 def test_share_changes_are_limited_to_prevent_probing_other_shares(scenario):
-    scenario.give(scenario.one, MIST)
-    scenario.give(scenario.other, ALSO_MIST)
+    scenario.submit_works(scenario.one, MIST)
+    scenario.submit_works(scenario.other, ALSO_MIST)
     answer_claims(scenario, scenario.other, share_answer("37/100"))
     for number in range(1, 6):
         assert answer_claims(scenario, scenario.one, share_answer(Fraction(1, number)), days=number) == 1
@@ -383,20 +386,20 @@ def test_share_changes_are_limited_to_prevent_probing_other_shares(scenario):
     db.run(
         works.return_submission,
         scenario.staff,
-        **scenario.here(scenario.one),
+        **scenario.scope(scenario.one),
         submission_id=latest.id,
         reason="The code?",
     )
-    scenario.give(scenario.one, replace(MIST, code="another"))
+    scenario.submit_works(scenario.one, replace(MIST, code="another"))
     with pytest.raises(Conflict):
         answer_claims(scenario, scenario.one, share_answer("5/8"), days=7)
     assert answer_claims(scenario, scenario.one, NOT_OURS, days=8) == 1
 
 
 def test_share_change_limit_holds_under_concurrent_requests(scenario):
-    scenario.give(scenario.one, MIST)
-    scenario.give(scenario.other, ALSO_MIST)
-    results = at_once(
+    scenario.submit_works(scenario.one, MIST)
+    scenario.submit_works(scenario.other, ALSO_MIST)
+    results = run_concurrently(
         *(
             lambda n=n: answer_claims(scenario, scenario.one, share_answer(Fraction(1, n)))
             for n in range(1, 13)
@@ -409,8 +412,8 @@ def test_share_change_limit_holds_under_concurrent_requests(scenario):
 
 
 def test_staff_can_assign_and_revise_owners_of_a_claim(scenario):
-    scenario.give(scenario.one, MIST)
-    scenario.give(scenario.other, ALSO_MIST)
+    scenario.submit_works(scenario.one, MIST)
+    scenario.submit_works(scenario.other, ALSO_MIST)
     (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     first_id, second_id = scenario.one.member_id, scenario.other.member_id
 
@@ -436,8 +439,8 @@ def test_staff_can_assign_and_revise_owners_of_a_claim(scenario):
 
 
 def test_legacy_decisions_without_shares_remain_settled(scenario):
-    scenario.give(scenario.one, MIST, ROCKET)
-    scenario.give(scenario.other, ALSO_MIST, ROCKET)
+    scenario.submit_works(scenario.one, MIST, ROCKET)
+    scenario.submit_works(scenario.other, ALSO_MIST, ROCKET)
     mist, rocket = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
     ids = sorted([scenario.one.member_id, scenario.other.member_id])
 
@@ -465,8 +468,8 @@ def test_legacy_decisions_with_unnormalized_season_keys_remain_settled(scenario)
     """The legacy keys are hard-coded: SHA-256 of ``title:tv:2019:霧ノ国ⅱ`` and so on, normalized."""
     titles = {"霧の国 Ⅱ": "霧ノ国ii", "霧の国 第三期": "霧ノ国第三期", "Mist, Part 4": "mistpart4"}
     rows = [WorkRow(title, kind=WorkKind.tv, published="2019") for title in titles]
-    scenario.give(scenario.one, *rows)
-    scenario.give(scenario.other, *rows)
+    scenario.submit_works(scenario.one, *rows)
+    scenario.submit_works(scenario.other, *rows)
     ids = sorted([scenario.one.member_id, scenario.other.member_id])
     assert open_claims(scenario) == 3
 
@@ -520,17 +523,17 @@ def test_new_claims_are_emailed_once_without_naming_other_member(scenario):
             works.notify_new_claims(scenario.staff, json.loads(payload))
         return [(to, count) for to, count, _ in db.read(list_messages, scenario.staff)]
 
-    scenario.give(scenario.one, MIST, ROCKET, *SEASONS)
+    scenario.submit_works(scenario.one, MIST, ROCKET, *SEASONS)
     assert run_jobs() == []
-    second = scenario.give(scenario.other, ALSO_MIST, ROCKET, WorkRow("Salt"))
+    second = scenario.submit_works(scenario.other, ALSO_MIST, ROCKET, WorkRow("Salt"))
     assert sorted(run_jobs()) == sorted([(first_email, 2), (second_email, 2)])
     for _to, _count, context in db.read(list_messages, scenario.staff):
         for hidden in ("Salt", MIST.title, scenario.one.member_id, scenario.other.member_id):
             assert hidden not in context
-    scope = scenario.here(scenario.other)
+    scope = scenario.scope(scenario.other)
     db.run(works.return_submission, scenario.staff, **scope, submission_id=second.id, reason="Look again.")
     db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), scenario.staff)
-    scenario.give(scenario.other, ALSO_MIST, ROCKET)
+    scenario.submit_works(scenario.other, ALSO_MIST, ROCKET)
     assert run_jobs() == []  # no new claims
     for seasons in (SEASONS[:1], SEASONS):  # each season is new, although they share a title
         latest = scenario.list(scenario.other).submission
@@ -538,7 +541,7 @@ def test_new_claims_are_emailed_once_without_naming_other_member(scenario):
             works.return_submission, scenario.staff, **scope, submission_id=latest.id, reason="Look again."
         )
         db.run(lambda s, _a: s.execute(sa.text("DELETE FROM message")), scenario.staff)
-        scenario.give(scenario.other, ALSO_MIST, ROCKET, *seasons)
+        scenario.submit_works(scenario.other, ALSO_MIST, ROCKET, *seasons)
         assert sorted(run_jobs()) == sorted([(first_email, 1), (second_email, 1)])
 
 
@@ -557,8 +560,8 @@ CANARY = replace(
 
 def test_claim_pages_reveal_nothing_about_the_other_member(app):
     scenario = make_works_scenario()
-    scenario.give(scenario.one, replace(MIST, title_en=""), ROCKET)
-    scenario.give(scenario.other, CANARY)
+    scenario.submit_works(scenario.one, replace(MIST, title_en=""), ROCKET)
+    scenario.submit_works(scenario.other, CANARY)
     member_client, other, staff = (
         client_with_new_seat(app, act) for act in (scenario.one, scenario.other, scenario.staff)
     )
@@ -612,8 +615,8 @@ def test_claim_pages_reveal_nothing_about_the_other_member(app):
 
 def test_claims_can_be_answered_in_bulk(app):
     scenario = make_works_scenario()
-    scenario.give(scenario.one, MIST, ROCKET)
-    scenario.give(scenario.other, ALSO_MIST, ROCKET)
+    scenario.submit_works(scenario.one, MIST, ROCKET)
+    scenario.submit_works(scenario.other, ALSO_MIST, ROCKET)
     claims = f"/campaigns/{scenario.campaign_id}/works/claims"
     for act, do, left in ((scenario.one, "joint", 1), (scenario.other, "none", 0)):
         client = client_with_new_seat(app, act)

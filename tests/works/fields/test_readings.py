@@ -54,19 +54,21 @@ def test_suggested_reading_of_any_title_contains_only_katakana(title):
 
 
 def list_missing(scenario: WorksScenario, act, **kwargs) -> list[tuple[int, str, str]]:
-    result = db.read(missing_readings.list_missing_readings, act, **{**scenario.here(scenario.one), **kwargs})
+    result = db.read(
+        missing_readings.list_missing_readings, act, **{**scenario.scope(scenario.one), **kwargs}
+    )
     return [(work.number, work.title, work.suggestion) for work in result.works]
 
 
 def save_readings(scenario: WorksScenario, act, given, **kwargs) -> int:
     version = kwargs.pop("shown", None) or scenario.list(scenario.one).version
     return db.run(
-        missing_readings.save_readings, act, **scenario.here(scenario.one), given=given, shown=version
+        missing_readings.save_readings, act, **scenario.scope(scenario.one), given=given, shown=version
     )
 
 
 def draft_rows(scenario: WorksScenario) -> list[WorkRow]:
-    return list(db.read(works.get_draft_works, scenario.one, **scenario.here(scenario.one)))
+    return list(db.read(works.get_draft_works, scenario.one, **scenario.scope(scenario.one)))
 
 
 def test_missing_readings_lists_only_japanese_titles_without_one(database):
@@ -93,12 +95,12 @@ def test_saved_readings_are_searchable_and_undone_together(database):
     scenario = make_works_scenario()
     scenario.fill(scenario.one, ROCKET, ENGLISH, TITLED)
     assert save_readings(scenario, scenario.one, {1: "シオサイロケット", 2: "", 3: "ウミノミチ"}) == 2
-    result = db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), search="うみのみち")
+    result = db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), search="うみのみち")
     assert [row.number for row in result.rows] == [3]
     db.run(
         works.undo_last_change,
         scenario.one,
-        **scenario.here(scenario.one),
+        **scenario.scope(scenario.one),
         shown=scenario.list(scenario.one).version,
     )
     assert draft_rows(scenario) == [ROCKET, ENGLISH, TITLED]

@@ -40,19 +40,21 @@ def scenario(database) -> WorksScenario:
 
 
 def duplicate_pairs(scenario, act=None):
-    view = db.read(duplicates.list_duplicate_works, act or scenario.one, **scenario.here(act or scenario.one))
+    view = db.read(
+        duplicates.list_duplicate_works, act or scenario.one, **scenario.scope(act or scenario.one)
+    )
     return [(pair.first.number, pair.second.number) for pair in view.pairs]
 
 
 def draft_rows(scenario):
     return {
         item.number: item.row
-        for item in db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one)).rows
+        for item in db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one)).rows
     }
 
 
 def decide(scenario, use_case, first, second, act=None, shown=None):
-    scope = scenario.here(scenario.one)
+    scope = scenario.scope(scenario.one)
     shown = scenario.list(scenario.one).version if shown is None else shown
     db.run(use_case, act or scenario.one, **scope, first=first, second=second, shown=shown)
 
@@ -123,14 +125,14 @@ def test_duplicate_rows_can_be_merged_and_the_merge_undone(scenario):
     assert draft_rows(scenario)[2].title_en == MIST.title_en
     assert OtherTitle(MIST.title) in draft_rows(scenario)[2].other_titles
     assert (
-        db.read(works.get_draft_page, scenario.one, **scenario.here(scenario.one), search=MIST.title).found
+        db.read(works.get_draft_page, scenario.one, **scenario.scope(scenario.one), search=MIST.title).found
         == 1
     )
     assert duplicate_pairs(scenario) == []
     db.run(
         works.undo_last_change,
         scenario.one,
-        **scenario.here(scenario.one),
+        **scenario.scope(scenario.one),
         shown=scenario.list(scenario.one).version,
     )
     assert draft_rows(scenario) == before
@@ -167,7 +169,7 @@ def test_duplicate_decision_requires_owner_and_current_open_draft(scenario, use_
         decide(scenario, use_case, 1, 2)
     with pytest.raises(NotFound):
         db.read(
-            duplicates.list_duplicate_works, scenario.staff, **scenario.here(scenario.one)
+            duplicates.list_duplicate_works, scenario.staff, **scenario.scope(scenario.one)
         )  # drafts are private to the member
 
 
@@ -176,7 +178,7 @@ def test_duplicate_decision_requires_owner_and_current_open_draft(scenario, use_
 
 def test_long_list_uses_stored_duplicate_scan(scenario, monkeypatch):
     monkeypatch.setattr(duplicates, "MAX_INLINE_SCAN_ROWS", 2)
-    scope = scenario.here(scenario.one)
+    scope = scenario.scope(scenario.one)
     scenario.fill(scenario.one, MIST, ROCKET, MIST, ROCKET, WorkRow("塩"))
     view = db.read(duplicates.list_duplicate_works, scenario.one, **scope)
     assert (view.looked, view.pairs) == (False, ())

@@ -25,7 +25,7 @@ def execute(*statements):
 
 
 def draft_totals(scenario):
-    scope = scenario.here(scenario.one)
+    scope = scenario.scope(scenario.one)
     return (
         scenario.list(scenario.one).count,
         db.read(works.get_draft_page, scenario.one, **scope).found,
@@ -38,7 +38,7 @@ def test_draft_totals_follow_every_change(scenario):
         db.run(
             function,
             scenario.one,
-            **scenario.here(scenario.one),
+            **scenario.scope(scenario.one),
             shown=scenario.list(scenario.one).version,
             **arguments,
         )
@@ -60,7 +60,7 @@ def test_draft_changed_by_earlier_release_is_recounted(scenario):
 
 
 def test_submission_totals_are_computed_when_not_stored(scenario):
-    submission = scenario.give(
+    submission = scenario.submit_works(
         scenario.one, MIST, ROCKET, WorkRow("Salt", consent=WorkListing.withheld, territories=("JP",))
     )
 
@@ -82,7 +82,7 @@ def test_the_migration_stores_the_totals_of_existing_lists(scenario):
             queries = ("totals, totals_version FROM works_list", "* FROM works_submission_totals")
             return [session.execute(sa.text(f"SELECT {query}")).all() for query in queries]
 
-    scenario.give(scenario.one, MIST, MIST)
+    scenario.submit_works(scenario.one, MIST, MIST)
     before = stored()
     execute(
         "CREATE TABLE alembic_version (version_num VARCHAR(32) PRIMARY KEY)",
@@ -95,10 +95,10 @@ def test_the_migration_stores_the_totals_of_existing_lists(scenario):
 
 def test_reading_a_page_and_the_totals_does_not_grow_with_the_list(scenario):
     def measure(act, size):
-        submission = scenario.give(act, *(WorkRow(f"Work {size} {n}") for n in range(size)))
+        submission = scenario.submit_works(act, *(WorkRow(f"Work {size} {n}") for n in range(size)))
         with count_sqlite_steps() as steps:
             for function in (works.get_works_list, works.get_draft_page, stats.draft_works_stats):
-                db.read(function, act, **scenario.here(act))
+                db.read(function, act, **scenario.scope(act))
             db.read(lambda session, _act: works.count_works_by_consent(session, submission.id), act)
         return len(steps)
 

@@ -35,7 +35,7 @@ def version(act, scope):
 
 @pytest.mark.parametrize("change", ["replace", "add", "delete", "edit", "new"])
 def test_the_last_change_of_a_draft_can_be_undone_once(scenario, change):
-    act, scope = scenario.one, scenario.here(scenario.one)
+    act, scope = scenario.one, scenario.scope(scenario.one)
     scenario.fill(scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
     before = draft_rows(act, scope)
     assert len(before) == 3
@@ -60,7 +60,7 @@ def test_the_last_change_of_a_draft_can_be_undone_once(scenario, change):
 
 
 def test_undo_with_stale_version_is_rejected(scenario):
-    act, scope = scenario.one, scenario.here(scenario.one)
+    act, scope = scenario.one, scenario.scope(scenario.one)
     scenario.fill(scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
     db.run(works.delete_row, act, **scope, number=1, shown=version(act, scope))
     stale_version = version(act, scope)
@@ -72,7 +72,7 @@ def test_undo_with_stale_version_is_rejected(scenario):
 
 
 def test_undo_is_rejected_for_submitted_list_or_another_member(scenario):
-    act, scope = scenario.one, scenario.here(scenario.one)
+    act, scope = scenario.one, scenario.scope(scenario.one)
     scenario.fill(scenario.one, MIST, ROCKET, WorkRow(title="Salt"))
     db.run(works.delete_row, act, **scope, number=1, shown=version(act, scope))
     other = scenario.other
@@ -85,7 +85,7 @@ def test_undo_is_rejected_for_submitted_list_or_another_member(scenario):
 
 def test_undo_data_is_deleted_after_one_day(scenario):
     now = datetime.now(UTC)  # staged row keys start with a timestamp
-    act, scope = replace(scenario.one, at=now), scenario.here(scenario.one)
+    act, scope = replace(scenario.one, at=now), scenario.scope(scenario.one)
     scenario.fill(act, MIST, ROCKET)
     db.run(works.delete_row, act, **scope, number=1, shown=version(act, scope))
     assert count_staged_rows() == 1

@@ -64,7 +64,7 @@ class WorksListPage:
         return str(self.scenario.list(self.scenario.one).version)
 
     def scope(self):
-        return self.scenario.here(self.scenario.one)
+        return self.scenario.scope(self.scenario.one)
 
     def preview(self):
         return db.read(works.get_upload_preview, self.scenario.one, **self.scope())

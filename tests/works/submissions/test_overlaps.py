@@ -48,9 +48,9 @@ def test_packed_match_keys_round_trip_with_row_numbers():
 
 
 def test_key_table_stores_only_keys_shared_by_several_members(scenario):
-    scenario.give(scenario.one, MIST, ROCKET, WorkRow("Salt"))
+    scenario.submit_works(scenario.one, MIST, ROCKET, WorkRow("Salt"))
     assert table("works_key") == []
-    other = scenario.give(scenario.other, WorkRow("Sand"), replace(MIST, title_en=""))
+    other = scenario.submit_works(scenario.other, WorkRow("Sand"), replace(MIST, title_en=""))
     rows = table("works_key")
     assert len({key for key, _, _ in rows}) == 1
     assert (other.id, 2) in {(owner, number) for _, owner, number in rows}
@@ -59,7 +59,7 @@ def test_key_table_stores_only_keys_shared_by_several_members(scenario):
 
 
 def test_submitted_rows_are_found_by_key_hash(scenario):
-    submission = scenario.give(scenario.one, MIST, ROCKET, replace(ROCKET, identifiers=(ISBN,)))
+    submission = scenario.submit_works(scenario.one, MIST, ROCKET, replace(ROCKET, identifiers=(ISBN,)))
     keys = [
         [key_hash(key) for key in get_match_keys(row)]
         for row in (MIST, ROCKET, WorkRow("", identifiers=(ISBN,)))
@@ -73,18 +73,18 @@ def test_submitted_rows_are_found_by_key_hash(scenario):
 
 
 def test_resubmitted_list_is_matched_against_other_lists_again(scenario):
-    first = scenario.give(scenario.one, MIST)
-    scenario.give(scenario.other, MIST)
+    first = scenario.submit_works(scenario.one, MIST)
+    scenario.submit_works(scenario.other, MIST)
     before = len(table("works_key"))
     db.run(
         works.return_submission,
         scenario.staff,
-        **scenario.here(scenario.one),
+        **scenario.scope(scenario.one),
         submission_id=first.id,
         reason="A year.",
     )
     assert open_claims(scenario) == 0
-    scenario.give(scenario.one, ROCKET, MIST)
+    scenario.submit_works(scenario.one, ROCKET, MIST)
     assert open_claims(scenario) == 1
     assert len(table("works_key")) == before * 3 // 2  # a third submission with the same keys
 
@@ -94,7 +94,7 @@ def test_overlap_is_detected_between_concurrent_submissions(scenario):
     scenario.fill(scenario.other, MIST)
     second = threading.Thread(target=scenario.submit, args=(scenario.other,))
     with db.transaction() as session:
-        works.submit_list(session, scenario.one, **scenario.here(scenario.one), consent="public")
+        works.submit_list(session, scenario.one, **scenario.scope(scenario.one), consent="public")
         second.start()
         second.join(1)  # long enough to finish, unless a lock blocks it
     second.join()
@@ -121,16 +121,16 @@ def test_submit_and_claim_query_counts_are_independent_of_list_size(database):
 
     def measure(number: int, works_each: int) -> tuple[int, int]:
         scenario = make_works_scenario()
-        scenario.give(
+        scenario.submit_works(
             scenario.one, *(WorkRow(f"Work {n}", identifiers=(ISBN,) * (n == 7)) for n in range(works_each))
         )
         for _ in range(number):
-            scenario.give(scenario.other, *(WorkRow(f"Play {n}") for n in range(works_each)))
+            scenario.submit_works(scenario.other, *(WorkRow(f"Play {n}") for n in range(works_each)))
             submission = scenario.list(scenario.other).submission
             db.run(
                 works.return_submission,
                 scenario.staff,
-                **scenario.here(scenario.other),
+                **scenario.scope(scenario.other),
                 submission_id=submission.id,
                 reason="Again.",
             )
@@ -147,8 +147,8 @@ def test_submit_and_claim_query_counts_are_independent_of_list_size(database):
 
 def test_migration_builds_match_keys_for_existing_submissions(scenario):
     path = next((ROOT / "migrations" / "versions").glob("*_meeting.py"))
-    scenario.give(scenario.one, MIST, ROCKET, WorkRow("霧 第2期", url="https://c.example/1"))
-    scenario.give(scenario.other, replace(ROCKET, identifiers=(ISBN,)), MIST, WorkRow("霧 Ⅱ"))
+    scenario.submit_works(scenario.one, MIST, ROCKET, WorkRow("霧 第2期", url="https://c.example/1"))
+    scenario.submit_works(scenario.other, replace(ROCKET, identifiers=(ISBN,)), MIST, WorkRow("霧 Ⅱ"))
     before = table("works_submitted_keys"), table("works_key")
     assert all(map(len, before))
     with db.get_database().write.begin() as connection:

@@ -125,18 +125,18 @@ def test_optional_form_sections_expand_only_with_values_or_errors(app, web_scena
 
 
 def remark(scenario, submission, number, text="The year?"):
-    scope = {**scenario.here(scenario.one), "submission_id": submission.id}
+    scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
     db.run(works.save_work_remark, scenario.staff, **scope, number=number, text=text)
 
 
 def return_submission(scenario, submission, reason=""):
-    scope = {**scenario.here(scenario.one), "submission_id": submission.id}
+    scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
     return db.run(works.return_submission, scenario.staff, **scope, reason=reason)
 
 
 def own_remarks(scenario):
     """Return each remark's submitted row number, current row number and changed fields."""
-    remarks = db.read(works.list_own_remarks, scenario.one, **scenario.here(scenario.one))
+    remarks = db.read(works.list_own_remarks, scenario.one, **scenario.scope(scenario.one))
     return [(item.number, item.place, item.changed) for item in remarks]
 
 
@@ -146,7 +146,7 @@ def change(scenario, number, **cells):
     db.run(
         works.save_row,
         scenario.one,
-        **scenario.here(scenario.one),
+        **scenario.scope(scenario.one),
         cells=fields,
         number=number,
         shown=version,
@@ -155,11 +155,11 @@ def change(scenario, number, **cells):
 
 def delete_row(scenario, number):
     version = scenario.list(scenario.one).version
-    db.run(works.delete_row, scenario.one, **scenario.here(scenario.one), number=number, shown=version)
+    db.run(works.delete_row, scenario.one, **scenario.scope(scenario.one), number=number, shown=version)
 
 
 def previous_remarks(scenario, submission):
-    scope = {**scenario.here(scenario.one), "submission_id": submission.id}
+    scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
     _at, earlier = db.read(works.get_submission_remarks, scenario.staff, **scope)
     return [(item.number, item.place, item.changed, item.answered) for item in earlier]
 
@@ -203,7 +203,7 @@ def test_remark_follows_its_work_when_a_file_is_uploaded(scenario, add, place):
     first = scenario.submit(scenario.one)
     remark(scenario, first, 2)
     return_submission(scenario, first)
-    data, scope = b"Title\nNew Opening\nAlpha Voyage\nBeta Garden\n", scenario.here(scenario.one)
+    data, scope = b"Title\nNew Opening\nAlpha Voyage\nBeta Garden\n", scenario.scope(scenario.one)
     upload = db.run(
         works.save_upload,
         scenario.one,
@@ -225,7 +225,7 @@ def test_remarks_follow_their_works_when_replacement_is_undone(scenario):
     db.run(
         works.undo_last_change,
         scenario.one,
-        **scenario.here(scenario.one),
+        **scenario.scope(scenario.one),
         shown=scenario.list(scenario.one).version,
     )
     assert own_remarks(scenario) == [(1, 2, ())]
@@ -245,8 +245,8 @@ def test_remark_on_deleted_work_does_not_attach_to_new_work(scenario):
 
 
 def test_remark_is_staff_only_until_sent_and_immutable_afterwards(scenario):
-    submission = scenario.give(scenario.one, MIST)
-    scope = {**scenario.here(scenario.one), "submission_id": submission.id}
+    submission = scenario.submit_works(scenario.one, MIST)
+    scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
     with pytest.raises(ValidationError):
         return_submission(scenario, submission, " ")
     remark(scenario, submission, 1)
@@ -268,7 +268,7 @@ def test_remark_is_staff_only_until_sent_and_immutable_afterwards(scenario):
 
 def test_return_email_states_number_of_works_with_remarks(app, web_scenario):
     client_with_new_seat(app, web_scenario.one)
-    submission = web_scenario.give(web_scenario.one, MIST, ROCKET)
+    submission = web_scenario.submit_works(web_scenario.one, MIST, ROCKET)
     for number in (1, 2):
         remark(web_scenario, submission, number)
     return_submission(web_scenario, submission)
@@ -288,7 +288,9 @@ def test_review_pages_support_remark_return_and_resubmission(app, web_scenario):
     client, staff = client_with_new_seat(app, web_scenario.one), client_with_new_seat(app, web_scenario.staff)
     home = f"/campaigns/{web_scenario.campaign_id}/works"
     review = f"{home}/members/{web_scenario.one.member_id}"
-    submission = web_scenario.give(web_scenario.one, MIST, replace(ROCKET, notice="© 2021 Rocket"), SALT)
+    submission = web_scenario.submit_works(
+        web_scenario.one, MIST, replace(ROCKET, notice="© 2021 Rocket"), SALT
+    )
     assert (
         submit(staff, f"{review}/return", on=review, submission=submission.id, reason="").status_code == 422
     )
@@ -361,7 +363,7 @@ def test_applying_diff_transforms_old_list_into_new_list(before, after):
 
 
 def test_list_changes_are_visible_only_to_those_who_may_read_the_list(scenario):
-    scope = scenario.here(scenario.one)
+    scope = scenario.scope(scenario.one)
     scenario.fill(scenario.one, MIST, ROCKET)
     assert db.read(works.get_list_changes, scenario.one, **scope) is None
     first = scenario.submit(scenario.one)
@@ -381,7 +383,7 @@ def test_list_changes_are_visible_only_to_those_who_may_read_the_list(scenario):
 
 def test_long_lists_are_compared_by_the_worker(app, web_scenario):
     rows = [WorkRow(f"Work {number}", kind=WorkKind.tv, published="2001") for number in range(2_001)]
-    first = web_scenario.give(web_scenario.one, *rows)
+    first = web_scenario.submit_works(web_scenario.one, *rows)
     return_submission(web_scenario, first, "The first?")
     web_scenario.fill(web_scenario.one, replace(rows[0], published="2002"), *rows[1:])
     client, home = client_with_new_seat(app, web_scenario.one), f"/campaigns/{web_scenario.campaign_id}/works"
