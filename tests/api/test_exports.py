@@ -20,6 +20,7 @@ from tests.application.small_app import client_of, submit
 from tests.support.sessions import client_for
 
 
+@pytest.mark.integration
 def test_every_api_list_can_be_exported_as_a_table(portal, api):
     assert {name for name, item in OPERATIONS.items() if item.paging} == {
         f"list_{name}" for name in (*exports.EXPORT_TABLES, "works")

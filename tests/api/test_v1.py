@@ -15,6 +15,8 @@ from tests.correspondence.conftest import (
 )
 from tests.correspondence.test_views import publish
 
+pytestmark = pytest.mark.both_databases
+
 
 @pytest.fixture
 def issued(app: Flask) -> CorrespondenceFixture:

@@ -1,10 +1,13 @@
 """Upgrading converts the authority stored on seats to claims, and downgrading converts it back."""
 
+import pytest
 import sqlalchemy as sa
 from alembic.script import ScriptDirectory
 
 from portal import db
 from tests.application.test_migrations import empty_database, postgres_cluster
+
+pytestmark = pytest.mark.both_databases
 
 __all__ = ["empty_database", "postgres_cluster"]
 

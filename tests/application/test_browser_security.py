@@ -58,6 +58,7 @@ def test_https_cookies_are_host_prefixed_secure_httponly_and_samesite(public_por
         assert "Domain" not in cookie
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("3.4.2", "3.5.2")
 def test_no_response_has_cors_headers(app: Flask, personas) -> None:
     client = sign_in(app, personas["member"])
@@ -78,6 +79,7 @@ def test_every_text_response_declares_utf8_charset(crawl_as) -> None:
                 assert response.mimetype_params.get("charset", "").lower() == "utf-8", url
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("14.3.2", "14.2.2")
 def test_pages_that_require_sign_in_are_not_cacheable(app: Flask, personas) -> None:
     with app.app_context():

@@ -9,6 +9,8 @@ from tests.application.rows import insert
 from tests.application.test_migrations import VERSIONS, empty_database, postgres_cluster
 from tests.works.sample_lists import make_works_scenario
 
+pytestmark = pytest.mark.both_databases
+
 __all__ = ["empty_database", "postgres_cluster"]
 
 

@@ -3,6 +3,7 @@
 import re
 from dataclasses import replace
 
+import pytest
 from flask import Flask
 
 from portal.config import ROOT
@@ -99,6 +100,7 @@ def filter_chart_classes(names: set[str]) -> set[str]:
     return generated
 
 
+@pytest.mark.integration
 def test_every_css_class_in_templates_is_styled_and_every_style_is_used() -> None:
     sheet = assets.bundle_css(ROOT / "static")
     styled = set(re.findall(r"\.([a-z][\w-]*)", re.sub(r"\{[^{}]*\}", "{}", sheet)))

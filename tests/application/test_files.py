@@ -11,6 +11,8 @@ from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from portal.ops.backup.file_refs import list_referenced_digests, list_required_digests, verify_stored_files
 
+pytestmark = pytest.mark.integration
+
 AT = datetime.now(UTC)
 
 

@@ -5,6 +5,8 @@ from flask import Flask
 
 from tests.application.conftest import Installation, digests, sign_in
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("name", ["anonymous", "staff 1", "member"])
 def test_get_requests_to_all_pages_leave_database_unchanged(crawl_as, name: str) -> None:

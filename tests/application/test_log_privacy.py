@@ -23,6 +23,8 @@ from tests.application.conftest import Installation, Persona, sign_in
 from tests.application.rows import insert
 from tests.application.small_app import small_app
 
+pytestmark = pytest.mark.integration
+
 _CONFIDENTIAL_QUERIES = (
     "SELECT id FROM member",
     "SELECT id FROM person",

@@ -20,6 +20,8 @@ from tests.application.marked_catalogue import (
 )
 from tests.application.test_routes import CRAWL_PERSONAS, select_personas
 
+pytestmark = pytest.mark.integration
+
 EXEMPT_PAGES = {
     "/styleguide": "shows the components with hard-coded examples",
     "/help": "a long text, written in each language (portal/help/texts)",

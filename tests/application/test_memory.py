@@ -4,6 +4,7 @@ import subprocess
 import sys
 
 import flask_babel
+import pytest
 
 from portal.config import ROOT
 from portal.core.i18n import messages
@@ -20,6 +21,7 @@ def make_large_face() -> tuple[FontFace, list[str]]:
     return FontFace("large", data, reload=lambda: reads.append("read") or data), reads
 
 
+@pytest.mark.integration
 def test_importing_the_application_does_not_load_large_packages():
     command = [sys.executable, "-c", "import sys, portal.app; print(*sys.modules)"]
     loaded = subprocess.check_output(command, cwd=ROOT, text=True).split()

@@ -102,6 +102,7 @@ def _read_schema(database):
     return schema
 
 
+@pytest.mark.integration
 def test_all_migrations_downgrade_with_demo_data_and_upgrade_again(empty_database, tmp_path):
     from portal.config import Settings
     from portal.letters.installation import open_installation

@@ -52,6 +52,7 @@ def find_header_problems(result: CrawlResult, persona: Persona) -> dict[str, str
     }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", CRAWL_PERSONAS)
 def test_pages_have_valid_intro_and_name_the_users_organisation(crawl_as, personas, name: str) -> None:
     assert find_header_problems(crawl_as(name), personas[name]) == {}

@@ -56,6 +56,7 @@ def read_old_code_note(path) -> str:
     return getattr(module, "OLD_CODE", "")
 
 
+@pytest.mark.integration
 def test_each_migration_is_compatible_with_old_code_or_explains_why_not(tmp_path):
     database = db.Database(f"sqlite:///{tmp_path / 'rolling.db'}")
     try:

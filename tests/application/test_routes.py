@@ -13,6 +13,8 @@ from portal.web.access import PUBLIC, get_endpoint_access
 from tests.application.conftest import Installation, sign_in
 from tests.application.crawl import list_parameterless_urls
 
+pytestmark = pytest.mark.integration
+
 PERSONAS = ("anonymous", "staff", "member", "other")
 CRAWL_PERSONAS = (
     "anonymous",

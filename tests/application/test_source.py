@@ -46,6 +46,7 @@ def _is_built_string(node: ast.AST) -> bool:
     )
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("1.2.4")
 def test_source_builds_no_sql_by_string_formatting() -> None:
     matches = [

@@ -78,6 +78,7 @@ def test_catalogue_check_requires_every_plural_form_of_the_language():
     assert translations.find_catalogue_problems(extracted, complete) == []
 
 
+@pytest.mark.integration
 def test_missing_translations_fail_only_a_catalogue_declared_complete(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -8,6 +8,8 @@ from portal.audit.keys import PREVIOUS_SEED_FILE, load_or_make_signer, rotate_lo
 from portal.audit.signed_note import NoteError, TlogProof, verify_checkpoint
 from tests.audit.test_log import ACT, add, check, proof, sign
 
+pytestmark = pytest.mark.both_databases
+
 ORIGIN = "log.association.example"
 
 

@@ -21,6 +21,8 @@ from portal.core.permissions import Role
 from tests.audit.conftest import TABLES
 from tests.conftest import make_act
 
+pytestmark = pytest.mark.both_databases
+
 AT = datetime(2026, 11, 21, 3, 4, 5, 678901, UTC)
 ACT = system_actor(AT)
 AUDITOR = make_act(Role.auditor, at=AT)

@@ -11,6 +11,8 @@ from tests.faults.coalition import acting
 from tests.support.sessions import client_for
 from tools.lighthouse import ten_pages
 
+pytestmark = pytest.mark.integration
+
 FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""
 PAGES = [page.name for page in ten_pages("", "")]

@@ -16,6 +16,8 @@ from portal.core.permissions import Role
 from tests.application.rows import insert
 from tests.conftest import make_act
 
+pytestmark = pytest.mark.both_databases
+
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 CAMPAIGN_FIELDS = {
     "title": {"en": "Fable Video 2", "ja": "動画生成モデル"},

@@ -285,6 +285,7 @@ def test_verify_exits_with_2_for_a_missing_file_or_database(tmp_path):
         assert (result.returncode, "nowhere" in result.stderr) == (2, True)
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("verify_in_process")
 def test_verify_offline_needs_key_certificate_and_proof(tmp_path):
     inputs = write_inputs(tmp_path)
@@ -364,6 +365,7 @@ def test_doctor_finds_a_changed_log_row(writable_copy):
     assert "All stored files are present" in result.stdout
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("damage", ["missing", "damaged"])
 def test_doctor_finds_a_missing_or_damaged_registered_file(writable_copy, damage):
     stored = next(

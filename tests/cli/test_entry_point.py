@@ -78,6 +78,7 @@ def test_commands_print_the_data_folder_and_database(tmp_path, command):
     assert lines[:2] == [f"Data folder: {tmp_path}", f"Database: {tmp_path / 'rensho.db'}"]
 
 
+@pytest.mark.both_databases
 @pytest.mark.parametrize(
     ("url", "printed"),
     [

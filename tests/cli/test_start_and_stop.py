@@ -77,6 +77,7 @@ def default_sighup() -> Iterator[None]:
     signal.signal(signal.SIGHUP, before)
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("default_sighup")
 @pytest.mark.parametrize(
     "signal_number",

@@ -137,6 +137,7 @@ def test_term_sheet_needs_counsel_clearance_of_the_current_mandates(issued):
     assert_unavailable("No member has granted")
 
 
+@pytest.mark.integration
 def test_case_file_contains_letters_responses_and_their_digests(app_and_letter):
     app, issued = app_and_letter
     files, staff = issued.house.files, issued.stage.staff

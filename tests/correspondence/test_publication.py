@@ -58,6 +58,7 @@ def test_nothing_is_public_until_the_worker_ends_the_embargo(app_and_letter):
             assert app.test_client().get(f"/letters/{issued.letter.reference}{suffix}").status_code == status
 
 
+@pytest.mark.integration
 def test_press_kit_names_only_the_members_of_the_public_edition(app_and_letter):
     app, issued = app_and_letter
     issued.run(letters.publish_issue)

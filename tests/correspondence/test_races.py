@@ -3,11 +3,15 @@
 from datetime import timedelta
 from functools import partial
 
+import pytest
+
 from portal.core.errors import Conflict
 from portal.letters import embargo, supplements
 from portal.letters import service as letters
 from tests.letters.issuance.test_races import Meeting, together
 from tests.signoffs.stage import AT
+
+pytestmark = pytest.mark.both_databases
 
 
 def run_in_race(*calls):

@@ -18,6 +18,8 @@ from tests.application.small_app import client_of
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.stage import AT, DEADLINE
 
+pytestmark = pytest.mark.both_databases
+
 
 def list_roll_members(stage):
     lines = db.read(lambda session, _act: signoffs.get_roll(session, stage.round.id), stage.staff)

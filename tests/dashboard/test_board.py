@@ -161,6 +161,7 @@ def test_board_csv_export_applies_the_current_filter(voting):
     assert len(voting.client.get(f"{voting.path}.csv").data.splitlines()) == 4
 
 
+@pytest.mark.integration
 def test_board_query_count_is_independent_of_member_count(tmp_path, sqlite_template):
     counts = []
     for members in (2, 9):

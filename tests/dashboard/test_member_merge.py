@@ -37,7 +37,7 @@ from tests.conftest import make_act
 from tests.members.conftest import inbox  # noqa: F401 - writes email to a folder
 from tests.signoffs.stage import AT, DEADLINE, build_scenario
 
-pytestmark = pytest.mark.usefixtures("inbox")
+pytestmark = [pytest.mark.usefixtures("inbox"), pytest.mark.both_databases]
 
 
 @pytest.fixture

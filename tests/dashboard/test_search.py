@@ -185,6 +185,7 @@ def count_hits(act: Actor, text: str, kind: SearchKind | None = None) -> dict[st
 ONE_OF_EACH = {"campaigns": 1, "letters": 1, "people": 1, "works": 1, "exhibits": 1}
 
 
+@pytest.mark.both_databases
 @pytest.mark.parametrize(
     "query",
     [
@@ -326,6 +327,8 @@ def test_spelling_suggestions_include_only_visible_names(data):
     assert db.read(search.search_all, data.staff, text="zqxzqx").instead == ()
 
 
+@pytest.mark.both_databases
+@pytest.mark.integration
 @pytest.mark.parametrize("query", ["%", "_", "100%", "カ%リア", "カ_リア", "カ__リア", "\\", "'"])
 @pytest.mark.asvs("1.2.4")
 def test_sql_wildcards_in_search_text_match_nothing(data, query):
@@ -341,6 +344,8 @@ def test_too_short_or_too_long_search_text_is_rejected(query, is_invalid):
     assert (search.check_search_text(query) is not None) == is_invalid
 
 
+@pytest.mark.both_databases
+@pytest.mark.integration
 @given(st.text(max_size=120))
 def test_search_validation_and_suggestions_never_raise(text):
     search.check_search_text(text)
@@ -366,6 +371,7 @@ def page_text(response, status=200) -> str:
     return text_of(page(response.text))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("code", LANGUAGES)
 def test_search_page_highlights_hits_and_hides_other_members_records(app, web_data, code):
     staff, mine = client_for_actor(app, web_data.staff), client_for_actor(app, web_data.mine)

@@ -28,6 +28,8 @@ from tests.signoffs.stage import AT, EXAMPLE, build_scenario
 from tests.support.sessions import client_for
 from tests.works.sample_lists import make_works_scenario
 
+pytestmark = pytest.mark.both_databases
+
 CHART_NAMES = ("quorum", "approvals", "participation", "works", "territories", "stages", "timeline")
 RULE = {
     "format": "rensho/quorum/1", "abstentions": "against", "reservations": "count",

@@ -12,6 +12,8 @@ from tests.application.rows import insert
 from tests.bench.query_counter import count_queries
 from tests.conftest import ON_POSTGRES, make_act
 
+pytestmark = pytest.mark.both_databases
+
 
 @db.cached_query
 def list_names(session):

@@ -16,6 +16,8 @@ from portal.notifications.models import Message
 from tests.bench.query_counter import count_queries
 from tests.conftest import ON_POSTGRES
 
+pytestmark = pytest.mark.both_databases
+
 SYSTEM = system_actor(datetime(2026, 12, 25, tzinfo=UTC))
 SPECIAL_CHARACTERS = "100% 'it' \\ ? :name %(name)s 連署"
 

@@ -17,6 +17,8 @@ from portal.core.ids import new_id
 from tests.application.rows import insert
 from tests.conftest import make_act
 
+pytestmark = pytest.mark.both_databases
+
 AT = datetime(2026, 11, 21, 9, 30, 0, 123456, tzinfo=UTC)
 
 

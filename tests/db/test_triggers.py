@@ -21,6 +21,8 @@ from tests.application.rows import insert
 from tests.conftest import ON_POSTGRES
 from tests.support.servers import free_port
 
+pytestmark = pytest.mark.both_databases
+
 load_models()
 AT = datetime(2026, 12, 23, tzinfo=UTC)
 

@@ -3,6 +3,7 @@
 import json
 from datetime import UTC, datetime
 
+import pytest
 from hypothesis import given
 
 from portal.drafting.docx.package import open_docx
@@ -33,6 +34,7 @@ def test_letter_round_trips_through_editing_format_and_json(text):
     assert document_from_json(json.loads(json.dumps(document.as_json()))) == document
 
 
+@pytest.mark.integration
 @given(letter_texts(), letter_texts())
 def test_letter_round_trips_through_word(german, japanese):
     document = ImportedLetter({"de": german, "ja": japanese}).to_document("")

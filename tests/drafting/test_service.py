@@ -15,6 +15,8 @@ from portal.notifications import delivery, mailer
 from tests.conftest import make_act
 from tests.signoffs.stage import AT, DUE, EXAMPLE, LATER, build_scenario
 
+pytestmark = pytest.mark.both_databases
+
 
 @pytest.fixture
 def scenario(database):

@@ -18,6 +18,8 @@ from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
 from tests.works.sample_lists import AT, WorksScenario, make_works_scenario
 
+pytestmark = pytest.mark.both_databases
+
 
 @pytest.fixture
 def files(tmp_path: Path) -> FileStore:

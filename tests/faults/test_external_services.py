@@ -199,6 +199,7 @@ class Files(ExternalService):
         assert self.store.put(b"new") == digest_bytes(b"new")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "service_class", [Mail, Webhook, TimeStamp, SignIn, pytest.param(Files, marks=pytest.mark.integration)]
 )

@@ -29,6 +29,7 @@ from tests.support.sessions import client_for
 __all__ = ["house", "stage_of"]
 
 
+@pytest.mark.integration
 def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(database, stage_of, house):
     """Each use case commits nothing while its statements fail in turn, and then succeeds."""
     now = datetime.now(UTC)

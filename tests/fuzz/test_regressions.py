@@ -29,6 +29,8 @@ from tests.identity.pages import small_app
 from tests.signoffs.conftest import stage_of  # noqa: F401 - a fixture
 from tests.signoffs.views.test_voting import site  # noqa: F401 - a fixture
 
+pytestmark = pytest.mark.both_databases
+
 DEEPLY_NESTED = "[" * 5_000
 LONG_NUMBER = "9" * 5_000
 

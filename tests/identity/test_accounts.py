@@ -173,6 +173,7 @@ def test_email_change_invalidates_reset_link_sent_to_old_address(app, browser):
     assert len(list_identity_mails("reset")) == 1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "bad", ["no address", EMAIL, "AYA@mizuki.example", "a@b.example\r\nBcc: eve@evil.example"]
 )
@@ -252,6 +253,7 @@ def test_user_is_notified_when_seat_is_added_changed_or_ended(user):
     assert kinds[:3] == ["seat_ended", "seat_changed", "seat_given"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("language", ["en", "ja"])
 def test_account_emails_render_in_recipients_language(app, browser, user, language):
     db.run(lambda s, _a: s.execute(sa.update(Person).values(language=language)), make_system_actor())

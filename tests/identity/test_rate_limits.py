@@ -29,6 +29,8 @@ from portal.identity.rate_limits import (
 )
 from tests.conftest import ROOT, make_act
 
+pytestmark = pytest.mark.both_databases
+
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 LIMIT = RateLimit("t", ("a",), free=3)
 
@@ -173,6 +175,7 @@ SIGNATURE_REQUEST_LIMITS = {"code-email", "code-guess", "delegation", "link-emai
 """These need a personal link. They are tested in tests/signoffs/requests and tests/sending."""
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("6.3.1")
 @pytest.mark.parametrize("name", [name for name in LIMITS if name not in SIGNATURE_REQUEST_LIMITS])
 def test_exhausted_limit_in_one_subnet_does_not_block_another(database, name):

@@ -20,6 +20,8 @@ from portal.notifications import mailer, outbox
 from tests.identity.accounts import make_account, make_system_actor
 from tests.identity.pages import SECRET, small_app
 
+pytestmark = pytest.mark.both_databases
+
 NEW = "n" * 64
 
 

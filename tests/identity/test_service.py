@@ -16,6 +16,8 @@ from portal.identity.models import Person, SignInSession
 from portal.identity.people import passwords
 from tests.conftest import make_act
 
+pytestmark = pytest.mark.both_databases
+
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 PASSWORD = "four ginkgo leaves on my desk"
 

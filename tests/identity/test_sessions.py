@@ -140,6 +140,7 @@ EVENTS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("7.2.1", "7.2.4", "7.3.1", "7.3.2", "7.4.1", "7.4.2", "7.4.3", "7.4.5")
 @pytest.mark.hostile("session")
 @pytest.mark.parametrize("event", EVENTS)
@@ -276,6 +277,7 @@ def test_request_with_just_rotated_token_does_not_overwrite_cookie(scenario):
     assert scenario.browser.where("/sign-in?next=/account") == "/account"
 
 
+@pytest.mark.both_databases
 def test_request_started_before_token_rotation_does_not_restore_old_cookie(scenario, monkeypatch):
     """The token is valid when the request starts. Another tab rotates it before the response is sent."""
     slow = scenario.copy()
@@ -318,6 +320,7 @@ def test_grace_period_for_rotated_token_ends_after_one_minute(scenario):
     assert copied.client.get("/account", headers={"HX-Request": "true"}).status_code == 303
 
 
+@pytest.mark.both_databases
 def test_only_one_concurrent_session_rotation_succeeds(database):
     user = make_account()
     grant = db.run(identity.open_session, make_act(), person_id=user.id, factors=())
@@ -455,6 +458,7 @@ def test_last_enabled_administrator_cannot_be_disabled_or_removed(scenario):
         db.run(members.end_seat, make_system_actor(), seat_id=scenario.admin_seat.id)
 
 
+@pytest.mark.both_databases
 def test_administrators_disabling_each_other_concurrently_leaves_one(scenario):
     from portal.core.errors import Conflict
 

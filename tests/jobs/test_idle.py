@@ -23,6 +23,8 @@ from portal.notifications.models import Message, MessageState
 from portal.worker import make_worker
 from tests.letters.world import open_test_installation
 
+pytestmark = pytest.mark.both_databases
+
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
 

@@ -11,6 +11,8 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.jobs import queue
 
+pytestmark = pytest.mark.both_databases
+
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
 

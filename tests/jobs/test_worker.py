@@ -16,6 +16,8 @@ from portal.core.permissions import Role
 from portal.jobs import queue
 from portal.jobs.worker import PeriodicJob, Worker
 
+pytestmark = pytest.mark.both_databases
+
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 
 
@@ -144,6 +146,7 @@ def _run_until_killed(url: str, path: str) -> None:
     Worker({"k": handler}).run_once(AT)
 
 
+@pytest.mark.integration
 @pytest.mark.slow
 def test_job_of_a_killed_worker_is_run_again_after_its_lease_expires(database, tmp_path):
     enqueue("1")

@@ -17,6 +17,8 @@ from portal.notifications.mailer import PermanentMailError
 from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageState
 from tests.conftest import make_act
 
+pytestmark = pytest.mark.both_databases
+
 AT = datetime(2026, 11, 20, 9, 0, tzinfo=UTC)
 SYSTEM = system_actor(AT)
 ISSUED = {"reference": "FCA-2026-0001", "subject": {"en": "A letter"}, "issue_id": "1"}

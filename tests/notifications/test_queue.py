@@ -17,6 +17,8 @@ from portal.signoffs.requests.codes import CODE_LIFETIME
 from tests.notifications.relay import HANG_UP
 from tests.notifications.test_delivery import AT, Backend, enqueue_mail, list_message_rows, use_backend
 
+pytestmark = pytest.mark.both_databases
+
 
 def after(**delta):
     return AT + timedelta(**delta)

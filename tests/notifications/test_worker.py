@@ -13,6 +13,8 @@ from portal.notifications.mailer import TemporaryMailError
 from portal.notifications.models import MessageState
 from tests.notifications.test_delivery import AT, Backend, enqueue_mail, list_message_rows, smtp, use_backend  # noqa: F401 - a fixture
 
+pytestmark = pytest.mark.both_databases
+
 
 def enqueue_many(count: int) -> None:
     for number in range(count):

@@ -26,7 +26,7 @@ from tests.conftest import make_act
 from tests.members.conftest import inbox  # noqa: F401 - writes email to a folder
 from tests.signoffs.stage import AT
 
-pytestmark = pytest.mark.usefixtures("inbox")
+pytestmark = [pytest.mark.usefixtures("inbox"), pytest.mark.both_databases]
 DAY = timedelta(days=1)
 
 

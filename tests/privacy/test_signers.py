@@ -54,6 +54,7 @@ def list_tables_with(*texts):
     return db.read(search, anonymous_actor())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("history", ["asked", "entered a code", "replaced", "uploads the list"])
 def test_person_without_a_seat_is_found_and_erased(app, vote, history):
     use_case = requests.request_works if history == "uploads the list" else requests.request_signature

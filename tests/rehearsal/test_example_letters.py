@@ -66,6 +66,7 @@ def test_example_letter_uses_only_clauses_with_verified_citations(law):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("law", example_letters.NAMES)
 def test_committed_example_pdf_matches_the_current_brief_and_clauses(law):
     committed = (example_letters.FOLDER / f"{law}.pdf").read_bytes()

@@ -8,6 +8,8 @@ from portal.works import service as works
 from portal.works.formats import spreadsheet
 from tests.rehearsal.files import WORKS, rehearse, write_inputs
 
+pytestmark = pytest.mark.integration
+
 
 def test_each_works_list_is_parsed_once(tmp_path, monkeypatch):
     parsed, read = [], spreadsheet.read_works_file

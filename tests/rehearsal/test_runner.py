@@ -33,7 +33,7 @@ from tests.rehearsal.files import (
     write_inputs,
 )
 
-pytestmark = pytest.mark.usefixtures("verify_in_process")
+pytestmark = [pytest.mark.usefixtures("verify_in_process"), pytest.mark.integration]
 
 
 def extract_text(pdf: Path) -> str:

@@ -1,7 +1,11 @@
 """The rehearsal's database is migrated in the background."""
 
+import pytest
+
 from portal import db
 from portal.rehearsal import schema
+
+pytestmark = pytest.mark.integration
 
 
 def test_rehearsal_database_is_migrated_in_the_background_and_then_deleted(monkeypatch):

@@ -21,6 +21,8 @@ from portal.signoffs.rounds import progress
 from tests.conftest import make_act
 from tests.sending.test_pages import site  # noqa: F401 - a fixture
 
+pytestmark = pytest.mark.both_databases
+
 
 class Vote:
     """An open vote of two companies on a letter that has a typo."""

@@ -179,6 +179,7 @@ def list_dead_ends(app, client, start):
     return seen, dead
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("reader", [JANE, OMAR])
 def test_works_and_discussion_pages_link_only_to_pages_open_to_code_session(app, office, holders, reader):
     add_comment_and_proposal(office, holders[JANE].act)

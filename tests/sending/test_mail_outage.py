@@ -14,6 +14,8 @@ from tests.ops.backup.conftest import stamp_head_revision
 from tests.sending.conftest import create_office
 from tests.support.sessions import client_for
 
+pytestmark = pytest.mark.integration
+
 SIGNERS = [f"signer@company{number}.example" for number in range(200)]
 PAUSED = "Sending emails is paused."
 

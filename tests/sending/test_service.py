@@ -19,6 +19,8 @@ from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.roll import digest_roll
 from tests.sending.conftest import LINES
 
+pytestmark = pytest.mark.both_databases
+
 LATE_SIGNER = Signer("Zenith Oy", "Zoe Berg", "zoe@zenith.example")
 
 

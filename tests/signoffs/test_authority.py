@@ -19,6 +19,8 @@ from tests.members.conftest import STORE, make_basis
 from tests.signoffs.stage import AT
 from tests.signoffs.test_races import run_concurrently
 
+pytestmark = pytest.mark.both_databases
+
 
 @pytest.fixture
 def voting(stage):

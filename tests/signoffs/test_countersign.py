@@ -14,6 +14,8 @@ from tests.signoffs.offline.test_service import LATER as RECORDED_AT
 from tests.signoffs.offline.test_service import MemoryFileStore, record_answer
 from tests.signoffs.stage import DUE, LATER, STAFF
 
+pytestmark = pytest.mark.both_databases
+
 
 def enable_separation_of_duties(stage):
     def change(session, act):

@@ -26,6 +26,8 @@ from tests.conftest import ON_POSTGRES
 from tests.signoffs.stage import DEADLINE
 from tests.support.tiers import SOAK
 
+pytestmark = pytest.mark.both_databases
+
 
 def run_concurrently(*jobs):
     """Start the jobs together in threads. Return each one's result, or the `PortalError` that it raised."""

@@ -26,6 +26,8 @@ from portal.tasks import service as tasks
 from portal.tasks.service import TaskResult, TaskState, TaskStep
 from tests.tasks.conftest import AT, time_after
 
+pytestmark = pytest.mark.both_databases
+
 
 def test_task_runs_as_its_owner_and_gives_a_message_file_and_next_link(scenario):
     task_id = scenario.enqueue(scenario.owner)
@@ -370,6 +372,7 @@ def _run_until_killed(url: str, folder: str) -> None:
     Worker({tasks.RUN_JOB: tasks.make_run_handler({"test": work})}).run_once(AT)
 
 
+@pytest.mark.integration
 @pytest.mark.slow
 def test_task_of_a_killed_worker_restarts_and_finishes_once(scenario, database, tmp_path):
     task_id = scenario.enqueue(scenario.owner)

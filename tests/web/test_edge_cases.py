@@ -222,6 +222,7 @@ def test_withdrawal_form_keeps_reason_when_step_up_is_required(app):
 # --- Public verification --------------------------------------------------------------------------
 
 
+@pytest.mark.both_databases
 def test_concurrent_verification_upload_gets_503(minimal_app, monkeypatch):
     inside, leave, concurrency = threading.Semaphore(0), threading.Event(), []
     running = []

@@ -45,6 +45,7 @@ def test_urlencoded_pairs_round_trip(pairs):
     ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("unit", [b"%28", b"%28a", b"%E3%81%82", b"%FF", b"+", b"a"])
 def test_eight_megabyte_form_is_parsed_within_time_limit(unit):
     started = time.process_time()

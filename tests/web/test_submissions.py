@@ -20,6 +20,8 @@ from tests.application.small_app import client_with_new_seat
 from tests.conftest import ROOT
 from tests.evidence.test_service import stage
 
+pytestmark = pytest.mark.both_databases
+
 __all__ = ["stage"]
 
 NEW = "/campaigns/new"

@@ -260,6 +260,7 @@ def test_no_page_leaks_works_data_to_other_users(
     assert canaries_in_text("\n".join(map(repr, (vars(item) for item in caplog.records)))) == set()
 
 
+@pytest.mark.integration
 def test_post_responses_leak_no_works_data_to_other_member(site: CanarySite) -> None:
     """Post to every URL that changes or exports the owner's list."""
     found = {}

@@ -22,6 +22,8 @@ from tests.api.scenario import (
     token,
 )
 
+pytestmark = pytest.mark.both_databases
+
 MEMBERS, CAMPAIGNS = "/api/v1/members", "/api/v1/campaigns"
 MEMBER = {"names": {"en": "Kumo Lanterns"}, "category": "games"}
 CAMPAIGN = {"title": {"en": "Again"}, "addressee": {"names": {"en": "Prompt Pictures"}}}

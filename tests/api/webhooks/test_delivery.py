@@ -30,6 +30,8 @@ from tests.application.rows import insert
 from tests.conftest import ROOT, make_act
 from tests.lib.test_http_client import fake_dns
 
+pytestmark = pytest.mark.both_databases
+
 KEY = "k" * 32
 SYSTEM = system_actor(datetime(2026, 11, 21, 3, 4, 5, tzinfo=UTC))
 

@@ -18,6 +18,8 @@ from portal.drafting.visibility import Audience, SharingMode
 from tests.conftest import make_act
 from tests.signoffs.stage import build_scenario
 
+pytestmark = pytest.mark.both_databases
+
 
 @pytest.fixture
 def scenario(database):

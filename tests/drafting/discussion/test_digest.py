@@ -14,6 +14,8 @@ from tests.drafting.discussion.test_comments import get_signatory, post_comment
 from tests.drafting.discussion.test_proposals import propose, rewording
 from tests.signoffs.stage import build_scenario
 
+pytestmark = pytest.mark.both_databases
+
 
 @pytest.fixture
 def scenario(database):

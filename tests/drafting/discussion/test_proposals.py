@@ -149,6 +149,7 @@ def test_declining_proposal_requires_reason_and_leaves_text_unchanged(scenario):
     assert list_emailed_outcomes(scenario) == ["declined"]
 
 
+@pytest.mark.both_databases
 def test_concurrent_accepts_apply_proposal_once(scenario):
     place, words = get_passage(scenario)
     (proposal,) = propose(scenario, TextChange(ChangeKind.reword, place, 0, 0, "Please: "))

@@ -453,6 +453,7 @@ HOSTILE = {
 }  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.hostile
 @pytest.mark.parametrize("name", HOSTILE)
 def test_malformed_or_malicious_word_file_is_rejected_with_reason(name):

@@ -37,6 +37,7 @@ PARSERS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("parser", PARSERS)
 @pytest.mark.parametrize("worst", WORST)
 def test_worst_case_text_is_parsed_within_time_limit(worst, parser):

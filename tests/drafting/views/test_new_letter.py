@@ -114,6 +114,7 @@ def test_the_editor_keeps_hidden_section_ids_and_the_digest(staff, scenario):
     assert "## A new heading {#standing}" in sources(scenario)["en"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("document", ["{", "[]", '{"content": [{"type": "list"}, 1]}', "[" * 5_000])
 def test_a_malformed_editor_document_changes_nothing(staff, scenario, document):
     before = sources(scenario)
@@ -161,6 +162,7 @@ def propose(scenario, revision, changes):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("order", list(itertools.permutations(range(3))))
 def test_consecutive_insertions_keep_their_order(scenario, imported_revision, order):
     created = propose(

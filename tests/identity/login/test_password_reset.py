@@ -161,6 +161,7 @@ def test_reset_link_works_only_once(app, browser):
     assert can_sign_in(app, NEW_PASSWORD)
 
 
+@pytest.mark.both_databases
 @hostile
 def test_only_one_concurrent_use_of_reset_link_succeeds(app, browser, monkeypatch):
     """Every thread validates the link before any of them uses it."""
@@ -241,6 +242,7 @@ def test_reset_link_changes_only_its_owners_password(app, browser, user):
     aya.get("/account")
 
 
+@pytest.mark.integration
 @hostile
 @pytest.mark.parametrize(
     "altered",

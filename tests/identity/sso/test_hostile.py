@@ -415,6 +415,7 @@ def test_invalid_id_token_is_rejected(sqlite_world: SsoWorld, case: str) -> None
     assert_rejected(sqlite_world, reason, sqlite_world.sign_in)
 
 
+@pytest.mark.integration
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.5.3")
 @cases(FAULTY_PROVIDERS)

@@ -112,6 +112,7 @@ def get_seal_task(issue) -> tasks.TaskView:
     return task
 
 
+@pytest.mark.integration
 def test_sealing_task_reports_progress_and_links_to_the_letter(reserved, house, monkeypatch):
     stage, issue = reserved
     assert (get_seal_task(issue).state, get_seal_task(issue).percent) == (TaskState.waiting, 0)
@@ -132,6 +133,7 @@ def test_sealing_task_reports_progress_and_links_to_the_letter(reserved, house, 
     assert db.read(tasks.list_own_tasks, stage.staff)[0].onward.path == f"/issues/{issue.id}"
 
 
+@pytest.mark.integration
 def test_staff_bundle_is_complete_and_reproducible(reserved, house):
     stage, issue = reserved
     worker = app.make_worker(house)
@@ -196,6 +198,7 @@ def test_member_bundle_has_the_public_edition_and_only_its_own_receipt(reserved,
     assert stage.member_ids[1].encode() not in everything, "of another company"
 
 
+@pytest.mark.integration
 def test_bundles_hold_the_exhibits_that_the_vote_froze(database, stage_of, house):
     stage = stage_of(3, officers=1)
     exhibits = db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id)
@@ -227,6 +230,7 @@ def test_member_outside_the_vote_cannot_request_a_bundle(reserved, house):
         db.run(bundle_tasks.enqueue_bundle, outsider, issue_id=issue.id)
 
 
+@pytest.mark.integration
 def test_shared_addressee_edition_is_available_only_to_signers(reserved, house):
     stage, issue = reserved
     worker = app.make_worker(house)

@@ -60,6 +60,7 @@ def list_archive_jobs():
         return [(row.payload["number"], row.run_at) for row in rows]
 
 
+@pytest.mark.integration
 def test_archival_copy_is_registered_and_verifies_online_and_offline(archived):
     house, issue, later = archived
     (first, planned), (second, renewal) = list_archive_jobs()

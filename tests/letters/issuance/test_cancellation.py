@@ -67,6 +67,7 @@ def fail_to_seal(stage, house, monkeypatch):
         portal_app.make_worker(house).drain(stage.staff.at)
 
 
+@pytest.mark.integration
 def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(stage, issue, house, monkeypatch):
     fail_to_seal(stage, house, monkeypatch)
     stage.withdraw(1)
@@ -168,6 +169,7 @@ def test_staff_see_that_the_letter_is_waiting_for_a_time_stamp(stage, issue, dat
         assert text in page
 
 
+@pytest.mark.integration
 def test_pages_show_the_sealing_error_the_cancel_link_and_the_void_number(
     stage, issue, house, database, tmp_path, monkeypatch
 ):

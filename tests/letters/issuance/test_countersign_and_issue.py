@@ -21,6 +21,8 @@ from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
 from tests.signoffs.rounds.test_progress import OUTSIDER, list_mail, send_for_signature
 
+pytestmark = pytest.mark.both_databases
+
 
 @pytest.fixture
 def house(tmp_path):

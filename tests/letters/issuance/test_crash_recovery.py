@@ -143,6 +143,7 @@ def killed_at(carried, copy_database, tmp_path, monkeypatch):
     return kill
 
 
+@pytest.mark.integration
 @pytest.mark.slow
 def test_exactly_one_letter_is_issued_after_a_crash_at_any_step(killed_at):
     killed, number, problems = killed_at(None)

@@ -30,6 +30,8 @@ from portal.signoffs.models import Countersignature, Round, RoundState, Signoff
 from tests.letters.world import open_test_installation
 from tests.support.tiers import SOAK
 
+pytestmark = pytest.mark.both_databases
+
 THREADS = 40
 # Seconds to wait for the other threads when no lock can block them. Long enough for a busy machine.
 UNLOCKED_TIMEOUT = 60
@@ -205,6 +207,7 @@ def make_final_actions(stage, house, rng):
     return kinds[:THREADS]
 
 
+@pytest.mark.integration
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40 if SOAK else 2))
 def test_forty_concurrent_vote_and_issue_actions_yield_at_most_one_valid_letter(
@@ -248,6 +251,7 @@ def _try(run):
         run()
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("2.3.4")
 def test_forty_concurrent_issue_requests_yield_one_letter_number_and_log_entry(database, carried, house):
     def issue():

@@ -4,10 +4,14 @@ import cProfile
 import pstats
 import tracemalloc
 
+import pytest
+
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.lib.pdf.text.font_fallback import _load_font_family
 from tests.bench.letters import example
 from tests.lib.pdf.examples import make_sample_letter
+
+pytestmark = pytest.mark.integration
 
 
 def test_function_calls_per_schedule_row_are_bounded():

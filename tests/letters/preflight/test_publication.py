@@ -48,6 +48,7 @@ def test_a_letter_published_without_names_cannot_mention_a_member(portal):
         portal.open()
 
 
+@pytest.mark.integration
 def test_publishing_a_letter_not_drafted_for_publication_needs_confirmation(portal):
     choose(portal, "nothing")
     staff, issue = portal.stage.staff, portal.issue()
@@ -63,6 +64,7 @@ def test_publishing_a_letter_not_drafted_for_publication_needs_confirmation(port
     assert db.read(letters.get_issue, staff, issue.id).published_at
 
 
+@pytest.mark.integration
 def test_publishing_names_against_the_letters_own_text_needs_confirmation(portal, monkeypatch):
     choose(portal, "letter")
     monkeypatch.setattr("portal.letters.preflight.publication.apply_publication_choice", lambda full, _: full)

@@ -65,6 +65,7 @@ def test_layout_error_blocks_issuing_if_the_round_opened_without_preflight(porta
     assert count_issues(portal) == 0
 
 
+@pytest.mark.integration
 def test_mentioned_member_is_a_warning_until_the_vote_passes_without_its_consent(portal):
     mention(portal, "Company 2, Inc.")
     for page in portal.list_pages_before_the_vote():
@@ -97,6 +98,7 @@ def test_demand_deadline_that_passed_before_the_vote_is_only_a_warning(portal):
     assert [(finding.code, finding.blocking) for finding in portal.check()] == [("overdue", False)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("by_officer", [True, False])
 def test_the_pages_offer_to_issue_an_overdue_letter(portal, by_officer):
     stage, now = portal.stage, portal.stage.staff.at

@@ -110,6 +110,7 @@ def test_link_without_code_shows_only_what_is_public(issued):
     assert REASON in issued.open_link(issued.token, member)
 
 
+@pytest.mark.integration
 def test_every_page_offered_after_issue_opens_with_a_code(issued):
     issued.run(letters.publish_issue)
     member, issue_path = (
@@ -150,6 +151,7 @@ def test_issued_email_thanks_only_companies_that_signed(issued):
     assert (mail[EMAIL]["has_signed"], mail[SILENT]["has_signed"]) == (True, False)
 
 
+@pytest.mark.integration
 def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app, stage_of):
     stage, house = stage_of(at=datetime.now(UTC)), app.extensions["rensho-house"]
     issue_letter(app, stage, days=90)
@@ -161,6 +163,7 @@ def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app
         db.read(resolve_download, anonymous_actor(days=91), **arguments)
 
 
+@pytest.mark.integration
 def test_end_of_embargo_and_withdrawal_are_each_emailed_once(issued):
     issued.run(embargo.set_embargo, until=issued.stage.staff.at + timedelta(hours=1))
     assert list_mail("letters/published") == []
@@ -178,6 +181,7 @@ def test_end_of_embargo_and_withdrawal_are_each_emailed_once(issued):
     assert REASON in body
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_carried", [False, True])
 def test_withdrawal_ends_the_vote_on_a_supplement(issued, is_carried):
     stage, token = issued.stage, issued.send_supplement()
@@ -197,6 +201,7 @@ def test_withdrawal_ends_the_vote_on_a_supplement(issued, is_carried):
     assert "countersign" not in officer.get("/").text.lower()
 
 
+@pytest.mark.integration
 def test_supplement_asks_the_known_signer_of_a_company_that_never_answered(issued):
     staff, issue_path = client_of(issued.app, issued.stage.staff), f"/issues/{issued.issue.id}"
     review = submit(staff, f"{issue_path}/joining", on=f"{issue_path}/supplements").location

@@ -41,6 +41,7 @@ def test_expired_seal_certificate_blocks_reserving_and_sealing(lite, tmp_path):
         issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
 
 
+@pytest.mark.integration
 def test_letter_records_the_seal_key_renewed_after_reservation(lite, tmp_path):
     lite.open("2/3")
     lite.carry(0, 1)

@@ -59,6 +59,7 @@ def validate_offline(data, *roots):
     return validate_pdf_signature(reader.embedded_signatures[0], context)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("supplied", [0, 1, 2])
 def test_sealed_letter_and_archival_copy_validate_offline(ca, page, timestamps, authority, supplied):
     letter = seal(page, ca.load(*(ca.issuing, ca.root)[:supplied]), authority)

@@ -116,6 +116,7 @@ def test_forgery_corpus_has_at_least_sixty_kinds_and_five_letters():
     assert len({letter.pdf for letter in get_genuine_letters()}) == 5
 
 
+@pytest.mark.integration
 @pytest.mark.hostile
 @pytest.mark.parametrize("kind", KINDS.values(), ids=lambda kind: kind.name)
 def test_no_forgery_is_accepted(kind):

@@ -17,6 +17,8 @@ from portal.letters.seal.signer import seal_pdf
 from tests.letters.seal_examples import AT, get_test_sealer, make_example_projection, render_stub_pdf
 from tests.support.tiers import SOAK
 
+pytestmark = pytest.mark.integration
+
 LIMITS = {} if SOAK else {"seconds": 4, "megabytes": 300}
 PAGES = 2_000
 MEASURE = """

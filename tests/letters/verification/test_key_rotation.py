@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from portal import db
 from portal.audit import log
 from portal.audit.keys import PREVIOUS_SEED_FILE, rotate_log_key
@@ -14,6 +16,8 @@ from portal.letters.verification import service as verification
 from portal.letters.verification.verifier import StepOutcome, verify_bytes
 from tests.letters.seal_examples import get_test_sealer
 from tests.letters.world import open_test_installation
+
+pytestmark = pytest.mark.integration
 
 
 def test_letter_verifies_if_the_log_key_is_rotated_between_reserving_and_sealing(lite, tmp_path):

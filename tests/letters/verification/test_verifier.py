@@ -101,6 +101,7 @@ def sample_offsets(data, count):
     return [0, 5, len(data) - 1, len(data) - 2, *(rng.randrange(len(data)) for _ in range(count))]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("proof", [True, False], ids=["with proof", "without proof"])
 def test_letter_with_any_byte_changed_fails_verification(proof):
     data, _, _, text = make_sealed_letter()
@@ -552,6 +553,7 @@ def verify_in_sandbox(path, proof, **more):
     )
 
 
+@pytest.mark.integration
 def test_sandbox_returns_the_same_verdict_as_in_process_verification(tmp_path):
     data, projection, _, proof = make_sealed_letter()
     good, bad = tmp_path / "good.pdf", tmp_path / "bad.pdf"

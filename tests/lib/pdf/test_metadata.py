@@ -97,6 +97,7 @@ def test_pdf_outline_lists_bookmarks_in_order():
     assert first["/Next"]["/Title"] == "第2章"
 
 
+@pytest.mark.integration
 def test_pdf_is_identical_across_time_zones_clocks_and_hash_seeds():
     code = "import sys, hashlib; from tests.lib.pdf.test_metadata import document; print(hashlib.sha256(document()).hexdigest())"
     root = ROOT

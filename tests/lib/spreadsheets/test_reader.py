@@ -51,6 +51,7 @@ def test_csv_cells_round_trip(rows):
     assert list(table.grid.lines) == [n for n, row in enumerate(rows, start=1) if any(row)]
 
 
+@pytest.mark.integration
 @settings(max_examples=12)
 @given(TABLE.filter(trim_rows))
 def test_xlsx_and_ods_cells_round_trip(rows):

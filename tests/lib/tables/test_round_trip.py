@@ -4,6 +4,7 @@ import csv
 import io
 from dataclasses import dataclass
 
+import pytest
 import xlsxwriter
 from hypothesis import Phase, event, given, settings
 from hypothesis import strategies as st
@@ -12,6 +13,8 @@ from portal.lib.tables.reader import read_table
 from portal.works.fields.schema import WORKS_SCHEMA
 from portal.works.formats.spreadsheet import read_works_file
 from tests.support.tiers import SOAK
+
+pytestmark = pytest.mark.integration
 
 PLAIN_TITLES = [
     "Total Recall",

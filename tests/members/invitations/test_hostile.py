@@ -62,6 +62,7 @@ def test_accepted_invitation_cannot_be_accepted_declined_or_redirected(mizuki, i
             respond()
 
 
+@pytest.mark.both_databases
 def test_only_one_of_concurrent_accept_decline_and_redirect_succeeds(mizuki, inbox):
     invitation = invite(mizuki)
     (token,) = read_invitation_tokens(inbox)
@@ -389,6 +390,7 @@ def test_opening_valid_invitation_link_is_not_rate_limited(app, staff_client, tm
         assert client.get(path).status_code == 200
 
 
+@pytest.mark.integration
 def test_invitation_token_is_absent_from_staff_pages_and_logs(app, staff_client, tmp_path, caplog):
     """The pages are checked for every staff role."""
     caplog.set_level(logging.DEBUG)

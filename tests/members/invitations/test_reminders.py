@@ -94,6 +94,7 @@ def test_undelivered_invitation_gets_no_reminder(mizuki, inbox):
     assert members.send_due_invitation_reminders(system_actor(AT + 3 * DAY)) == 0
 
 
+@pytest.mark.both_databases
 def test_concurrent_workers_send_one_invitation_reminder(mizuki, inbox):
     invitation = invite(mizuki)
     deliver_due(AT)

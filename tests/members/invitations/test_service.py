@@ -26,6 +26,8 @@ from tests.members.conftest import (
     read_invitation_tokens,
 )
 
+pytestmark = pytest.mark.both_databases
+
 _NUMBERS = itertools.count()
 STAFF_ROLES = (Role.case_manager, Role.administrator)
 MEMBER_ROLES = [Role.viewer, Role.contributor, Role.signatory, Role.manager]

@@ -8,6 +8,8 @@ from portal.core.permissions import Role
 from portal.members import service as members
 from tests.conftest import make_act
 
+pytestmark = pytest.mark.both_databases
+
 STAFF = make_act(Role.case_manager)
 NUMBER = "8000000000001"
 EXISTING_CSV = f"code,name,category,country,weight,corporate number\na,Aoba,film,US,3,\nb,Biwa,music,JP,1,{NUMBER}\n,@Cocoa,games,JP,1,\n"

@@ -52,6 +52,7 @@ def test_member_csv_is_parsed_in_any_encoding_delimiter_and_line_ending(encoding
     assert (row.reading, row.country) == ("タカハシエイゾウ", "JP")
 
 
+@pytest.mark.integration
 def test_every_heading_synonym_maps_to_its_column():
     values = {"country": "JP", "kind": "company", "contact_email": "a@a.example", "name_ja": "楓"}
     for column, headings in COLUMNS.items():

@@ -26,6 +26,8 @@ from tests.members.conftest import (
     verify_claim,
 )
 
+pytestmark = pytest.mark.both_databases
+
 
 def manager_of(member, person=None):
     return make_act(Role.manager, member_id=member.id, person_id=person and person.id, at=AT)

@@ -19,6 +19,8 @@ from portal.members.setup.defaults import derive_reference_code
 from tests.identity.pages import Browser, small_app
 from tests.members.conftest import ASSOCIATION, PASSWORD, make_person
 
+pytestmark = pytest.mark.both_databases
+
 NOW = datetime.now(UTC)
 SYSTEM = system_actor(NOW)
 VISITOR = replace(SYSTEM, roles=frozenset())

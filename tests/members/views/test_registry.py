@@ -446,6 +446,7 @@ def test_administrator_edits_association_and_invites_staff(staff):
     assert "new@alliance.example" in staff.get("/association")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "path",
     [

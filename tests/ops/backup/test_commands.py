@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from portal import db
 from portal.app import create_app
 from portal.config import from_environment
@@ -35,6 +37,7 @@ def test_restore_command_recreates_the_installation_in_another_folder(tmp_path):
     assert "BAD" not in run_command(new, "doctor").output  # It starts, and its log matches its keys.
 
 
+@pytest.mark.integration
 def test_restore_with_recover_option_starts_a_new_log(tmp_path):
     passphrase, file = tmp_path / "passphrase", tmp_path / "night.rensho"
     passphrase.write_text("three words and some more\n")

@@ -124,6 +124,7 @@ def test_backup_older_than_a_signed_checkpoint_is_rejected(backup, house, create
     assert restore_from(backup, open_installation(replace(target.settings, secret_key=secret))).entries == 5
 
 
+@pytest.mark.integration
 def test_backup_with_an_altered_log_is_rejected_and_rolled_back(backup, create_empty_installation):
     tamper_with_backup(backup, "tables/log_entry.jsonl", lambda data: data.replace(b'"x"', b'"y"', 1))
     with pytest.raises(InconsistentBackupError) as caught:

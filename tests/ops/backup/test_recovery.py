@@ -149,6 +149,8 @@ def stage(database, stage_of):
     return scenario
 
 
+@pytest.mark.both_databases
+@pytest.mark.integration
 def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
     database, stage, house, create_empty_installation, tmp_path
 ):
@@ -333,6 +335,7 @@ def create_archival_copy(stage, house: Installation) -> tuple[bytes, str]:
     return house.files.get(copy.file_digest), proof
 
 
+@pytest.mark.integration
 @sqlite_only
 def test_former_log_confirms_an_archival_copy_and_seal_lost_in_recovery(
     database, stage, house, create_empty_installation, tmp_path
@@ -362,6 +365,7 @@ def test_former_log_confirms_an_archival_copy_and_seal_lost_in_recovery(
     assert check(lost_copy + b"\n%x") == "altered"
 
 
+@pytest.mark.integration
 @sqlite_only
 def test_log_entries_written_during_a_backup_are_provable_after_recovery(
     database, stage, house, create_empty_installation, tmp_path, monkeypatch
@@ -383,6 +387,7 @@ def test_log_entries_written_during_a_backup_are_provable_after_recovery(
     assert_log_is_intact(result.installation)
 
 
+@pytest.mark.integration
 @sqlite_only
 def test_lost_letter_is_recognised_after_the_uploaded_seal_is_replaced(
     database, stage, house, create_empty_installation, tmp_path

@@ -24,6 +24,8 @@ from portal.worker import make_workers
 from tests.letters.world import open_test_installation
 from tests.ops.backup.conftest import stamp_head_revision
 
+pytestmark = pytest.mark.both_databases
+
 NOON = datetime(2027, 3, 1, 3, tzinfo=UTC)  # In Tokyo.
 DAY, HOUR = timedelta(days=1), timedelta(hours=1)
 PASSPHRASE = "three words and some more"

@@ -17,6 +17,8 @@ from tests.identity.pages import small_app
 from tests.ops.monitoring.conftest import set_migration
 from tests.signoffs.conftest import stage_of  # noqa: F401 - a fixture
 
+pytestmark = pytest.mark.both_databases
+
 CHECK_NAMES = ["database", "migrations", "files", "seal", "clock", "log"]
 
 

@@ -132,6 +132,7 @@ sys.stdin.read()
 """
 
 
+@pytest.mark.integration
 def test_metrics_are_summed_across_running_and_exited_processes(tmp_path):
     def start_recorder(times: int) -> subprocess.Popen:
         process = subprocess.Popen(

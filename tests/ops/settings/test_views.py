@@ -296,6 +296,7 @@ def test_uploaded_seal_certificate_is_validated_shown_and_removed(browser):
     assert browser.client.get("/verify/seal.pem").text == self_made
 
 
+@pytest.mark.integration
 def test_unreadable_settings_are_reported_and_never_replaced_by_defaults(browser):
     browser.post("/settings/email", **MAIL)
     upload(browser, make_certificate_file())

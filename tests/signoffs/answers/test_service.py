@@ -12,6 +12,8 @@ from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
 from tests.signoffs.stage import DEADLINE
 
+pytestmark = pytest.mark.both_databases
+
 HOLD_RULE = {"condition": {"kind": "share", "at_least": "2/3"}, "reservations": "hold"}
 RESERVATION = {"section_id": "law", "text": "Softer, please."}
 LATE = DEADLINE + timedelta(seconds=5)

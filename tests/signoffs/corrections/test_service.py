@@ -23,6 +23,8 @@ from tests.conftest import make_act
 from tests.signoffs.stage import AT, CONSENTS, DEADLINE
 from tests.signoffs.test_races import run_concurrently
 
+pytestmark = pytest.mark.both_databases
+
 HOUR = timedelta(hours=1)
 WINDOW = 48 * HOUR
 WINDOW_END = AT + WINDOW

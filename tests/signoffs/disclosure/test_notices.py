@@ -87,6 +87,7 @@ def test_member_is_notified_if_rule_requires_its_approval_specifically(stage, na
     assert db.read(list_required, stage.staff) == required
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("visibility", ["nothing", "counts"])
 def test_member_page_queries_do_not_grow_with_number_of_answers(campaign, visibility):
     stage = campaign.stage

@@ -25,7 +25,7 @@ from tests.signoffs.histories.strategies import FULL_APPROVAL, SIMPLE
 from tests.signoffs.histories.vote import AnswerContent
 from tests.support.tiers import SOAK
 
-pytestmark = pytest.mark.undisturbed  # Each history is one transaction, which an injected failure would end.
+pytestmark = [pytest.mark.undisturbed, pytest.mark.both_databases]
 
 HISTORIES_PER_SEED = 9
 """With ten or more, Hypothesis starts with short histories and later mutates earlier ones."""
@@ -56,6 +56,7 @@ def make_machine_class(test_database, installation):
     return ConfiguredMachine
 
 
+@pytest.mark.integration
 @pytest.mark.slow
 @pytest.mark.parametrize("batch", range(soak.BATCH_COUNT if SOAK else 1))
 def test_random_campaign_histories_match_reference_model(database, house, batch):

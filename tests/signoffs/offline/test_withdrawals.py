@@ -23,6 +23,8 @@ from tests.signoffs.offline.test_service import (
 from tests.signoffs.rounds.test_progress import list_mail
 from tests.signoffs.views.test_voting import site
 
+pytestmark = pytest.mark.both_databases
+
 __all__ = ["site", "voting"]
 
 

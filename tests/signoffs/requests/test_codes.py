@@ -27,6 +27,8 @@ from tests.signoffs.requests.helpers import (
 )
 from tests.support.sessions import ensure_authenticator
 
+pytestmark = pytest.mark.both_databases
+
 
 def open_link(token, **later):
     return db.read(requests.open_link, anonymous_actor(**later), token=token)

@@ -173,6 +173,7 @@ def test_round_both_lapses_and_is_extended_if_lock_is_removed(stage_of, request,
 VISIBILITY_LEVELS = ("names", "counts", "nothing")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("current", "requested"), itertools.product(VISIBILITY_LEVELS, VISIBILITY_LEVELS))
 def test_vote_visibility_can_be_restricted_but_not_widened(lite, current, requested):
     lite.open(visibility=signoffs.Visibility(current))

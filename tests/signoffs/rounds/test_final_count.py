@@ -10,6 +10,8 @@ from portal.signoffs import service as signoffs
 from tests.signoffs.rounds.test_progress import MAJORITY_OF_ANSWERS, list_mail, run_worker
 from tests.signoffs.views import test_voting
 
+pytestmark = pytest.mark.both_databases
+
 site = test_voting.site  # the fixture
 
 

@@ -41,6 +41,7 @@ def copy_cookie(site, page):
     return client
 
 
+@pytest.mark.integration
 def test_one_browser_signs_two_letters_and_sign_out_ends_both_code_sessions(site, round_id):
     stage = site.stage
     request_signer(site, round_id)
@@ -76,6 +77,7 @@ def test_parallel_code_sessions_keep_forms_and_receipts_per_company(site, round_
     assert "Counsel" in second.open(receipt.path).text
 
 
+@pytest.mark.integration
 def test_oldest_code_session_ends_when_cookie_limit_is_reached(site, round_id, monkeypatch):
     monkeypatch.setattr(code_sessions, "MAX_CODE_SESSIONS", 1)
     request_signer(site, round_id)
@@ -86,6 +88,7 @@ def test_oldest_code_session_ends_when_cookie_limit_is_reached(site, round_id, m
     assert stolen.get(first.path).status_code == 303
 
 
+@pytest.mark.integration
 def test_code_session_survives_step_up_and_use_of_another_session(site, round_id):
     restore_step_up(site.app)
     request_signer(site, round_id)
@@ -135,6 +138,7 @@ def test_stale_csrf_token_is_rejected_from_other_origin_or_if_missing(site, roun
     assert not read_secrets("signoffs/code")
 
 
+@pytest.mark.integration
 def test_stale_csrf_token_over_https_needs_origin_header(site, round_id):
     signer, data = request_signer(site, round_id), {"csrf_token": "stale", "task": "view"}
     url, headers = f"https://localhost{signer.path}", {"Origin": "https://localhost"}
@@ -151,6 +155,7 @@ def test_expired_code_session_signs_with_new_code_and_keeps_input(site, round_id
     assert get_answer(site, round_id).consents.naming == "unnamed"
 
 
+@pytest.mark.integration
 def test_expired_code_session_resumes_page_or_form_after_new_code(site, round_id):
     request_signer(site, round_id)
     receipt = sign(open_link(site))

@@ -19,6 +19,8 @@ from tests.signoffs.views.test_links import read_secrets, request_signer
 from tests.signoffs.views.test_signing_page import get_answer
 from tests.signoffs.views.test_voting import SIGN, open_vote
 
+pytestmark = pytest.mark.both_databases
+
 site, round_id = test_links.site, test_links.round_id  # the fixtures
 RECEIPT = "This is your receipt."
 

@@ -3,11 +3,14 @@
 import re
 from datetime import UTC, datetime, timedelta
 
+import pytest
+
 from tests.signoffs.corrections.test_service import add_second_staff_user, texts
 from tests.signoffs.stage import CONSENTS
 from tests.signoffs.views.test_voting import site  # noqa: F401 - a fixture
 
 
+@pytest.mark.integration
 def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  # noqa: F811
     stage, staff, now = site.stage, site.stage.staff, datetime.now(UTC)
     stage.open("1/3", deadline=now + timedelta(days=14))

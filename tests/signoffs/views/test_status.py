@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from tests.signoffs.rounds.test_progress import MAJORITY_OF_ANSWERS, OUTSIDER, list_mail, send_for_signature
 from tests.signoffs.views.test_voting import site
 
@@ -40,6 +42,7 @@ def test_missing_quorum_conditions_are_translated_on_status_page(site):
     assert not re.search("[a-z]", needed)
 
 
+@pytest.mark.integration
 def test_officer_countersigns_and_issues_from_status_page(site):
     stage, staff = site.stage, site.stage.staff
     send_for_signature(stage)

@@ -42,6 +42,7 @@ def list_changes(stage):
     return [change.kind for change in review.signer_changes]
 
 
+@pytest.mark.integration
 def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
     stage, staff, officer = site.stage, site.stage.staff, site.stage.officers[0]
     stage.open(deadline=stage.staff.at + timedelta(days=14))

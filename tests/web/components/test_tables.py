@@ -35,6 +35,8 @@ from tests.application.small_app import client_with_new_seat, submit
 from tests.conftest import make_act
 from tests.works.sample_lists import make_works_scenario
 
+pytestmark = pytest.mark.both_databases
+
 SPEC = TableSpec(
     columns=(
         TableColumn("name", "Name"),

@@ -75,6 +75,7 @@ def derive_from_whole_campaign(session, campaign_id, member_id, submission_id=No
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("seed", range(2))
 def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeypatch):
     rng = random.Random(seed)

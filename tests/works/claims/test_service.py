@@ -23,6 +23,8 @@ from tests.application.small_app import client_with_new_seat, submit
 from tests.signoffs.test_races import run_concurrently
 from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario
 
+pytestmark = pytest.mark.both_databases
+
 
 @pytest.fixture
 def scenario(database) -> WorksScenario:

@@ -276,6 +276,7 @@ def _seconds():
     return time.process_time() + children.ru_utime + children.ru_stime
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("case", REJECTED_FILES)
 @pytest.mark.asvs("1.5.1", "5.2.1", "5.2.2", "5.2.3")
 def test_bad_file_is_rejected_with_reason_within_resource_limits(case, cost):

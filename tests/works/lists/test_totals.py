@@ -12,6 +12,8 @@ from portal.works.member_merge import move_member
 from tests.works.claims.test_derivation import count_sqlite_steps
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
+pytestmark = pytest.mark.both_databases
+
 
 @pytest.fixture
 def scenario(database) -> WorksScenario:

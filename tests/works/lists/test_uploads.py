@@ -206,6 +206,7 @@ def fix_first_row(member, **changes):
     return list(db.read(works.get_draft_works, member.scenario.one, **member.scope()))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("heading", "cell"),
     [

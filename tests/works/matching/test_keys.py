@@ -315,6 +315,7 @@ def test_the_real_lists_have_forty_works_in_common(shared_data: Path):
     assert {item.rows[0].row.url for item in shared} == in_two
 
 
+@pytest.mark.integration
 def test_matching_40000_rows_takes_under_ten_seconds():
     listed = [
         ListedWork(f"m{i % 40}", i, WorkRow(f"Work {i // 2}", published="2000", kind=WorkKind.tv))

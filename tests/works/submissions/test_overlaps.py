@@ -18,6 +18,8 @@ from portal.works.submissions.service import key_hash
 from tests.conftest import ROOT
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 
+pytestmark = pytest.mark.both_databases
+
 ISBN = parse_identifier("isbn", "9784088725093")
 
 
