@@ -23,6 +23,7 @@ from portal.config import from_environment
 from portal.core.actor import system_actor
 from portal.core.errors import PortalError
 from portal.core.permissions import Role
+from portal.drafting.discussion.digest import DIGEST_JOB
 from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.notifications import outbox
@@ -398,6 +399,9 @@ def test_up_serves_requests_stops_quickly_and_keeps_data_across_restarts(tmp_pat
             assert page.status == 200
         assert first.said.startswith(f"Data folder: {data}\nDatabase: {data / 'rensho.db'}\n")
         assert f"Choose a demo user at {first.url}/sign-in" in first.said
+        wait_until(
+            lambda: not count_pending_digests(data)
+        )  # The digest of the demo's comments adds an email.
         stop_requested = time.monotonic()
     assert time.monotonic() - stop_requested < 10
     use_installation(data)
@@ -422,6 +426,13 @@ def test_up_refuses_to_add_the_demo_to_a_real_installation(tmp_path):
     assert result.returncode == 1
     assert result.stderr.startswith(f"The demo cannot run because {tmp_path}")
     assert count_rows(tmp_path)["member"] == 0
+
+
+def count_pending_digests(data: Path) -> int:
+    with sqlite3.connect(f"file:{data / 'rensho.db'}?mode=ro", uri=True) as connection:
+        return connection.execute(
+            "SELECT count(*) FROM job WHERE kind = ? AND state != 'done'", [DIGEST_JOB]
+        ).fetchone()[0]
 
 
 def count_rows(data: Path) -> dict[str, int]:

@@ -135,8 +135,10 @@ def invite_colleague_with_passkey(naoko: Person, member_id: str) -> None:
 def sign_letter_with_passkey(naoko: Person) -> None:
     naoko.clicks("Home")
     naoko.clicks("Review and sign")
-    # She is her company's only signatory, so confirming with the passkey also submits the form.
-    naoko.clicks("Confirm with passkey")
+    # The form can approve or decline, so the passkey does not submit it.
+    naoko.page.get_by_role("button", name="Confirm with passkey").click()
+    naoko.page.get_by_text("Identity confirmed. You can now submit the form.").wait_for()
+    naoko.clicks("Approve and sign")
     naoko.sees("This is your receipt.", "Approved")
 
 
