@@ -76,12 +76,17 @@ settings.load_profile("default")
 SLOW_FILES = (
     "browser/test_every_page.py",
     "browser/test_every_page_in_japanese.py",
-    "application/access/test_matrix.py",
     "application/test_routes.py",
+    "journeys/test_main_path.py",
+    "application/access/test_letter_routes.py",
+    "application/access/test_association_routes.py",
     "deploy/test_wheel.py",
     "rehearsal/test_runner.py",
+    "journeys/test_campaign_in_browser.py",
+    "journeys/test_campaign_over_http.py",
+    "upgrade/test_installation.py",
 )
-"""Files that take minutes. They start first, so that no worker is left waiting for them at the end."""
+"""The longest files of each tier. They start first, so that no worker is left waiting for them at the end."""
 
 
 @pytest.hookimpl(trylast=True)
