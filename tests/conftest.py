@@ -80,6 +80,7 @@ SLOW_FILES = (
     "journeys/test_main_path.py",
     "application/access/test_letter_routes.py",
     "application/access/test_association_routes.py",
+    "application/access/test_code_session.py",
     "deploy/test_wheel.py",
     "rehearsal/test_runner.py",
     "journeys/test_campaign_in_browser.py",

@@ -31,6 +31,7 @@ from portal.identity.people import passwords
 from portal.letters.seal import signer
 from portal.letters.seal.signer import Sealer
 from portal.letters.verification.verifier import verify_bytes
+from portal.lib.pdf.text import font_files
 
 
 class _MemoryBytecodeCache(BytecodeCache):
@@ -132,6 +133,14 @@ def compiled_statements() -> Iterator[None]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(db.Database, "__init__", init_with_shared_cache)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def cached_font_files() -> Iterator[None]:
+    """Decompress each font once. The portal releases large fonts after every request, to save memory."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(font_files, "_read_font_file", cache(font_files._read_font_file))
         yield
 
 
