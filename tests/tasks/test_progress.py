@@ -86,7 +86,7 @@ weights = st.lists(st.integers(1, 20), min_size=1, max_size=6)
 
 
 @given(weights, st.data())
-def test_completed_fraction_never_decreases_and_stays_between_0_and_1(step_weights, data):
+def test_task_progress_never_decreases_and_stays_between_0_and_1(step_weights, data):
     fractions = []
     for step in range(len(step_weights)):
         total = data.draw(st.integers(1, 1000))

@@ -13,7 +13,6 @@ from tests.application.access.bodies import BODIES, NEVER_ACCEPTED
 from tests.application.access.walk import MatrixRow
 from tests.application.access.world import MEMBER_PERSONAS, STAFF_PERSONAS, World, open_app
 
-pytestmark = pytest.mark.integration
 SIGNED_OUT = {"anonymous", "disabled"}
 SEATLESS = {"no seat", "ended seat"}
 

@@ -41,6 +41,6 @@ def test_renamed_message_needs_only_stored_parameters():
         assert find_placeholders(*forms) <= find_placeholders(released) | count, released
 
 
-def test_every_retired_message_is_target_of_rename():
+def test_wording_kept_for_stored_messages_is_still_used_by_the_rename_table():
     targets = {forms[0] for forms in load_renamed_messages().values()}
     assert {message.msgid for message in RETIRED_MESSAGES} <= targets

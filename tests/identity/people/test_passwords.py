@@ -62,8 +62,9 @@ def test_password_policy_has_no_composition_rules():
 
 
 @given(st.text(min_size=15, max_size=200))
-def test_password_check_does_not_raise_for_arbitrary_text(text):
-    passwords.get_password_error(text, (text[:5],))
+def test_arbitrary_password_is_accepted_or_gets_a_readable_error(text):
+    error = passwords.get_password_error(text, (text[:5],))
+    assert error is None or error.render("ja")
 
 
 @pytest.mark.asvs("11.4.2", "11.4.4")

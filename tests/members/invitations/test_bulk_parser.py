@@ -92,8 +92,9 @@ def test_oversized_invitation_list_and_corrupt_workbook_are_rejected():
 
 
 @given(st.text(max_size=200))
-def test_invitation_parser_does_not_raise_for_arbitrary_text(text):
-    read_invitation_lines(text)
+def test_arbitrary_text_gives_rows_with_an_email_address_or_a_problem(text):
+    rows, _ = read_invitation_lines(text)
+    assert all("@" in row.email or row.problems for row in rows)
 
 
 NOA = ("tsuki", "noa@tsuki.example", "Noa Kent")
