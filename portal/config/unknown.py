@@ -29,7 +29,18 @@ SETTING_NAMES: Final = frozenset(
 """Every ``RENSHO_…`` variable that the portal reads."""
 
 TOOL_VARIABLES: Final = frozenset(
-    PREFIX + name for name in ("HOST", "NODES", "SOAK", "NO_SKIP", "LOOK", "HISTORIES", "HISTORIES_SEED")
+    PREFIX + name
+    for name in (
+        "HOST",
+        "NODES",
+        "SOAK",
+        "NO_SKIP",
+        "LOOK",
+        "HISTORIES",
+        "HISTORIES_SEED",
+        "WALKS",
+        "WALKS_SEED",
+    )
 )
 """The variables that only the files in ``deploy/`` and the test suite read."""
 

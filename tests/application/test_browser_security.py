@@ -71,6 +71,7 @@ def test_no_response_has_cors_headers(app: Flask, personas) -> None:
 
 
 @pytest.mark.asvs("4.1.1")
+@pytest.mark.integration
 def test_every_text_response_declares_utf8_charset(crawl_as) -> None:
     for name in ("anonymous", "member"):
         for url, response in crawl_as(name).answers.items():
@@ -214,6 +215,7 @@ def test_browser_storage_holds_only_the_keyboard_shortcut_setting() -> None:
 
 
 @pytest.mark.asvs("7.4.4")
+@pytest.mark.integration
 def test_every_page_offers_sign_out_to_signed_in_users(crawl_as) -> None:
     for name in ("staff 1", "member"):
         responses = crawl_as(name).answers.items()

@@ -127,7 +127,8 @@ def test_source_builds_no_regex_from_unescaped_input() -> None:
     }
     assert matches <= {
         "portal/works/fields/identifier_cleanup.py",  # Interpolates the names of its own schemes.
-        # These combine constant parts of a pattern.\n        "portal/drafting/text/markup.py",
+        # These combine constant parts of a pattern.
+        "portal/drafting/text/markup.py",
         "portal/drafting/text/inline.py",
         "portal/drafting/text/diff.py",
         "portal/drafting/text/quantities.py",

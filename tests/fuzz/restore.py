@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import sqlite3
 from abc import ABC, abstractmethod
-from collections.abc import Iterator
 from typing import Any
 
 import sqlalchemy as sa
 
 from portal import db
+from tests.support.column_limits import build_limit_triggers
 
 
 class RestorePoint(ABC):
@@ -55,7 +55,7 @@ class _Sqlite(RestorePoint):
         self._driver.backup(self._original)
 
     def keep(self) -> None:
-        self._driver.executescript(";".join(_build_limit_triggers()))
+        self._driver.executescript(";".join(build_limit_triggers()))
         self._driver.backup(self._copy)
         self._version = self.rows("PRAGMA data_version")
 
@@ -72,22 +72,6 @@ class _Sqlite(RestorePoint):
         self._original.close()
         self._copy.close()
         super().leave()
-
-
-def _build_limit_triggers() -> Iterator[str]:
-    """Yield SQLite triggers that enforce PostgreSQL's column limits, so that overflows are detected."""
-    for table in db.Base.metadata.sorted_tables:
-        violations = ["0"]
-        for column in table.columns:
-            if max_length := getattr(column.type, "length", None):
-                violations.append(f'length(NEW."{column.name}") > {max_length}')
-            elif bits := {sa.SmallInteger: 15, sa.Integer: 31}.get(type(column.type)):
-                violations.append(f'abs(NEW."{column.name}") >= {1 << bits}')
-        for change in ("INSERT", "UPDATE"):
-            yield (
-                f'CREATE TRIGGER IF NOT EXISTS fits_{table.name}_{change} BEFORE {change} ON "{table.name}" '
-                f"WHEN {' OR '.join(violations)} BEGIN SELECT RAISE(ABORT, 'too large for {table.name}'); END"
-            )
 
 
 _CHANGE_TRACKING_SQL = """

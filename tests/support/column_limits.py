@@ -25,6 +25,15 @@ def build_limit_triggers() -> list[str]:
     return statements
 
 
+def drop_limit_triggers(database: db.Database) -> None:
+    """Remove the triggers from an SQLite database, so that a migration can drop the columns they name."""
+    if database.is_sqlite:
+        with database.write.begin() as connection:
+            query = "SELECT name FROM sqlite_master WHERE type = 'trigger' AND name GLOB 'fits_*'"
+            for name in connection.exec_driver_sql(query).scalars().all():
+                connection.exec_driver_sql(f"DROP TRIGGER {name}")
+
+
 def _overflow_condition(column: sa.Column) -> str | None:
     if length := getattr(column.type, "length", None):
         return f'length(NEW."{column.name}") > {length}'

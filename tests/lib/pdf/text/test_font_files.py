@@ -36,6 +36,7 @@ def test_modified_font_file_is_rejected(monkeypatch, tmp_path):
     (tmp_path / entry["file"]).write_bytes(gzip.compress(bytes(data)))
     monkeypatch.setattr(font_files, "FONTS_DIR", tmp_path)
     monkeypatch.setattr(font_files, "load_font_catalogue", lambda: {"NotoSansThai-Regular": entry})
+    monkeypatch.setattr(font_files, "_read_font_file", font_files._read_font_file.__wrapped__)  # Uncached.
     with pytest.raises(ValueError, match="not the one listed"):
         load_face.__wrapped__("NotoSansThai-Regular")
 
