@@ -117,6 +117,8 @@ def test_term_sheet_needs_counsel_clearance_of_the_current_mandates(issued):
         return circle
 
     assert_unavailable("No member has granted")
+    with pytest.raises(Conflict, match="No member has granted"):
+        record_opinion()
     with pytest.raises(StepUpRequiredError):
         db.run(mandates.set_mandate, replace(issued.member(0), proof=None), **scope, given=True)
     db.run(mandates.set_mandate, issued.member(0), **scope, given=True)

@@ -188,3 +188,8 @@ def test_staff_upload_exhibits_and_only_participants_download_them_as_attachment
     assert outsider.get(f"/exhibits/{exhibit.id}/file").status_code == 404
     assert outsider.get(home).status_code == 404
     assert member.get(f"{home}/new").status_code == 403
+
+
+def test_removing_an_unknown_exhibit_raises_not_found(stage):
+    with pytest.raises(NotFound):
+        db.run(evidence.remove_exhibit, stage.staff, exhibit_id="0" * 32)

@@ -1,6 +1,7 @@
 """The comparison of two revisions as a member sees it: as a page, as a PDF, and since signing."""
 
 import re
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from flask import Flask
@@ -70,7 +71,7 @@ def test_company_that_signed_is_linked_to_changes_since_signing(
         f'href="{url}">Review changes since you signed'
         in signed.get(f"/campaigns/{scenario.campaign_id}/steps").text
     )
-    scenario.open()
+    scenario.open(deadline=datetime.now(UTC) + timedelta(days=7))  # The page shows changes while it is open.
     assert f'href="{url}">View full comparison' in signed.get(f"/rounds/{scenario.round.id}/sign").text
     notes = text_of(page(signed.get(url).text))
     assert "Another deadline." in notes

@@ -217,3 +217,10 @@ def test_territory_cell_parses_country_and_region_names(text, codes):
 def test_ambiguous_territory_cell_is_rejected(text):
     with pytest.raises(CellError):
         parsers.parse_territories(text)
+
+
+def test_each_other_title_is_limited_in_length():
+    longest = "霧" * parsers.MAX_TEXT
+    assert [title.text for title in parsers.parse_other_titles(f"Fog; {longest}")] == ["Fog", longest]
+    with pytest.raises(CellError, match="500 characters or fewer"):
+        parsers.parse_other_titles(f"Fog; {longest}霧")
