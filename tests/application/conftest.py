@@ -53,7 +53,9 @@ def installations() -> Iterator[dict[str, Installation]]:
         entry.database.dispose()
 
 
-@pytest.fixture(scope="session", params=["in the vote", "after the letter"])
+@pytest.fixture(
+    scope="session", params=[pytest.param("in the vote", marks=pytest.mark.soak), "after the letter"]
+)
 def installation(
     request: pytest.FixtureRequest,
     installations: dict[str, Installation],

@@ -35,6 +35,7 @@ def test_primary_action_check_ignores_secondary_and_collapsed_buttons() -> None:
     assert list_primary_actions(html) == ["Edit", "Save"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", CRAWL_PERSONAS)
 def test_pages_have_at_most_one_primary_action(app: Flask, crawl_as, name: str) -> None:
     routes = app.url_map.bind("localhost")

@@ -16,6 +16,7 @@ def test_shipped_catalogues_pass_the_translation_check(capsys: pytest.CaptureFix
     assert status == 0, capsys.readouterr().out[-4000:]
 
 
+@pytest.mark.integration
 def test_messages_are_extracted_from_python_source_and_templates() -> None:
     messages = translations.extract_messages()
     assert len(messages) > 100

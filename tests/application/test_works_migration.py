@@ -37,6 +37,7 @@ def _insert_pending_upload(session, _act):
     insert(session, "works_staged_row", upload_id="waits", kind="tv")
 
 
+@pytest.mark.integration
 def test_downgrade_converts_work_identifiers_and_co_owners_to_old_format(empty_database):
     db.run_migrations(empty_database)
     stage = make_works_scenario()

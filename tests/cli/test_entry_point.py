@@ -31,6 +31,7 @@ print(json.dumps(list(sys.modules)))
 """
 
 
+@pytest.mark.integration
 def test_help_neither_loads_the_application_nor_creates_files(tmp_path):
     result = subprocess.run(
         [sys.executable, "-c", ASK_EVERY_COMMAND_FOR_HELP],

@@ -105,6 +105,7 @@ def test_oidc_add_prompts_for_the_client_secret_without_echoing(run_oidc) -> Non
     assert len(list_providers()) == 1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("changes", "status", "expected"),
     [

@@ -61,6 +61,7 @@ def record_response(issued, **more):
     return demands
 
 
+@pytest.mark.integration
 def test_follow_up_letter_repeats_unmet_demands_and_can_be_issued_unedited(app_and_letter):
     _app, issued = app_and_letter
     demands, due = record_response(issued), TODAY + timedelta(days=60)

@@ -21,6 +21,7 @@ def run_in_race(*calls):
     return results
 
 
+@pytest.mark.integration
 def test_concurrent_supplement_notice_and_publish_requests_are_serialized(issued):
     start_supplement = partial(issued.run, supplements.start_supplement)
     assert len(set(run_in_race(start_supplement, start_supplement))) == 1

@@ -3,6 +3,7 @@
 import re
 from datetime import UTC, datetime, timedelta
 
+import pytest
 from flask import render_template_string
 
 from portal import db
@@ -58,6 +59,7 @@ def test_signing_is_the_only_step_shown_when_signature_is_pending(site, round_id
         assert other not in steps
 
 
+@pytest.mark.integration
 def test_email_code_session_sees_only_accessible_links(site, round_id):
     signer = test_links.request_signer(site, round_id)
     receipt = signer.confirm(signer.start()).text

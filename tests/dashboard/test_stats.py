@@ -145,6 +145,7 @@ def test_stats_exclude_draft_and_returned_works_lists(database):
     assert collect_stats(scenario).works.total == 0
 
 
+@pytest.mark.integration
 def test_stats_query_count_is_independent_of_member_count(tmp_path, sqlite_template):
     counts = []
     for count in (3, 24):

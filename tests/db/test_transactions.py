@@ -231,6 +231,7 @@ def two_nodes(tmp_path, monkeypatch):
         database.dispose()
 
 
+@pytest.mark.integration
 def test_continuous_sqlite_writer_does_not_starve_another_process(two_nodes):
     """SQLite's own busy handler polls, and rarely does so between two of the other's transactions."""
     busy, occasional = two_nodes
@@ -255,6 +256,7 @@ def test_continuous_sqlite_writer_does_not_starve_another_process(two_nodes):
     assert sorted(waited)[-2] <= 1  # Allow one late attempt on a busy machine.
 
 
+@pytest.mark.integration
 def test_busy_timeouts_of_queued_sqlite_writers_do_not_accumulate(two_nodes):
     holder, others = two_nodes
 

@@ -25,6 +25,7 @@ def test_inline_markup_round_trips(runs):
     assert normalize_runs(normalize_runs(runs)) == normalize_runs(runs)
 
 
+@pytest.mark.integration
 @given(letter_texts())
 def test_letter_round_trips_through_editing_format_and_json(text):
     source = text_to_source(text, "en")
@@ -51,6 +52,7 @@ def test_letter_round_trips_through_word(german, japanese):
     assert (edits.changes, edits.unplaced, edits.missing, edits.formatting) == ((), (), (), 0)
 
 
+@pytest.mark.integration
 @given(letter_texts())
 def test_letter_round_trips_through_editor_json(text):
     """``tests/browser/test_editor.py`` passes such documents through the editor itself."""

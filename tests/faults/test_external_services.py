@@ -225,6 +225,7 @@ def test_external_service_failures_are_detected_in_time_and_work_resumes(
         service.assert_recovers()
 
 
+@pytest.mark.integration
 def test_http_timeout_covers_the_tls_handshake_and_response_together(tmp_path, monkeypatch):
     """A server that completes the handshake late and then stays silent does not restart the timeout."""
     with FaultProxy(0, tmp_path) as proxy:

@@ -72,6 +72,7 @@ def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(databa
     assert all(count > 10 for count in counts.values())
 
 
+@pytest.mark.integration
 def test_exhibit_form_is_atomic_with_a_clear_error_when_any_statement_fails(tmp_path, stage_of):
     """The response is a clear error or a true success, even if the database stays unreachable."""
     with disks.installed(tmp_path / "portal") as installation:
@@ -127,6 +128,7 @@ def test_fault_injector_reports_early_commits_and_swallowed_database_errors(
         assert {"INSERT", "UPDATE", "COMMIT"} <= {statement.split()[1] for statement in failed}
 
 
+@pytest.mark.integration
 def test_fault_injector_discovers_use_cases_of_pages_worker_and_api():
     names = {name.removeprefix("portal.") for name in use_cases()}
     assert {

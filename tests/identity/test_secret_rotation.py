@@ -51,6 +51,7 @@ def test_open_form_can_be_submitted_during_secret_rotation(database, tmp_path):
     assert submit_form(with_secrets(app, NEW, "")) == 400
 
 
+@pytest.mark.integration
 def test_generated_seal_key_is_reencrypted_with_new_secret(database, tmp_path):
     app = small_app(tmp_path / "data")
     before = app.extensions["rensho-house"].sealer.fingerprint

@@ -156,6 +156,7 @@ def test_copied_cookie_is_invalid_after_session_ends_or_rotates(scenario, event)
     assert "/sign-in" in copied.where("/account"), event  # The cookie stays invalid.
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "event",
     [

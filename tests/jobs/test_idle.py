@@ -101,6 +101,7 @@ def becomes_true(condition) -> bool:
     return False
 
 
+@pytest.mark.integration
 def test_idle_worker_handles_a_new_job_log_entry_or_email_within_a_second(worker: Worker):
     done = threading.Event()
     worker._handlers["test"] = lambda act, payload: done.set()

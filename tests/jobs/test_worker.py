@@ -106,6 +106,7 @@ def test_periodic_slot_is_the_time_rounded_down_to_the_interval():
     assert periodic.slot(AT + timedelta(seconds=30)) == AT + timedelta(seconds=30)
 
 
+@pytest.mark.integration
 def test_a_long_job_keeps_its_lease(database, monkeypatch):
     monkeypatch.setattr(queue, "LEASE", timedelta(seconds=0.6))
     rival_claims = []

@@ -191,7 +191,7 @@ def test_every_role_stays_within_its_page_and_prompt_budget(start):
 
 @pytest.mark.parametrize(
     ("language", "plain"),
-    [("ja", False), ("en", True)],
+    [("ja", False), pytest.param("en", True, marks=pytest.mark.soak)],
     ids=["in Japanese", "by keyboard without JavaScript"],
 )
 def test_single_staff_user_can_add_late_signer_and_issue_letter(start, language, plain):

@@ -150,6 +150,7 @@ def test_response_over_size_limit_is_rejected() -> None:
         send_get(url, reach=LOOPBACK, most_bytes=4)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "pieces",
     [[RESPONSE_HEADERS, *[b"x"] * 100], [b"H", *[b"T"] * 100], [RESPONSE_HEADERS[:-2], *[b"X"] * 100]],

@@ -259,6 +259,7 @@ def test_smtp_5xx_reply_fails_message_and_4xx_reply_defers_it(database, inbox, s
     assert (row.secret is None) == (state == "failed")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("pause", "farewell"), [(1.5, "221 Bye"), (0, "421 closing")], ids=["slow", "rude"])
 def test_accepted_email_is_not_resent_after_slow_reply_or_failed_quit(database, inbox, smtp, pause, farewell):
     smtp.pause, smtp.farewell = pause, farewell

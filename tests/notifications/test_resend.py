@@ -115,6 +115,7 @@ def test_resend_skips_vote_emails_after_vote_has_closed(vote):
     assert resend_all() == (0, 0)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("reason", ["revoked", "answered", "reminded"])
 def test_resend_skips_revoked_answered_or_reminded_signature_request(vote, reason):
     send_request(vote)

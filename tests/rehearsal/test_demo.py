@@ -95,6 +95,7 @@ def sign_in(address: str, password: str) -> frozenset[Role]:
     return seat.roles
 
 
+@pytest.mark.integration
 def test_demo_vote_is_open_and_each_member_is_in_its_configured_state(installation: Installation):
     campaign_id = demo.create_demo_data(datetime.now(UTC), installation)
     staff = make_act(Role.case_manager, Role.auditor)
@@ -129,6 +130,7 @@ def test_demo_vote_is_open_and_each_member_is_in_its_configured_state(installati
     }
 
 
+@pytest.mark.integration
 def test_demo_invitations_have_not_expired(installation: Installation):
     demo.create_demo_data(datetime.now(UTC), installation)
     staff = make_act(Role.case_manager)

@@ -251,6 +251,7 @@ def act_as(email: str) -> Actor:
     return scenario.actor_for_seat(seats[0], datetime.now(UTC))
 
 
+@pytest.mark.integration
 def test_demo_visitor_approves_countersigns_and_issues_without_typing_credentials(app):
     campaign_id = demo.create_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
     (vote,) = db.read(signoffs.list_campaign_rounds, make_act(Role.case_manager), campaign_id=campaign_id)

@@ -58,6 +58,7 @@ def test_a_guessed_title_column_is_reported(inputs):
     assert any("eclair.csv" in str(notice) for notice in read_inputs(inputs).notices)
 
 
+@pytest.mark.integration
 def test_skipped_rows_are_printed_without_control_characters(inputs, monkeypatch, capsys):
     (inputs.works / "eclair.csv").write_text("Our \x9b2J films,\nTitle,Year\nQuiet Pier,2019\nTotal,\n")
     monkeypatch.setattr("portal.rehearsal.runner._use_temporary_installation", lambda _folder: 1 / 0)

@@ -276,6 +276,7 @@ def test_simple_letter_sends_only_request_code_and_receipt_before_issue(app, let
 # --- Replacing and resending ---
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("stage", ["comments", "vote", "carried"])
 @pytest.mark.parametrize("address", ["noah@acme.example", JANE])
 def test_replaced_signer_loses_links_and_session_at_every_stage(app, letter, stage, address):
@@ -396,6 +397,7 @@ def test_inviting_a_manager_for_the_two_person_rule_needs_step_up(letter):
         letter.send(act=replace(letter.staff, proof=None))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("stage", "by_staff"), [("vote", True), ("comments", False), ("vote", False), ("carried", False)]
 )

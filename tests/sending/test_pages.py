@@ -116,6 +116,7 @@ def read_preview_fields(page):
     return {name: html.unescape(value) for name, value in [*hidden, ("lines", lines), ("checked", "1")]}
 
 
+@pytest.mark.integration
 def test_signers_in_hidden_spreadsheet_rows_are_previewed_and_can_be_skipped(site, office):
     path, out = f"/drafts/{office.letter.id}/signers", io.BytesIO()
     with xlsxwriter.Workbook(out, {"in_memory": True}) as book:

@@ -139,6 +139,11 @@ def make_submission(count=3, number=1, state="submitted"):
     )
 
 
+def start_of_minute():
+    """Return a recent time that stays the same for a while, so that a scenario built at it can be copied."""
+    return datetime.now(UTC).replace(second=0, microsecond=0)
+
+
 def build_scenario(count=3, officers=2, at=AT):
     """Build an association, *count* members with a signatory each, their campaign and revision 1."""
     return fill_or_restore(("signoffs", count, officers, at), lambda: _build_scenario(count, officers, at))

@@ -166,6 +166,7 @@ def test_no_concurrent_signoff_is_logged_after_authority_withdrawal(voting):
     assert "signoffs:signoff:placed" not in after
 
 
+@pytest.mark.integration
 def test_authority_withdrawal_waits_for_signoff_in_progress(voting, monkeypatch):
     """The sign-off pauses after reading the authority. The seat's lock makes the withdrawal wait."""
     from portal.members.seats import authority

@@ -391,6 +391,7 @@ def prepare_last_second(stage):
     return LastSecond(stage)
 
 
+@pytest.mark.integration
 @pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_tally_matches_log_when_all_members_sign_in_last_second(database, stage_of):
@@ -409,6 +410,7 @@ def test_tally_matches_log_when_all_members_sign_in_last_second(database, stage_
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("locked", [True, False])
 def test_last_second_race_is_consistent_only_with_round_lock(database, stage_of, monkeypatch, locked):
     """A member pauses between reading the round and answering. This is safe only with the lock."""

@@ -3,6 +3,7 @@
 import gc
 import shutil
 import sqlite3
+import threading
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import replace
@@ -24,6 +25,7 @@ from flask.templating import Environment
 from jinja2.bccache import Bucket, BytecodeCache
 from sqlalchemy.util import LRUCache
 from werkzeug.routing import Rule
+from whitenoise import WhiteNoise
 
 from portal import db
 from portal.db import migrations
@@ -141,6 +143,29 @@ def cached_font_files() -> Iterator[None]:
     """Decompress each font once. The portal releases large fonts after every request, to save memory."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(font_files, "_read_font_file", cache(font_files._read_font_file))
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def lazy_static_files() -> Iterator[None]:
+    """Index an application's static files when one is first requested, which most tests never do."""
+    index, serve = WhiteNoise.update_files_dictionary, WhiteNoise.__call__
+    lock = threading.Lock()
+
+    def postpone(server: WhiteNoise, root: str, prefix: str) -> None:
+        server.unindexed = root, prefix
+
+    def index_and_serve(server: WhiteNoise, environ, start_response):
+        root, prefix = server.unindexed
+        if environ.get("PATH_INFO", "").startswith(prefix):
+            with lock:  # A browser requests several files at once.
+                if not server.files:
+                    index(server, root, prefix)
+        return serve(server, environ, start_response)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(WhiteNoise, "update_files_dictionary", postpone)
+        patch.setattr(WhiteNoise, "__call__", index_and_serve)
         yield
 
 

@@ -182,6 +182,7 @@ def test_task_page_is_shown_in_japanese(app, stage):
     assert f"著作物{LARGE_ROW_COUNT:,}件を読み込みました。" in get_page_text(client.get(task_path))
 
 
+@pytest.mark.integration
 def test_long_works_list_is_exported_in_a_background_task(app, stage):
     stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
     submission = stage.submit(stage.one)

@@ -132,6 +132,7 @@ def test_invalid_integer_parameter_falls_back_to_default(minimal_app, text, numb
 # --- dates ----------------------------------------------------------------------------------------
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "form", [ExhibitForm, RoundForm, DispatchForm, ConfirmDeliveryForm, FailDeliveryForm, ResponseForm]
 )

@@ -36,6 +36,7 @@ def test_token_cannot_use_permissions_that_require_step_up(database):
             require_permission(act, permission)
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("10.3.2")
 def test_scoped_operations_reject_cookies_and_tokens_without_the_scope(portal):
     act = create_user()
@@ -245,6 +246,7 @@ def test_token_secrets_are_absent_from_database_and_log(portal, caplog):
     assert not any(secret.removeprefix(tokens.TOKEN_PREFIX) in everything for secret in secrets)
 
 
+@pytest.mark.integration
 def test_downgrade_and_upgrade_does_not_widen_token_scopes(tmp_path):
     database = db.Database(f"sqlite:///{tmp_path / 'migrated.db'}")
     db.set_database(database)

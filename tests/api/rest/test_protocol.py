@@ -38,6 +38,7 @@ def fetch_all_pages(api, path: str, limit: int) -> list:
     return items
 
 
+@pytest.mark.integration
 def test_get_operations_succeed_paginate_consistently_and_404_on_unknown_id(api):
     for operation in (operation for operation in OPERATIONS.values() if operation.method == "GET"):
         path = operation_path(operation)

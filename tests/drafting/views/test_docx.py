@@ -57,6 +57,7 @@ def list_contributions(act, revision):
     )
 
 
+@pytest.mark.integration
 def test_member_word_edits_become_private_proposals_and_comments(app, scenario, revision):
     author, other = (scenario.signatories[item] for item in scenario.member_ids)
     client = client_of(app, author)

@@ -219,6 +219,7 @@ def test_list_entries_are_added_moved_and_removed_without_javascript(
     assert len(get_state(scenario).saved[WizardStep.demands].answers["demands"]) == 3
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("source", ["jp", "eu", "uk", "us", "letter"])
 def test_wizard_can_start_from_example_or_earlier_letter(
     app: Flask, scenario: SignoffScenario, source: str

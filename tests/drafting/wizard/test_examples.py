@@ -16,6 +16,7 @@ def list_deadlines(text):
     return [demand["deadline"] for demand in tomllib.loads(text)["demands"] if "deadline" in demand]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", EXAMPLE_BRIEFS.values())
 @given(on=st.dates(date(2026, 11, 1), date(2040, 1, 1)))
 def test_example_deadlines_are_working_days_after_minimum_lead_time(name, on):

@@ -398,6 +398,7 @@ VALID_VARIANTS = {
 }
 
 
+@pytest.mark.integration
 @cases(VALID_VARIANTS)
 def test_standard_compliant_provider_variations_are_accepted(world: SsoWorld, case: str) -> None:
     world.server.faults = VALID_VARIANTS[case]
@@ -822,6 +823,7 @@ INVALID_EMAILS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.hostile("oidc")
 @cases(INVALID_EMAILS)  # type: ignore[arg-type]
 def test_sso_invitation_rejects_unverified_or_mismatched_email_address(world: SsoWorld, case: str) -> None:

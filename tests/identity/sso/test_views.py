@@ -424,6 +424,7 @@ def test_member_user_cannot_view_provider_settings(world) -> None:
 # --- rules of entering a provider -----------------------------------------------------------------
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "changes"),
     [

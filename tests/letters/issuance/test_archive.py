@@ -95,6 +95,7 @@ def test_archival_copy_is_registered_and_verifies_online_and_offline(archived):
         assert verify_bytes(forged, proof_text=proof, **keys).finding is VerificationStatus.altered
 
 
+@pytest.mark.integration
 def test_archiving_is_idempotent_and_a_renewal_extends_the_previous_copy(archived):
     house, issue, later = archived
     archive.archive_issue(later, issue_id=issue.id, number=1, house=house)
@@ -157,6 +158,7 @@ def test_archival_copy_of_a_self_made_seal_reports_no_revocation_status(authorit
     assert "does not include the revocation status" in str(view.sentence)
 
 
+@pytest.mark.integration
 def test_letter_page_and_bundle_offer_the_archival_copy(site):  # noqa: F811
     stage, house = site.stage, site.app.extensions["rensho-house"]
     stage.open("2/3", deadline=stage.staff.at + timedelta(days=20))

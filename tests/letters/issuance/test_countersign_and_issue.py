@@ -78,6 +78,7 @@ def test_the_signature_is_not_recorded_if_issuing_fails(lite, house):
     assert lite.now().countersigning.signatures == ()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("shares_addressee_edition", [False, True])
 def test_issued_email_attaches_the_edition_each_recipient_may_see(lite, house, shares_addressee_edition):
     choices = {"members_get_addressee_edition": shares_addressee_edition}

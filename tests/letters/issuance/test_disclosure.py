@@ -1,7 +1,7 @@
 """A withheld name or title reaches no edition, register entry or other member, and mentions are reported early."""
 
 import json
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import pytest
 
@@ -21,7 +21,7 @@ from portal.signoffs.rounds import closing
 from portal.works import service as works
 from tests.application.small_app import client_of, small_app
 from tests.conftest import make_act
-from tests.signoffs.stage import CONSENTS, build_scenario
+from tests.signoffs.stage import CONSENTS, build_scenario, start_of_minute
 
 HIDDEN = {**CONSENTS, "naming": "unnamed", "listing": "withheld"}
 
@@ -31,7 +31,7 @@ class Campaign:
 
     def __init__(self, app):
         self.app, self.house = app, app.extensions["rensho-house"]
-        self.stage = build_scenario(3, officers=1, at=datetime.now(UTC))
+        self.stage = build_scenario(3, officers=1, at=start_of_minute())
         self.stage.submissions.clear()
         self.staff = self.stage.staff
 
@@ -110,6 +110,7 @@ def test_hidden_members_name_without_its_legal_form_blocks_issuing(campaign):
         campaign.reserve()
 
 
+@pytest.mark.integration
 def test_withheld_title_is_not_published_by_an_exhibit_a_reason_or_a_supplement(campaign):
     campaign.list_works(1, "Starfall Odyssey")
     campaign.add_exhibit("Clip resembling “Starfall Odyssey”")
@@ -141,6 +142,7 @@ def test_exhibits_do_not_tell_an_unnamed_signatory_from_a_member_that_did_not_si
     assert [word for word in ("Starfall", "Autumn", "redacted") if word in public] == []
 
 
+@pytest.mark.integration
 def test_co_owner_cannot_tell_an_unnamed_partner_from_one_that_declined(campaign):
     campaign.list_works(0, "Harbour Lights", "Starfall Odyssey", "Autumn Song")
     campaign.list_works(1, "Starfall Odyssey")
@@ -188,6 +190,7 @@ def test_withdrawal_reason_has_no_withheld_title_even_in_lower_case(campaign):
         db.run(letters.withdraw_issue, campaign.staff, issue_id=issue.id, reason="We erred on iron orchard.")
 
 
+@pytest.mark.integration
 def test_member_and_staff_are_told_of_a_mention_while_the_vote_is_open(campaign):
     campaign.list_works(2, "Autumn Song")
     campaign.add_sentence("Company 1, Inc. has observed copies of “Autumn Song”.")

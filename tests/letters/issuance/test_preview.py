@@ -113,6 +113,7 @@ def test_preview_reflects_the_current_answers_during_the_vote(lite, house):
     assert "株式会社第0社" not in " ".join(page_texts(render_preview(lite, house)))
 
 
+@pytest.mark.integration
 def test_verifying_a_preview_reports_a_draft_and_stores_nothing(lite, house):
     lite.open("2/3")
     lite.carry(0, 1)

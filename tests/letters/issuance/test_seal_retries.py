@@ -46,6 +46,7 @@ def list_health_problems(act, house) -> list[str]:
     ]
 
 
+@pytest.mark.integration
 def test_failed_sealing_is_reported_and_retried_until_it_succeeds(reserved, house, monkeypatch):
     def broken(*_args, **_more):
         raise OSError("the disk is full")
@@ -63,6 +64,7 @@ def test_failed_sealing_is_reported_and_retried_until_it_succeeds(reserved, hous
     assert list_health_problems(system_actor(at), house) == []
 
 
+@pytest.mark.integration
 def test_issuing_again_requeues_a_permanently_failed_seal_job(reserved, house):
     worker, at = app.make_worker(house), reserved.staff.at
     for _ in range(queue.MAX_JOB_ATTEMPTS):  # earlier versions let seal jobs fail permanently

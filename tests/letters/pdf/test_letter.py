@@ -254,6 +254,7 @@ def test_record_and_schedule_are_embedded_unchanged():
     assert names[3]["/EF"]["/F"].data == schedule
 
 
+@pytest.mark.integration
 def test_pdf_bytes_are_identical_across_processes():
     code = (
         "import hashlib; from tests.lib.pdf.examples import make_sample_letter; from portal.letters.pdf.letter import render_letter_pdf;"

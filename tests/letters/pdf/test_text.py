@@ -25,6 +25,7 @@ def render(text):
     return render_letter_pdf({**RECORD, "layout": 5, "sections": sections}, SCHEDULE)
 
 
+@pytest.mark.integration
 @given(letter_texts())
 def test_any_letter_can_be_printed(text):
     assert render(text).startswith(b"%PDF-1.7")

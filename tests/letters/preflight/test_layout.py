@@ -34,6 +34,7 @@ def test_the_characters_of_every_work_are_checked():
     assert layout.find_unprintable_work([*make_works(500), unprintable]) is unprintable
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("limit", [0, 2_000])
 @pytest.mark.parametrize(
     ("consent", "title"), [("public", "𠀀"), ("withheld", "𠀀"), ("public", "=1+1 " * 20)]

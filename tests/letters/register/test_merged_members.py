@@ -72,6 +72,7 @@ def add_outsider(stage):
     )
 
 
+@pytest.mark.integration
 def test_the_survivor_of_a_chain_of_merges_keeps_the_letter(stage, house, database, tmp_path):
     issue, (receipt, foreign) = issue_letter(stage, house, 0, 3)
     add_outsider(stage)
@@ -116,6 +117,7 @@ def test_merged_company_removes_name_and_approval_for_both_entries_at_once(stage
         stage.withdraw(1)
 
 
+@pytest.mark.integration
 def test_only_the_survivors_users_inherit_the_addressee_edition(stage, house):
     db.run(
         members.update_association_settings,

@@ -211,6 +211,7 @@ def test_supplement_asks_the_known_signer_of_a_company_that_never_answered(issue
     assert list_recipients("signoffs/request") == sorted([*before, SILENT])
 
 
+@pytest.mark.integration
 def test_supplement_offers_the_naming_choice_made_for_the_letter(app, stage_of):
     stage = stage_of(at=datetime.now(UTC))
     open_vote(stage)

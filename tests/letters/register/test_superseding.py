@@ -58,6 +58,7 @@ def test_verdict_and_log_of_a_superseded_letter_name_its_successor(database, sta
     assert second.reference.encode() in entry.data
 
 
+@pytest.mark.integration
 def test_staff_can_select_a_successor_when_withdrawing_a_letter(tmp_path, database, stage_of):
     with small_app(tmp_path, database) as app:
         stage = stage_of()

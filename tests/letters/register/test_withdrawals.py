@@ -50,6 +50,7 @@ def list_withdrawals(stage, issue):
     return db.read(withdrawals.list_withdrawal_details, act, issue_id=issue.id)
 
 
+@pytest.mark.integration
 def test_withdrawal_after_numbering_leaves_the_record_and_tally_unchanged(stage, house):
     issue = reserve_letter(stage, house)
     record = db.read(service.get_full_record, stage.staff, issue.id)
@@ -114,6 +115,7 @@ def test_member_without_a_current_approval_cannot_withdraw(stage, house):
         stage.withdraw(0, at=LATER)
 
 
+@pytest.mark.integration
 def test_pages_and_api_count_withdrawals_and_publicly_name_only_consenting_members(
     tmp_path, database, stage_of
 ):

@@ -239,6 +239,7 @@ def test_short_retry_after_is_waited_for_and_a_long_one_reschedules_the_job(tsa,
     assert len(tsa.authorizations) == 3 + 2  # One request for each edition, and no trial.
 
 
+@pytest.mark.integration
 def test_the_letter_is_sealed_without_a_time_stamp_only_after_the_grace_period(tsa, run_seal_job, caplog):
     tsa.errors = [(500, {})] * 3
     assert run_seal_job(0) == run_seal_job(29 * 60) == []

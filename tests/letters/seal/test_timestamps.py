@@ -145,6 +145,7 @@ def test_timestamped_letter_records_that_it_has_a_timestamp(issue_with_authoriti
         assert has_stamp(data)
 
 
+@pytest.mark.integration
 def test_letter_is_sealed_without_a_timestamp_if_no_authority_responds(issue_with_authorities, authorities):
     for is_timestamped, data in issue_with_authorities(UNREACHABLE_URL, authorities.url + "refusing"):
         assert not is_timestamped

@@ -138,6 +138,7 @@ def test_every_genuine_letter_is_accepted(number):
         assert (alone.finding, alone.failed) == (VerificationStatus.unknown, ())
 
 
+@pytest.mark.integration
 @pytest.mark.hostile
 @pytest.mark.slow
 def test_random_byte_change_is_detected_by_both_the_seal_and_the_log():

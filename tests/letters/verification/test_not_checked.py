@@ -111,6 +111,7 @@ def test_upload_check_has_a_short_timeout_and_offline_check_a_long_one(file, mon
     assert waits[1] <= 20
 
 
+@pytest.mark.integration
 def test_a_registered_file_is_retried_with_generous_limits(database, lite, tmp_path, monkeypatch):
     house, limits = open_test_installation(tmp_path / "house"), []
     (tmp_path / "letter").write_bytes(house.files.get(issued(lite, house, 1).editions[0].file_digest))

@@ -1,5 +1,6 @@
 """Query and time budgets for verifying a file."""
 
+import pytest
 import sqlalchemy as sa
 
 from portal.letters.verification import service as verification
@@ -8,6 +9,7 @@ from tests.letters.register.test_superseding import issued
 from tests.letters.world import open_test_installation
 
 
+@pytest.mark.integration
 def test_verification_uses_at_most_five_queries_and_less_time_for_unknown_files(
     database, lite, tmp_path, monkeypatch
 ):

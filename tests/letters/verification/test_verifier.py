@@ -455,6 +455,7 @@ def test_missing_proof_key_or_certificate_gives_an_unknown_verdict(given, missin
 # --- the real layout ------------------------------------------------------------------------------
 
 
+@pytest.mark.integration
 def test_letter_with_the_real_layout_verifies_in_process_and_in_the_sandbox(tmp_path, monkeypatch):
     """Also covers a different zlib compression and the sandbox's resource limits."""
     from portal.letters.pdf.letter import render_letter_pdf
@@ -607,6 +608,7 @@ def make_bomb():
     return bytes(out)
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("5.2.1", "15.2.2")
 def test_decompression_bomb_is_not_reported_as_genuine(tmp_path):
     (tmp_path / "bomb.pdf").write_bytes(make_bomb())

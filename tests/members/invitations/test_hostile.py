@@ -184,6 +184,7 @@ def _hash(token):
     return hash_token(token)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("alteration", sorted(_altered_tokens("x" * 43)))
 def test_altered_invitation_token_gives_same_error_as_unknown_token(mizuki, inbox, alteration):
     invite(mizuki)

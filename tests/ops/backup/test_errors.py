@@ -61,6 +61,7 @@ def tamper_with_backup(path, name: str, change):
             archive.writestr(part_name, data)
 
 
+@pytest.mark.integration
 def test_backup_without_keys_restores_only_with_the_original_keys_and_secret(
     backup, house, create_empty_installation
 ):
@@ -110,6 +111,7 @@ def test_damaged_backup_file_is_rejected(backup, create_empty_installation, dama
     assert dump.list_nonempty_tables(db.get_database()) == []
 
 
+@pytest.mark.integration
 def test_backup_older_than_a_signed_checkpoint_is_rejected(backup, house, create_empty_installation):
     append_log_entries(1)
     newest = db.run(log.sign_checkpoint, system_now(), key=house.log_key).text  # Published, but in no backup.
@@ -133,6 +135,7 @@ def test_backup_with_an_altered_log_is_rejected_and_rolled_back(backup, create_e
     assert dump.list_nonempty_tables(db.get_database()) == []
 
 
+@pytest.mark.integration
 def test_concurrent_backups_to_one_path_do_not_corrupt_each_other(backup, house, create_empty_installation):
     with create_backup_archive(backup) as (first, manifest):
         first.data("a", b"of the first")

@@ -56,6 +56,7 @@ def clean_up_files(house, **later: int) -> None:
     cleanup.handler(system_now(**later), {})
 
 
+@pytest.mark.integration
 def test_missing_exhibit_image_is_reported_by_backup_and_restore(
     exhibit, house, create_empty_installation, tmp_path
 ):
@@ -69,6 +70,7 @@ def test_missing_exhibit_image_is_reported_by_backup_and_restore(
     assert restored.may_sweep  # No other installation uses the file store.
 
 
+@pytest.mark.integration
 def test_restore_repairs_a_damaged_file_in_the_target_store(
     exhibit, house, create_empty_installation, tmp_path
 ):
@@ -81,6 +83,7 @@ def test_restore_repairs_a_damaged_file_in_the_target_store(
     assert target.files.get(exhibit.sha256) == b"a film"
 
 
+@pytest.mark.integration
 def test_restored_copy_deletes_no_files_while_the_original_owns_the_store(
     exhibit, house, create_empty_installation, tmp_path
 ):

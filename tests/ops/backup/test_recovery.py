@@ -242,6 +242,7 @@ def test_recovery_voids_a_reference_number_that_was_being_sealed(
     assert query("SELECT state FROM letter_issue") == ["void"]
 
 
+@pytest.mark.integration
 @sqlite_only
 def test_recovery_is_repeatable_and_retires_the_old_key(
     database, stage, house, create_empty_installation, tmp_path, monkeypatch

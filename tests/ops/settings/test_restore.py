@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+import pytest
+
 from portal import db
 from portal.letters.installation import open_installation
 from portal.ops.backup import create
@@ -14,6 +16,7 @@ from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
 create_empty_installation = test_recovery.create_empty_installation  # the fixture
 
 
+@pytest.mark.integration
 def test_stored_settings_survive_a_restore(create_empty_installation, tmp_path):
     source = create_empty_installation("sqlite")
     seal = seals.check_upload(make_certificate_file(), PASSPHRASE, source.settings, system().at)

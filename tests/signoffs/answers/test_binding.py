@@ -269,6 +269,7 @@ def test_changed_works_list_is_reported_despite_wrong_password(site):  # noqa: F
     )
 
 
+@pytest.mark.integration
 def test_vote_pages_show_frozen_addressee_exhibits_and_signatory_order(site, tmp_path):  # noqa: F811
     add_exhibit(site.stage, tmp_path, "A captured prompt", prompt="a young witch")
     round_id = open_vote(site)

@@ -97,6 +97,7 @@ def replay(machine_class, steps):
         state.teardown()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("module", "guard", "steps"),
     [

@@ -95,6 +95,7 @@ def test_receipt_pdf_reveals_nothing_about_other_companies(lite, proof):
     assert "Canary" not in content
 
 
+@pytest.mark.integration
 def test_tampered_receipt_pdf_fails_verification(proof, key):
     pdf = render_receipt_pdf(proof, "ja")
     embedded = json.loads(SealedPdf(pdf).embedded_files()[PROOF_ATTACHMENT_NAME])
@@ -107,6 +108,7 @@ def test_tampered_receipt_pdf_fails_verification(proof, key):
     assert not verify_receipt_pdf(pdf, {**embedded, "more": 1}, key.vkey).holds
 
 
+@pytest.mark.integration
 def test_verify_receipt_command_accepts_pdf_and_rejects_tampered_pdf(proof, key, tmp_path):
     app = Flask("portal")
     app.extensions["rensho-house"] = SimpleNamespace(log_key=key)

@@ -147,6 +147,7 @@ def test_code_requests_are_rate_limited(vote):
         db.run(requests.send_code, act, token=token)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("reason", ["second factor", "everyone", "provider", "linked", "disabled"])
 def test_emailed_code_is_rejected_if_account_needs_stronger_sign_in_or_is_disabled(vote, reason):
     person, token = create_account(), send_request(vote)

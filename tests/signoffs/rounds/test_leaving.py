@@ -58,6 +58,7 @@ def assert_links_work(site, signatory, *pages):
             assert site.client(signatory).get(html.unescape(href)).status_code < 400, f"{page}: {href}"
 
 
+@pytest.mark.integration
 def test_campaign_page_directs_leaving_member_to_withdraw_first(site):
     round_id, signatory, home = open_vote(site), site.member(0), f"/campaigns/{site.stage.campaign_id}"
     page = site.get(signatory, home)
@@ -76,6 +77,7 @@ def test_campaign_page_directs_leaving_member_to_withdraw_first(site):
     site.post(signatory, f"{home}/leave", page=home)
 
 
+@pytest.mark.integration
 def test_departed_member_keeps_text_answer_and_receipt_and_can_withdraw(site):
     stage, round_id, signatory = site.stage, open_vote(site), site.member(0)
     round_path, home = f"/rounds/{round_id}", f"/campaigns/{stage.campaign_id}"

@@ -157,6 +157,7 @@ CHANGES = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("changed", CHANGES)
 def test_opening_is_rejected_if_content_changed_since_preview(lite, changed):
     before = get_preview(lite, "1").seen

@@ -178,6 +178,7 @@ def unlock(database, monkeypatch):
     monkeypatch.setattr(db, "lock_row", unlocked)
 
 
+@pytest.mark.integration
 @pytest.mark.both_databases
 @pytest.mark.parametrize("is_manual", [True, False])
 @pytest.mark.parametrize("locked", [True, False])

@@ -1,7 +1,7 @@
 """A letter lists the signed works, less any that their owners removed, and every change is displayed."""
 
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import pytest
 
@@ -23,7 +23,7 @@ from tests.identity.pages import small_app
 from tests.letters.world import open_test_installation
 from tests.signoffs.corrections.test_service import add_second_staff_user, amend
 from tests.signoffs.rounds.test_progress import OUTSIDER, list_mail, run_worker, send_for_signature
-from tests.signoffs.stage import build_scenario
+from tests.signoffs.stage import build_scenario, start_of_minute
 from tests.signoffs.views.test_voting import Site
 
 TWO_WORKS = {"kind": "works_at_least", "at_least": 2}
@@ -35,7 +35,7 @@ OLD, SECRET, NEW = (
 @pytest.fixture
 def stage(database, monkeypatch):
     """Build a scenario with real works lists."""
-    scenario = build_scenario(at=datetime.now(UTC))
+    scenario = build_scenario(at=start_of_minute())
     scenario.submissions.clear()
     monkeypatch.setattr("tests.signoffs.stage.DEADLINE", scenario.staff.at + timedelta(days=14))
     return scenario
@@ -231,6 +231,7 @@ def test_a_signatory_can_disclaim_a_work_after_closing(stage, schedule):
     assert not any(stage.member_ids[1] in work.owners for work in schedule().values())
 
 
+@pytest.mark.integration
 def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_issue(site, stage):
     submit(stage, 0, OLD, SECRET)
     stage.open()

@@ -72,6 +72,7 @@ def test_signing_page_shows_only_own_company_entry(site):
             assert canary not in page
 
 
+@pytest.mark.integration
 def test_signing_page_shows_changes_since_revision_last_read_approved_or_requested(site):
     first, member = open_vote(site), site.member(0)
     path = f"/rounds/{first}/sign"
@@ -168,6 +169,7 @@ def test_ballot_shows_other_members_only_publicly_named_approvers(site):
             assert f"Company {other}, Inc." not in page
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("visibility", "expected"),
     [
@@ -247,6 +249,7 @@ def test_returned_letter_is_shown_to_member_as_being_revised(site):
     assert "Your company has answered." not in page
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("event", ["closed", "numbered"])
 def test_withdrawal_is_rejected_if_consequences_changed_since_display(site, event):
     stage, round_id, signatory = site.stage, open_vote(site), site.member(0)

@@ -122,6 +122,7 @@ def test_csrf_token_issued_before_code_is_not_valid_for_code_session(site, round
     assert page.press("Sign out", csrf_token=planted).status == 400
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "forged",
     [

@@ -85,6 +85,7 @@ def test_new_revision_keeps_consents_and_job_title_unless_explicitly_changed(sit
     assert "General Counsel" in sign(open_link(site), title="", listing="withheld").text
 
 
+@pytest.mark.integration
 def test_confirmation_page_requires_job_title_if_none_was_given(site, round_id):
     request_signer(site, round_id)
     revise(site, round_id)

@@ -172,6 +172,7 @@ def test_a_signer_uploads_works_and_signs_with_one_code(site, round_id):
     assert len(read_secrets("signoffs/code")) == 1
 
 
+@pytest.mark.integration
 def test_signer_delegates_works_list_and_forwards_signature_request(site, round_id):
     signer, vote = request_signer(site, round_id), f"/rounds/{round_id}"
     page = signer.confirm(signer.start(task="delegate"))

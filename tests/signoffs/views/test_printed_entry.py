@@ -81,6 +81,7 @@ def project(site, round_id, edition):
     return project_record(db.read(build, site.stage.staff), EditionKind(edition), [])
 
 
+@pytest.mark.integration
 def test_logo_is_bound_to_signoff_and_printed_only_where_member_is_named(site):
     round_id, files = open_with(site, "logos"), get_installation(site).files
     logos = [upload(site, n, colour) for n, colour in enumerate(("red", "green", "blue"))]
@@ -106,6 +107,7 @@ def test_logo_is_bound_to_signoff_and_printed_only_where_member_is_named(site):
         assert [image.lines in pdf for image in printed] == [n < count for n in range(3)]
 
 
+@pytest.mark.integration
 def test_signoff_is_rejected_if_logo_changed_since_display(site):
     round_id, me = open_with(site, "logos"), site.member(0)
     path = f"/rounds/{round_id}/sign"
@@ -149,6 +151,7 @@ def test_requested_signer_uploads_logo_in_code_session(site):
     assert get_answer(site, round_id).printed == {"logo": load_member(site).logo}
 
 
+@pytest.mark.integration
 def test_signers_and_legal_names_are_printed_only_where_the_member_is_named(site):
     for n, name in enumerate(("海角动画有限公司", "주식회사 한빛")):
         path = f"/members/{site.stage.member_ids[n]}/edit"

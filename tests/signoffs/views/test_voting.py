@@ -12,7 +12,7 @@ from portal.signoffs import service as signoffs
 from portal.works import service as works
 from tests.application.html_checks import ValidatingClient
 from tests.identity.pages import small_app
-from tests.signoffs.stage import DUE, EXAMPLE, LATER
+from tests.signoffs.stage import DUE, EXAMPLE, LATER, start_of_minute
 from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
 
 
@@ -53,7 +53,7 @@ class Site:
 def site(tmp_path, database, stage_of):
     app = small_app(tmp_path / "data")
     app.test_client_class = ValidatingClient
-    return Site(app, stage_of(3, at=datetime.now(UTC)))
+    return Site(app, stage_of(3, at=start_of_minute()))
 
 
 SIGN = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}
@@ -225,6 +225,7 @@ def test_signing_page_rejects_stale_works_list_and_clears_consent(site):
     assert not re.search(r'<input checked[^>]*name="text"', page)
 
 
+@pytest.mark.integration
 def test_reservation_withdrawal_return_and_cancellation_work_through_pages(site):
     round_id, staff = open_vote(site), site.stage.staff
     path = f"/rounds/{round_id}"

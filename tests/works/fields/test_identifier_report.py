@@ -42,6 +42,7 @@ def test_every_measured_scheme_is_assigned_a_checksum_family():
     assert {*MODULO_11, *EAN, *MOD_37_36, "ISWC"} == set(KIND)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", [*MODULO_11, *EAN, *MOD_37_36])
 def test_check_character_detects_every_single_substitution(name):
     assert not list(undetected_typos(KIND[name], lambda number: generate_substitutions(KIND[name], number)))
@@ -97,6 +98,7 @@ def documented_table():
     return re.findall(r"^\|.*(?:Caught|--:|%).*\|$", DOC.read_text("utf-8"), re.MULTILINE)
 
 
+@pytest.mark.integration
 def test_documented_typo_detection_rates_match_measurements():
     """Outside the soak, substitution counts scale exactly and transposition rates are approximate."""
     count = NUMBERS if SOAK else SAMPLE_SIZE

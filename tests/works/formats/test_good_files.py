@@ -271,6 +271,7 @@ WORKBOOK_WRITERS = [
 ]  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("write", WORKBOOK_WRITERS)
 def test_xlsx_layout_variants_are_read_correctly(write):
     expected = EXPECTED
@@ -366,6 +367,7 @@ RAW_WORKBOOKS = {
 }  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("case", RAW_WORKBOOKS)
 def test_xlsx_xml_variants_from_other_applications_are_read(case):
     assert_reads_as(RAW_WORKBOOKS[case], EXPECTED)

@@ -239,6 +239,7 @@ rows = st.builds(
 )
 
 
+@pytest.mark.integration
 @given(st.lists(rows, min_size=1, max_size=5))
 def test_works_round_trip_through_csv_and_json(work_rows):
     for language in ("en", "ja"):

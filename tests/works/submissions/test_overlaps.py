@@ -91,6 +91,7 @@ def test_resubmitted_list_is_matched_against_other_lists_again(scenario):
     assert len(table("works_key")) == before * 3 // 2  # a third submission with the same keys
 
 
+@pytest.mark.integration
 def test_overlap_is_detected_between_concurrent_submissions(scenario):
     scenario.fill(scenario.one, MIST)
     scenario.fill(scenario.other, MIST)
