@@ -153,6 +153,7 @@ def test_staff_can_return_and_accept_submission_from_review_page(app, scenario):
     assert "Accepted" in text
     assert "Submission 1, 1 work" in text
     assert ROCKET.title not in page_text(staff.get(f"{review}?submission={submission.id}"))
+    assert staff.get(f"{review}?submission={'0' * 32}").status_code == 404
     assert submit(member, f"{review}/accept", on=home, submission=latest.id).status_code == 403
 
 
