@@ -59,6 +59,7 @@ def test_cli_uploads_and_downloads_file_as_oauth_client(run, tmp_path):
     assert run("download-exhibit", exhibit, **env).stdout_bytes == clip.read_bytes()
 
 
+@pytest.mark.integration
 def test_cli_retry_after_lost_response_creates_no_duplicate(run, monkeypatch):
     once, responses, before = client.ApiClient._once, [], scenario.list_path_values()["member_id"]
 

@@ -14,6 +14,7 @@ pytestmark = pytest.mark.both_databases
 __all__ = ["empty_database", "postgres_cluster"]
 
 
+@pytest.mark.integration
 def test_downgrade_reopens_work_claims_that_old_schema_cannot_represent(empty_database):
     db.run_migrations(empty_database)
     stage = make_works_scenario()

@@ -11,6 +11,7 @@ from portal.config import ROOT
 from tools import translations
 
 
+@pytest.mark.integration
 def test_shipped_catalogues_pass_the_translation_check(capsys: pytest.CaptureFixture[str]) -> None:
     status = translations.main([])
     assert status == 0, capsys.readouterr().out[-4000:]

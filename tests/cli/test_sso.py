@@ -138,6 +138,7 @@ def test_duplicate_oidc_provider_is_rejected(run_oidc) -> None:
     assert len(list_providers()) == 1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("command", ["test", "disable"])
 @pytest.mark.parametrize("id_", [UNKNOWN_ID, "x", "x" * 300, "水"])
 def test_oidc_commands_fail_for_an_unknown_provider(run_oidc, command, id_) -> None:

@@ -52,6 +52,7 @@ def test_missing_dictionary_disables_readings_and_tokenizer_raises(monkeypatch):
         readings.tokenize_japanese("郵便局")
 
 
+@pytest.mark.integration
 def test_doctor_mentions_the_missing_dictionary_without_failing(tmp_path, monkeypatch):
     run_command(tmp_path, "init")
     assert "pip install" not in run_command(tmp_path, "doctor").stdout

@@ -11,6 +11,7 @@ from portal.dashboard import ical
 AT = datetime(2026, 12, 1, tzinfo=UTC)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("character", "replacement"),
     [*((end, "\n") for end in ("\r", "\r\n", "\x0b", "\x0c", "\x85", "\u2028")), ("\x00", ""), ("\x1b", "")],

@@ -314,6 +314,7 @@ SERIES = WorkRow("漂白", title_en="Bleaching Season 1", kind=WorkKind.tv, publ
 ISBNS = [(parse_identifier("isbn", one),) for one in ("9784088725093", "9784063842760")]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("existing", "incoming", "added"),
     [

@@ -207,6 +207,7 @@ def test_search_hides_other_members_records(data, query):
     assert count_hits(data.staff, query) != {}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", list(SearchKind))
 def test_search_filtered_by_kind_hides_other_members_records(data, kind):
     results = db.read(search.search_all, data.mine, text=CANARY, kind=kind, page=1)
@@ -254,6 +255,7 @@ def test_letter_is_found_by_latest_subject_or_by_visible_reference(data):
     assert hit.issue is None
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("query", ["978-4-08-872509-3", "9784088725093", "978 4088725093", "8872509"])
 def test_works_are_found_by_identifier_with_or_without_hyphens(data, query):
     assert count_hits(data.staff, query) == {"works": 2}
@@ -396,6 +398,7 @@ def test_search_page_highlights_hits_and_hides_other_members_records(app, web_da
     assert text.count(CANARY) <= 3, "only the query is echoed"
 
 
+@pytest.mark.integration
 def test_search_hits_link_to_accessible_pages(app, web_data):
     for act, word in (
         (web_data.staff, CANARY),

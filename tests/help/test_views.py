@@ -115,6 +115,7 @@ def test_english_and_japanese_help_texts_have_the_same_structure(name):
         assert structure_of(original.blocks) == structure_of(translation.blocks), original.id
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", TEXTS)
 @pytest.mark.parametrize(("language", "quoted"), [("en", "“([^”]+)”"), ("ja", "「([^」]+)」")])
 def test_interface_labels_quoted_in_help_exist_in_catalogue(name, language, quoted):

@@ -35,6 +35,7 @@ def with_secrets(app, new, also):
     return instance
 
 
+@pytest.mark.integration
 def test_open_form_can_be_submitted_during_secret_rotation(database, tmp_path):
     app = small_app(tmp_path / "data")
     page = app.test_client().get("/reset")

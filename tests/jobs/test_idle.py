@@ -151,6 +151,7 @@ def test_idle_worker_polls_infrequent_periodic_jobs_less_often(database):
     assert Counter(polled) == {"each second": 3, "each hour": 1}
 
 
+@pytest.mark.integration
 def test_each_job_gets_its_own_start_time(database):
     start_times = []
 

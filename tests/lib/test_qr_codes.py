@@ -15,6 +15,7 @@ def assert_equals_segno(text: str) -> int:
     return expected.mask
 
 
+@pytest.mark.integration
 def test_qr_matrix_matches_segno_for_every_mask():
     rng = random.Random(1)
     masks = {assert_equals_segno(rng.randbytes(rng.randint(1, 25)).hex()) for _ in range(120)}

@@ -33,6 +33,7 @@ def read_staff_pages(site):
     return [staff.get(path, follow_redirects=True).text for path in paths]
 
 
+@pytest.mark.integration
 def test_paused_queue_warning_and_retry_are_shown_only_to_staff(site, vote):
     assert not any("Retry now" in page or "could not be sent" in page for page in read_staff_pages(site))
     use_backend(Backend(OSError("the relay is <down>")))

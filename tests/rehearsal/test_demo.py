@@ -177,6 +177,7 @@ def add_user_then_demo_account() -> None:
     create_account(demo.STAFF_EMAIL)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "add_real_data",
     [

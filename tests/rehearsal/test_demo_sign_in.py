@@ -121,6 +121,7 @@ def find_exposed(app: Flask, **request: Any) -> set[str]:
     return {name for name, is_exposed in found.items() if is_exposed}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("changes", "expected"),
     [

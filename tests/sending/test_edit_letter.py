@@ -154,6 +154,7 @@ def test_correction_needs_colleague_even_if_proposer_passes_confirmation(vote):
     assert vote.round.amendments == ()
 
 
+@pytest.mark.integration
 def test_unconfirmed_correction_delays_auto_close_and_is_flagged_after_closing(vote):
     vote.add_user(None, Role.case_manager)
     assert "Propose correction" in vote.edit("feees", "fees").text
@@ -171,6 +172,7 @@ def test_unconfirmed_correction_delays_auto_close_and_is_flagged_after_closing(v
     assert not re.search("A correction was not confirmed|have not been sent", vote.get())
 
 
+@pytest.mark.integration
 def test_unsent_edit_is_shown_on_status_and_can_be_discarded(vote):
     assert "have not been sent" not in vote.get()
     vote.edit("14", "21")

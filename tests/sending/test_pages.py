@@ -65,6 +65,7 @@ def test_new_letter_needs_addressee_and_text_template_or_copy(site, office):
     assert site.client(office.staff).get(review).location == editor.replace("edit", "signers")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("paragraphs", "words", "error"),
     [(1, 1_200, "The paragraph that starts “Fees fees"), (130, 200, "must be 120,000 characters or fewer")],
@@ -77,6 +78,7 @@ def test_overlong_letter_is_rejected_at_first_step_and_redisplayed(site, office,
     assert len(office.column("SELECT id FROM campaign")) == 1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("count", [MAX_SIGNERS + 1, MAX_SIGNERS + 200])
 @pytest.mark.parametrize("is_file", [False, True])
 def test_too_many_signers_are_rejected_without_advice_to_split_the_list(site, office, count, is_file):

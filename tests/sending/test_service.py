@@ -13,7 +13,7 @@ from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequir
 from portal.core.permissions import Role
 from portal.sending import service as sending
 from portal.sending.privacy import erase_planned_signer
-from portal.sending.signers import MAX_SIGNERS, Signer, parse_signers
+from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, Signer, parse_signers
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.roll import digest_roll
@@ -177,6 +177,7 @@ def test_erasure_clears_name_and_email_from_planned_signers(office):
 
 def test_sending_to_more_signers_than_the_limit_is_rejected(office):
     signers = [Signer(f"Studio {n}", "Gen Sato", f"gen@studio{n}.example") for n in range(MAX_SIGNERS + 1)]
-    with pytest.raises(ValidationError, match="up to 2,000 signers"):
+    with pytest.raises(ValidationError) as raised:
         office.send(signers)
+    assert [error.sentence for error in raised.value.problems] == [TOO_MANY_SIGNERS]
     assert list_mail(office) == []

@@ -121,6 +121,7 @@ def test_concurrent_freeze_and_withdrawal_are_serialized(stage):
         assert frozen[0].tally.approved == 9
 
 
+@pytest.mark.integration
 def test_concurrent_opens_create_one_round(stage):
     results = run_concurrently(*([stage.open] * 8))
     assert Counter(type(result).__name__ for result in results)["RoundView"] == 1

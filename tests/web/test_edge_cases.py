@@ -53,6 +53,7 @@ def test_busy_database_returns_503_page_with_retry_after(minimal_app, monkeypatc
 # --- Host names -----------------------------------------------------------------------------------
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("host", "status"),
     [

@@ -3,6 +3,7 @@
 import cProfile
 import random
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -107,6 +108,7 @@ def test_matching_compares_a_linear_number_of_pairs(monkeypatch):
     assert len(calls) < 2 * 12 * 1_000
 
 
+@pytest.mark.integration
 def test_redline_work_grows_linearly_with_reworded_paragraphs():
     rng = random.Random(1)
     words = ["".join(rng.choices("abcdefgh", k=rng.randint(2, 8))) for _ in range(400)]

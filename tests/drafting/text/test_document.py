@@ -194,6 +194,7 @@ def test_every_document_round_trips_through_editing_format(subject, sections, ja
     assert document_from_json(json.loads(json.dumps(document.as_json()))) == document
 
 
+@pytest.mark.integration
 def test_common_characters_are_covered_by_every_letter_font():
     """``_is_common_character`` lets these characters skip the font lookup."""
     common = [

@@ -131,6 +131,7 @@ def test_accepting_outdated_proposal_shows_both_texts(app, scenario):
     assert words.replace("the", "some", 1) in response.text
 
 
+@pytest.mark.integration
 def test_moderated_contributions_are_shared_only_after_staff_approval(app, scenario):
     staff, member_client = client_of(app, scenario.staff), client_of(app, get_signatory(scenario))
     rules, passage_path = f"/campaigns/{scenario.campaign_id}/discussion", passage_url(scenario)
@@ -196,6 +197,7 @@ def test_discussion_email_has_subject_link_and_reason(app, outcome, language):
     assert "\n\n\n" not in text
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("languages", [("en",), ("en", "ja")])
 def test_accepted_proposal_mentions_other_languages_only_if_there_are_any(app, scenario, languages):
     place, words = get_passage(scenario)

@@ -129,6 +129,7 @@ def test_editor_error_message_quotes_the_passage(staff, scenario):
     )
 
 
+@pytest.mark.integration
 def test_translation_can_differ_in_structure_and_be_removed(staff, scenario, imported_revision):
     edit(staff, scenario, languages="yes", translation="ja")
     assert sources(scenario)["ja"] == sources(scenario)["en"]

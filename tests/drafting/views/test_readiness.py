@@ -51,6 +51,7 @@ def test_readiness_page_lists_problems_with_links_to_editor(app: Flask, scenario
     assert "cannot be published yet" in staff.get(url).text
 
 
+@pytest.mark.integration
 def test_text_sent_to_counsel_blocks_publishing_until_cleared(app: Flask, scenario: SignoffScenario) -> None:
     replace_in_draft(
         scenario, "The Members do not oppose", "None of the Members will license. The Members do not oppose"

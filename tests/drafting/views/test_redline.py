@@ -52,6 +52,7 @@ def test_redline_page_labels_moves_and_collapses_unchanged_text(
     assert "unchanged paragraphs" not in expanded
 
 
+@pytest.mark.integration
 def test_company_that_signed_is_linked_to_changes_since_signing(
     app: Flask, scenario: SignoffScenario
 ) -> None:

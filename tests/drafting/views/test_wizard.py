@@ -237,6 +237,7 @@ def test_wizard_can_start_from_example_or_earlier_letter(
     )
 
 
+@pytest.mark.integration
 def test_rebuttal_invalid_for_new_jurisdiction_is_reported_and_removable(
     app: Flask, scenario: SignoffScenario
 ) -> None:
@@ -255,6 +256,7 @@ def test_rebuttal_invalid_for_new_jurisdiction_is_reported_and_removable(
     assert "Article 30-4" in staff.get(wizard_url(scenario, "look")).text
 
 
+@pytest.mark.integration
 def test_continuing_saves_the_page_and_shows_its_errors(app: Flask, scenario: SignoffScenario) -> None:
     staff = client_of(app, scenario.staff)
     assert list(errors(submit_step(staff, wizard_url(scenario, "tone"), 422, languages=[]))) == ["languages"]

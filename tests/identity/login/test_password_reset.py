@@ -276,6 +276,7 @@ def test_mail_scanner_request_does_not_consume_reset_link(app, browser, method):
     browser.post(link, new=NEW_PASSWORD)
 
 
+@pytest.mark.integration
 @hostile
 @pytest.mark.parametrize(
     "headers",
@@ -331,6 +332,7 @@ def test_reset_fails_if_account_is_disabled_during_request(app, browser, user, m
     assert can_sign_in(app, PASSWORD)
 
 
+@pytest.mark.integration
 @hostile
 @pytest.mark.asvs("6.2.4")
 @pytest.mark.parametrize(

@@ -399,6 +399,7 @@ INVALID_RESPONSES = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.asvs("6.3.4")
 @pytest.mark.parametrize("name", INVALID_RESPONSES)
 def test_invalid_passkey_response_is_rejected(person, name):

@@ -408,6 +408,7 @@ def test_standard_compliant_provider_variations_are_accepted(world: SsoWorld, ca
 # --- tokens, providers, responses -----------------------------------------------------------------
 
 
+@pytest.mark.integration
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V6.8.2", "V9.1.1", "V9.1.2", "V9.1.3", "V9.2.1", "V9.2.2", "V9.2.3", "V10.5.1", "V10.5.4")
 @cases(INVALID_TOKENS)
@@ -426,6 +427,7 @@ def test_faulty_provider_is_rejected_without_following_redirects(sqlite_world: S
     assert not [path for path in sqlite_world.server.requested_paths if path.startswith("/elsewhere")]
 
 
+@pytest.mark.integration
 @pytest.mark.hostile("oidc")
 @pytest.mark.asvs("V10.1.2", "V10.2.1", "V10.2.2")
 @cases(INVALID_CALLBACKS)

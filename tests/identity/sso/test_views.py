@@ -100,6 +100,7 @@ def test_provider_is_found_by_email_domain(browser, typed) -> None:
     assert "/start" in browser.post("/oidc", 200, address=typed)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "typed", ["hoshi.example", "mizuki.example.evil.example", "x", "@", "a b", "x@y@z", "."]
 )
@@ -382,6 +383,7 @@ def test_disabling_provider_ends_sso_sessions_and_notifies_users(world, browser)
     assert [tuple(row) for row in rows] == [("mina@mizuki.example",)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("role", "view_status", "manage_status"),
     [("case_manager", 200, 403), ("auditor", 200, 403), ("counsel", 403, 403)],

@@ -222,6 +222,7 @@ def test_bundles_hold_the_exhibits_that_the_vote_froze(database, stage_of, house
     assert list_files(stage.signatories[stage.member_ids[0]]) == numbers[1:]
 
 
+@pytest.mark.integration
 def test_member_outside_the_vote_cannot_request_a_bundle(reserved, house):
     stage, issue = reserved
     app.make_worker(house).drain(stage.staff.at)

@@ -121,6 +121,7 @@ def test_a_sealed_letter_cannot_be_cancelled(stage, issue, house):
         cancel(stage, issue)
 
 
+@pytest.mark.integration
 def test_letter_cancelled_during_sealing_is_not_registered(stage, issue, house, monkeypatch):
     seal = issuance._seal_with_timestamp_failover
 

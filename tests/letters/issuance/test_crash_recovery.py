@@ -162,6 +162,7 @@ def test_exactly_one_letter_is_issued_after_a_crash_at_any_step(killed_at):
     assert len(kills) >= (last - 4 if SOAK else 4)
 
 
+@pytest.mark.integration
 def test_crash_check_detects_editions_committed_without_their_log_entry(killed_at, monkeypatch):
     """Control: commit the editions before the log entry, then kill the process."""
     append, parent = log.append, os.getpid()

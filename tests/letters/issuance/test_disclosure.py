@@ -182,6 +182,7 @@ def test_withdrawal_reason_names_no_hidden_member(campaign):
     db.run(letters.withdraw_issue, campaign.staff, issue_id=issue.id, reason="Company 0, Inc. has settled.")
 
 
+@pytest.mark.integration
 def test_withdrawal_reason_has_no_withheld_title_even_in_lower_case(campaign):
     campaign.list_works(1, "Iron Orchard")
     campaign.vote()

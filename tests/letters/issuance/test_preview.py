@@ -150,6 +150,7 @@ def test_preview_is_rejected_for_ended_votes_unknown_editions_and_members(lite, 
         render_preview(lite, house)
 
 
+@pytest.mark.integration
 def test_preview_of_a_passed_vote_is_rejected_if_it_names_a_hidden_member(lite, house, monkeypatch):
     """The member may still consent while the vote is open. Once it has passed, the letter cannot be issued."""
     lite.open("2/3")

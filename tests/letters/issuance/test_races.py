@@ -290,6 +290,7 @@ def withdrawal_against_issue(stage, house, *, patience=0.4):
     return meeting, results
 
 
+@pytest.mark.integration
 def test_withdrawal_racing_with_issue_either_blocks_it_or_is_marked_late(database, carried, house):
     _, (withdrawn, issued) = withdrawal_against_issue(carried, house)
     assert withdrawn.signoff.after_number == (not isinstance(issued, PortalError))
@@ -403,6 +404,7 @@ def test_concurrent_countersign_requests_by_one_officer_sign_once(database, stag
         assert session.scalar(sa.select(sa.func.count()).select_from(Countersignature)) == 1
 
 
+@pytest.mark.integration
 def test_sealing_a_sealed_letter_again_changes_nothing(carried, database, house):
     view = db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
     issuance.seal_issue(carried.staff, issue_id=view.id, house=house)

@@ -56,6 +56,7 @@ def test_an_unprintable_work_stops_the_vote_unless_it_is_withheld(portal, monkey
         portal.open()
 
 
+@pytest.mark.integration
 def test_unchanged_content_is_laid_out_once(portal, monkeypatch):
     calls = []
     monkeypatch.setattr(layout, "_layout_errors", {})

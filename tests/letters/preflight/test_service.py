@@ -31,6 +31,7 @@ def mention(portal, name):
     )
 
 
+@pytest.mark.integration
 def test_an_unprintable_category_stops_the_vote_and_links_to_the_member(portal):
     member_id = portal.stage.member_ids[2]
     portal.update(Member, member_id, category="VTuber𠀀")
@@ -52,6 +53,7 @@ def test_an_address_that_is_too_tall_stops_the_vote_and_links_to_the_settings(po
         portal.open()
 
 
+@pytest.mark.integration
 def test_layout_error_blocks_issuing_if_the_round_opened_without_preflight(portal):
     configure_preflight(None)
     portal.update(Association, 1, address=TALL_ADDRESS)
@@ -120,6 +122,7 @@ def test_the_pages_offer_to_issue_an_overdue_letter(portal, by_officer):
     assert count_issues(portal) == 1
 
 
+@pytest.mark.integration
 def test_no_vote_opens_on_a_supplement_to_a_withdrawn_letter(portal, monkeypatch):
     monkeypatch.setattr(letters, "_end_supplements", lambda *_: [])  # Version 0.2 left the supplement open.
     stage, issue = portal.stage, portal.issue()

@@ -100,6 +100,7 @@ def test_the_survivor_of_a_chain_of_merges_keeps_the_letter(stage, house, databa
     assert document["act"]["merged_into"] == survivor.member_id
 
 
+@pytest.mark.integration
 def test_merged_company_removes_name_and_approval_for_both_entries_at_once(stage, house):
     issue, receipts = issue_letter(stage, house, 0, 1, 2)
     merge(stage, 0, 1)

@@ -69,6 +69,7 @@ def test_withdrawal_after_numbering_leaves_the_record_and_tally_unchanged(stage,
     assert db.read(service.get_issue, stage.staff, issue.id).state == "sealed"
 
 
+@pytest.mark.integration
 def test_register_names_withdrawn_members_according_to_the_edition(stage, house):
     issue = reserve_letter(stage, house)
     issuance.seal_issue(stage.staff, issue_id=issue.id, house=house)

@@ -180,6 +180,7 @@ def seal(authority, example=None):
     return seal_pdf(pdf, get_test_sealer(), reason="x", at=AT, authority=authority)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("path", ["modified", "key-identifier"])
 def test_uncommon_timestamp_responses_can_be_sealed_verified_and_archived(tsa, path):
     projection, schedule = make_example_projection()

@@ -63,6 +63,7 @@ def test_timestamp_authorities_with_invalid_responses_are_skipped(authorities):
     assert [item.url for item in iter_available_authorities(urls)] == [authorities.url + "tsa"]
 
 
+@pytest.mark.integration
 def test_slow_timestamp_authorities_time_out(authorities):
     """Without the timeout, one would send nothing for 30 seconds and the other take a minute to respond."""
     urls = [authorities.url + item for item in SLOW]
@@ -152,6 +153,7 @@ def test_letter_is_sealed_without_a_timestamp_if_no_authority_responds(issue_wit
         assert not has_stamp(data)
 
 
+@pytest.mark.integration
 def test_authority_failing_between_editions_leaves_both_without_a_timestamp(
     issue_with_authorities, authorities, monkeypatch
 ):

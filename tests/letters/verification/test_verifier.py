@@ -567,6 +567,7 @@ def test_sandbox_returns_the_same_verdict_as_in_process_verification(tmp_path):
     assert verify_in_sandbox(bad, proof, register=register).failed[0] is S.register
 
 
+@pytest.mark.integration
 def test_sandbox_environment_has_no_portal_secrets(tmp_path, monkeypatch):
     for name in ("RENSHO_SECRET_KEY", "DATABASE_URL"):
         monkeypatch.setenv(name, "hush")

@@ -91,6 +91,7 @@ NOTES = st.lists(
 )
 
 
+@pytest.mark.integration
 @settings(max_examples=25, deadline=None)
 @given(NOTES)
 def test_footnote_starts_on_page_of_its_mark_without_overlap(paragraphs):

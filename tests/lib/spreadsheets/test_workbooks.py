@@ -287,6 +287,7 @@ def test_a_legacy_workbook_is_read():
     assert (table.how.encoding, table.grid.lines, get_rows(table)) == ("xls", [2, 3], [["1917"], ["2046"]])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("options", "reason"),
     [

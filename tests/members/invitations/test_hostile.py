@@ -240,6 +240,7 @@ UNSAFE_NAMES = (
 )  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", UNSAFE_NAMES, ids=range(len(UNSAFE_NAMES)))
 def test_invitee_name_with_control_or_bidi_characters_is_rejected(mizuki, inbox, name):
     with pytest.raises(ValidationError):

@@ -50,6 +50,7 @@ def browser(admin, tmp_path) -> Browser:
     return browser
 
 
+@pytest.mark.integration
 def test_each_settings_page_changes_only_its_own_settings(browser):
     menu = browser.get("/settings").partition("<main")[2].partition("</main>")[0]
     for path in re.findall(r'href="([^"]+)"', menu):

@@ -56,6 +56,7 @@ CLAIM = {"kind": "power_of_attorney", "words": "General Counsel", "document_date
 NEXT_YEAR = str(datetime.now(UTC).year + 1)
 
 
+@pytest.mark.integration
 def test_authority_is_claimed_questioned_verified_and_withdrawn_on_pages(app, staff, company):  # noqa: F811
     _member, boss, clerk, seats = company
     path = f"/seats/{seats['clerk@mizuki.example'].id}/authority"

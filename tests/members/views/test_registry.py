@@ -378,6 +378,7 @@ def test_seat_page_omits_signatory_role_and_requires_step_up_to_end_seat(app, st
     assert "/sign-in" in clerk.where("/account")  # Ending a seat ends its sessions.
 
 
+@pytest.mark.integration
 def test_registry_pages_restrict_managers_auditors_and_anonymous_users(app, staff):
     mine, other = make_member(), make_member("b", "B Inc.", "", "")
     manager = sign_in_member_user(app, mine, Role.manager)
@@ -412,6 +413,7 @@ def test_registry_pages_restrict_managers_auditors_and_anonymous_users(app, staf
         assert "/sign-in" in Browser(app).where(path)
 
 
+@pytest.mark.integration
 def test_administrator_edits_association_and_invites_staff(staff):
     assert "架空コンテンツ連合会" in staff.get("/association/edit")
     text = staff.get("/association/edit")

@@ -203,6 +203,7 @@ def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
         assert verification.check_upload(lost.pdf + b"\n%x", house=new).verdict.finding == "altered"
 
 
+@pytest.mark.integration
 @sqlite_only
 def test_recovery_keeps_an_overdue_vote_open_and_pages_report_the_log_gap(
     database, stage, house, create_empty_installation, tmp_path
@@ -227,6 +228,7 @@ def test_recovery_keeps_an_overdue_vote_open_and_pages_report_the_log_gap(
     db.get_database().dispose()
 
 
+@pytest.mark.integration
 @sqlite_only
 def test_recovery_voids_a_reference_number_that_was_being_sealed(
     database, stage, house, create_empty_installation, tmp_path

@@ -131,6 +131,7 @@ def test_retention_deletes_only_this_installations_scheduled_backups(installatio
     assert len(list_backups(folder)) == len(others) + 2
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("fault", ["full disk", "damaged"])
 def test_failed_scheduled_backup_deletes_nothing_and_is_reported_and_retried(
     installation, folder, monkeypatch, fault

@@ -278,6 +278,7 @@ def test_a_time_stamp_authority_is_saved_tested_and_removed(browser):
     assert get_current(browser).settings.tsa_urls == ()
 
 
+@pytest.mark.integration
 def test_uploaded_seal_certificate_is_validated_shown_and_removed(browser):
     self_made = browser.client.get("/verify/seal.pem").text
     assert "passphrase is correct" in upload(browser, make_certificate_file(), 422, "wrong")

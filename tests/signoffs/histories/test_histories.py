@@ -121,6 +121,7 @@ def test_reference_model_detects_removed_guard(sqlite_database, house, monkeypat
         replay(machine_class, steps)
 
 
+@pytest.mark.integration
 def test_objection_to_correction_matches_reference_model(database, house):
     replay(
         make_machine_class(database, house),

@@ -106,6 +106,7 @@ def test_offline_withdrawal_needs_approval_and_evidence(voting):
     assert {problem.where for problem in error.value.problems} == {"files", "reason"}
 
 
+@pytest.mark.integration
 def test_offline_withdrawal_is_recorded_and_confirmed_from_status_page(site):
     stage, second = site.stage, add_user("Second")
     stage.open(deadline=stage.staff.at + timedelta(days=14))

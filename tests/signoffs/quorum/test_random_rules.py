@@ -84,6 +84,7 @@ def check_shortfalls(seed, times):
     return exact, approximate
 
 
+@pytest.mark.integration
 @pytest.mark.slow
 def test_shortfall_bounds_contain_true_minimum_for_random_rules():
     exact, approximate = check_shortfalls(20261122, 20_000 if SOAK else 600)

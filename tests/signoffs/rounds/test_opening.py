@@ -177,6 +177,7 @@ def test_opening_is_rejected_if_content_changed_since_preview(lite, changed):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "changes",
     [
@@ -270,6 +271,7 @@ def get_rule_description(page):
     return re.search(r'<p lang="en">(The vote passes if.*?)</p>', page).group(1)
 
 
+@pytest.mark.integration
 def test_open_vote_page_builds_nested_rule_with_buttons(site):  # noqa: F811
     page = site.get(site.stage.staff, path(site))
     assert "at least 2/3 of all eligible members approve." in get_rule_description(page)

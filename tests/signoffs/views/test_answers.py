@@ -113,6 +113,7 @@ def test_colleague_prepares_answer_and_signatory_confirms_on_signing_page(site):
     assert "Clerk" in site.get(signatory, receipt)
 
 
+@pytest.mark.integration
 def test_signing_page_shows_non_signers_whom_to_contact(site):
     path = f"/rounds/{open_vote(site)}/sign"
     assert "Send to" not in site.get(site.member(0), path)  # there is nobody else
@@ -156,6 +157,7 @@ def make_member(reading):
 # --- Visibility ---
 
 
+@pytest.mark.integration
 def test_ballot_shows_other_members_only_publicly_named_approvers(site):
     path = f"/rounds/{open_vote(site, visibility='names')}/sign"
     for n, naming_ in enumerate(("public", "unnamed", "addressee")):
@@ -188,6 +190,7 @@ def test_signing_page_explains_visibility_before_sign_button(site, visibility, e
 # --- Changing and withdrawing ---
 
 
+@pytest.mark.integration
 def test_signing_page_explains_until_when_answer_can_be_changed_or_withdrawn(site):
     round_id = open_vote(site)
     path, signatory, staff = f"/rounds/{round_id}/sign", site.member(0), site.stage.staff
@@ -210,6 +213,7 @@ def test_signing_page_explains_until_when_answer_can_be_changed_or_withdrawn(sit
     assert "you cannot sign again after withdrawing" in site.get(signatory, f"/rounds/{round_id}/withdraw")
 
 
+@pytest.mark.integration
 def test_rejected_answer_notes_that_earlier_answer_still_applies(site):
     path, signatory = f"/rounds/{open_vote(site)}/sign", site.member(0)
     page = site.post(signatory, path, 422, decision="decline").get_data(as_text=True)
@@ -221,6 +225,7 @@ def test_rejected_answer_notes_that_earlier_answer_still_applies(site):
     assert "Your earlier answer still applies." in page
 
 
+@pytest.mark.integration
 def test_returned_letter_is_shown_to_member_as_being_revised(site):
     round_id, signatory = open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/sign"

@@ -117,6 +117,7 @@ def test_signing_by_link_keeps_answer_after_wrong_code_and_ends_at_receipt(site,
             assert signer.client.get(link).status_code == 200, link
 
 
+@pytest.mark.integration
 def test_resubmitting_final_answer_after_lost_response_returns_receipt(site, round_id):
     for n in (1, 2):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)

@@ -138,6 +138,7 @@ def test_logo_is_private_to_member_and_upload_must_be_valid_image(site):
     assert load_member(site).logo is None
 
 
+@pytest.mark.integration
 def test_requested_signer_uploads_logo_in_code_session(site):
     round_id = open_with(site, "logos")
     signer = request_signer(site, round_id)

@@ -71,6 +71,7 @@ def test_signing_page_shows_letter_in_one_language(site):
         ]
 
 
+@pytest.mark.integration
 def test_invited_member_reads_without_joining_and_joins_by_signing(site):
     path, signatory = f"/rounds/{open_vote(site)}/sign", site.member(0)
     set_invited(site)
@@ -92,6 +93,7 @@ def test_invited_member_can_open_comment_page_from_signing_page(site):
     )
 
 
+@pytest.mark.integration
 def test_replacing_works_list_after_signing_asks_for_new_signature(site, monkeypatch):
     monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # The stage fakes it.
     round_id, signatory = open_vote(site), site.member(0)
@@ -122,6 +124,7 @@ def test_uploaded_works_list_shows_notices_before_submit_button(site):
     assert page.index("Check before you continue") < page.index("Submit this list")
 
 
+@pytest.mark.integration
 def test_works_list_cannot_be_replaced_after_vote_is_cancelled(site):
     round_id, signatory = open_vote(site), site.member(0)
     set_invited(site)

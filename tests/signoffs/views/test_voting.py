@@ -203,6 +203,7 @@ def test_invalid_draft_or_brief_shows_error_location(site):
     assert "languages" in page.get_data(as_text=True)
 
 
+@pytest.mark.integration
 def test_incomplete_answer_is_redisplayed_with_error(site):
     round_id = open_vote(site)
     page = site.post(site.member(0), f"/rounds/{round_id}/sign", 422, decision="decline").get_data(
@@ -212,6 +213,7 @@ def test_incomplete_answer_is_redisplayed_with_error(site):
     assert re.search(r'<input[^>]* checked[^>]*value="decline"', page)
 
 
+@pytest.mark.integration
 def test_signing_page_rejects_stale_works_list_and_clears_consent(site):
     from tests.signoffs.stage import make_submission
 

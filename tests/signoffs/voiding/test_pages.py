@@ -78,6 +78,7 @@ def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
     assert "no longer" in site.get(staff, path)
 
 
+@pytest.mark.integration
 def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
     stage = site.stage
     stage.open(deadline=stage.staff.at + timedelta(days=14))

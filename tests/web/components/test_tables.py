@@ -388,6 +388,7 @@ def test_works_lists_are_sorted_and_filtered_for_member_and_staff(app):
     assert "No members match these filters." in submitted.get(f"{path}?q=zzz").text
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("code", LANGUAGES)
 def test_table_pages_render_in_each_language_with_any_query(app, staff, code):
     create_members()

@@ -227,6 +227,7 @@ def count_sqlite_steps():
             connection.set_progress_handler(None, 1)
 
 
+@pytest.mark.integration
 def test_the_cost_of_a_members_claims_does_not_grow_with_other_works(database, monkeypatch):
     monkeypatch.setattr(
         decisions, "_log_decisions", lambda *_args: None

@@ -221,6 +221,6 @@ def test_ambiguous_territory_cell_is_rejected(text):
 
 def test_each_other_title_is_limited_in_length():
     longest = "霧" * parsers.MAX_TEXT
-    assert [title.text for title in parsers.parse_other_titles(f"Fog; {longest}")] == ["Fog", longest]
+    assert [title.text for title in parsers.parse_other_titles(f"Fog|{longest}")] == ["Fog", longest]
     with pytest.raises(CellError, match="500 characters or fewer"):
-        parsers.parse_other_titles(f"Fog; {longest}霧")
+        parsers.parse_other_titles(f"Fog|{longest}霧")

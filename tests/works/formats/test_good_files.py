@@ -419,6 +419,7 @@ ODS_FILES = {
 }  # fmt: skip
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("case", ODS_FILES)
 def test_ods_layout_variants_are_read_correctly(case):
     assert assert_reads_as(ODS_FILES[case], EXPECTED).how == ReadOptions("ods", "", "Works")

@@ -258,6 +258,7 @@ def test_second_upload_retains_invalid_rows_of_the_first(member):
     assert member.scenario.list(member.scenario.one).to_mend == 1
 
 
+@pytest.mark.integration
 def test_fixed_row_replaces_work_with_same_code(member):
     member.scenario.fill(member.scenario.one, WorkRow("霧", code="1", notice="© A", kind=WorkKind.tv))
     member.upload("作品番号,題名,権利開始日\n1,霧の駅,20x1\n".encode())

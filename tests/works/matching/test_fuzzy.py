@@ -124,6 +124,7 @@ def test_similar_title_search_agrees_with_all_pairs_comparison(titles, data):
     assert {(pair.first, pair.second) for pair in results} == expected
 
 
+@pytest.mark.integration
 def test_fuzzy_title_comparisons_grow_subquadratically(monkeypatch):
     compared = []
     monkeypatch.setattr(module, "ratio", lambda *args, **kw: compared.append(1) or ratio(*args, **kw))

@@ -105,6 +105,7 @@ def test_overlap_is_detected_between_concurrent_submissions(scenario):
     assert open_claims(scenario) == 1
 
 
+@pytest.mark.integration
 def test_submit_and_claim_query_counts_are_independent_of_list_size(database):
     """Each list's keys are read once in packed form, and a page reads only the overlapping works."""
 
