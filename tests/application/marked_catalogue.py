@@ -122,7 +122,7 @@ class Corpus:
 
     def _without_data(self, text: str) -> str:
         if " › " in text:  # A passage's title: the section's heading and the paragraph's opening words.
-            return " ".join(filter(None, map(self.rest, text.removesuffix(" –").split(" › "))))
+            return " ".join(filter(None, map(self.rest, re.split(" [›–] ", text))))
         if text in self._known or (len(text) > (20 if text.isascii() else 9) and text in self._joined):
             return ""
         if text.endswith("…") and f"\n{text[:-1].rstrip()}" in self._joined:  # Data truncated in a chart.
