@@ -177,9 +177,8 @@ def paused(stage, monkeypatch):
 
 @ON_POSTGRES
 def test_signoffs_run_in_parallel_across_members_and_serially_within_one(stage, paused, monkeypatch):
-    monkeypatch.setattr(
-        answers, "require_live_seat", lambda *_: None
-    )  # Simulate colleagues, who lock different seats.
+    # Simulate colleagues, who lock different seats.
+    monkeypatch.setattr(answers, "require_live_seat", lambda *_, **__: None)
     assert not paused.start_blocking_job(lambda: stage.sign(1))
     colleague = paused.start_blocking_job(lambda: stage.sign(0, "abstain"))
     paused.resume.set()
