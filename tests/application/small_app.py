@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
+from unittest.mock import patch
 
 import sqlalchemy as sa
 from flask import Flask
@@ -22,17 +23,21 @@ from tests.application.rows import insert
 from tests.support.sessions import bypass_step_up, client_for
 
 
+def create_app_on(database: db.Database, settings: Settings) -> Flask:
+    """Create the application on *database*, instead of letting it open connections of its own."""
+    with patch.object(db, "Database", return_value=database):
+        return create_app(settings)
+
+
 @contextmanager
 def small_app(folder: Path, on: db.Database | Path, **settings) -> Iterator[Flask]:
     """Yield an application on a database, or on a copy of an SQLite file. Every page is validated."""
     if isinstance(on, Path):
         on = db.Database(f"sqlite:///{shutil.copyfile(on, folder / 'rensho.db')}")
-    app = create_app(Settings(data_dir=folder, database_url=on.url, secret_key="s" * 40, **settings))
+    app = create_app_on(on, Settings(data_dir=folder, database_url=on.url, secret_key="s" * 40, **settings))
     app.testing = True
     app.test_client_class = ValidatingClient
     bypass_step_up(app)
-    db.get_database().dispose()
-    db.set_database(on)
     yield app
     db.set_database(None)
     on.dispose()

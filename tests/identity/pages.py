@@ -13,10 +13,10 @@ from flask import Flask
 from flask.testing import FlaskClient
 
 from portal import config, db
-from portal.app import create_app
 from portal.core.actor import system_actor
 from portal.identity import service as identity
 from portal.identity.mfa import totp
+from tests.application.small_app import create_app_on
 from tests.letters.world import SECRET, get_shared_keys
 from tests.support.sessions import bypass_step_up, ensure_authenticator, next_code
 
@@ -34,11 +34,9 @@ def small_app(folder: Path, **changes) -> Flask:
         secret_key=SECRET,
         **changes,
     )
-    app = create_app(settings)
+    app = create_app_on(database, settings)
     app.testing = True
     bypass_step_up(app)
-    db.get_database().dispose()
-    db.set_database(database)
     return app
 
 

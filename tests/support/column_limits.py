@@ -11,15 +11,11 @@ def build_limit_triggers() -> list[str]:
     """Return the statements that create a trigger for each table's inserts and updates."""
     statements = []
     for table in db.Base.metadata.sorted_tables:
-        checks = "".join(
-            f"SELECT RAISE(ABORT, 'value too large for {table.name}.{column.name}') WHERE {condition};"
-            for column in table.columns
-            if (condition := _overflow_condition(column))
-        )
-        if checks:
+        # One condition for the whole table, because every new connection parses all triggers.
+        if overflows := " OR ".join(filter(None, map(_overflow_condition, table.columns))):
             statements += [
                 f'CREATE TRIGGER IF NOT EXISTS fits_{table.name}_{change} BEFORE {change} ON "{table.name}" '
-                f"BEGIN {checks} END"
+                f"WHEN {overflows} BEGIN SELECT RAISE(ABORT, 'value too large for {table.name}'); END"
                 for change in ("INSERT", "UPDATE")
             ]
     return statements
@@ -36,6 +32,9 @@ def drop_limit_triggers(database: db.Database) -> None:
 
 def _overflow_condition(column: sa.Column) -> str | None:
     if length := getattr(column.type, "length", None):
+        # A foreign key already limits the column to the values of another one.
+        if any(key.column.type.length <= length for key in column.foreign_keys):
+            return None
         return f'length(NEW."{column.name}") > {length}'
     if bits := _INTEGER_BITS.get(type(column.type)):
         return f'abs(NEW."{column.name}") >= {1 << bits}'

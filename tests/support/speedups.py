@@ -29,6 +29,7 @@ from whitenoise import WhiteNoise
 
 from portal import db
 from portal.db import migrations
+from portal.drafting.readiness import context as readiness_context
 from portal.identity.people import passwords
 from portal.letters.seal import signer
 from portal.letters.seal.signer import Sealer
@@ -167,6 +168,20 @@ def lazy_static_files() -> Iterator[None]:
         patch.setattr(WhiteNoise, "update_files_dictionary", postpone)
         patch.setattr(WhiteNoise, "__call__", index_and_serve)
         yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def cached_quantities() -> Iterator[None]:
+    """Search each paragraph for quantities once. Hundreds of tests check the same example letter."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(readiness_context, "extract_quantities", cache(readiness_context.extract_quantities))
+        yield
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_sessionfinish() -> None:
+    """Spare pytest its final garbage collections over everything that the run has cached."""
+    gc.freeze()
 
 
 @pytest.hookimpl(trylast=True)
