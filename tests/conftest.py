@@ -312,7 +312,7 @@ def app(tmp_path: Path, database: db.Database) -> Iterator[Flask]:
 # --- Actors ---
 
 
-def make_act(
+def make_actor(
     *roles: Role,
     member_id: str | None = None,
     person_id: str | None = None,
@@ -340,4 +340,4 @@ def make_act(
 @pytest.fixture
 def staff() -> Actor:
     """Return an actor with every staff role."""
-    return make_act(Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
+    return make_actor(Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)

@@ -17,8 +17,8 @@ __all__ = ["empty_database", "postgres_cluster"]
 @pytest.mark.integration
 def test_downgrade_reopens_work_claims_that_old_schema_cannot_represent(empty_database):
     db.run_migrations(empty_database)
-    stage = make_works_scenario()
-    first, second = stage.one.member_id, stage.other.member_id
+    scenario = make_works_scenario()
+    first, second = scenario.one.member_id, scenario.other.member_id
     by_member = {"member_id": first, "owner_ids": None}
     by_staff = {"member_id": None, "answer": None}
 
@@ -34,13 +34,13 @@ def test_downgrade_reopens_work_claims_that_old_schema_cannot_represent(empty_da
             insert(
                 session,
                 "works_claim",
-                campaign_id=stage.campaign_id,
+                campaign_id=scenario.campaign_id,
                 key=key,
                 member_ids=sorted([first, second]),
                 **values,
             )
 
-    db.run(decide, stage.staff)
+    db.run(decide, scenario.staff)
     (migration,) = (path for path in VERSIONS if path.stem.endswith("claims_in_full"))
     before = VERSIONS[VERSIONS.index(migration) - 1].name[:4]
     db.run_migrations(empty_database, before, down=True)

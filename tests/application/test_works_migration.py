@@ -40,11 +40,11 @@ def _insert_pending_upload(session, _act):
 @pytest.mark.integration
 def test_downgrade_converts_work_identifiers_and_co_owners_to_old_format(empty_database):
     db.run_migrations(empty_database)
-    stage = make_works_scenario()
-    stage.submit_works(stage.one, FULL, PLAIN)
-    stage.fill(stage.other, FULL, PLAIN)
-    stage.fill(stage.other, PLAIN)  # The two replaced rows are staged for undo.
-    db.run(_insert_pending_upload, stage.staff)
+    scenario = make_works_scenario()
+    scenario.submit_works(scenario.one, FULL, PLAIN)
+    scenario.fill(scenario.other, FULL, PLAIN)
+    scenario.fill(scenario.other, PLAIN)  # The two replaced rows are staged for undo.
+    db.run(_insert_pending_upload, scenario.staff)
     (migration,) = (path for path in VERSIONS if path.stem.endswith("works_in_full"))
     db.run_migrations(empty_database, VERSIONS[VERSIONS.index(migration) - 1].name[:4], down=True)
     full = (

@@ -16,11 +16,11 @@ from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
 from tests.audit.test_log import forge
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 AT = datetime(2026, 11, 21, 3, 4, 5, 678901, UTC)
 KIND = "members:invitation:declined"
-ACT = make_act(Role.manager, member_id="member-of-whom", at=AT)
+ACT = make_actor(Role.manager, member_id="member-of-whom", at=AT)
 
 
 def write(session, act, *, kind=KIND, subject="subject-1", payload=None):
@@ -28,7 +28,7 @@ def write(session, act, *, kind=KIND, subject="subject-1", payload=None):
 
 
 def get_only_entry():
-    (entry,) = db.read(log.list_log_entries, make_act(Role.auditor))
+    (entry,) = db.read(log.list_log_entries, make_actor(Role.auditor))
     return entry
 
 
@@ -67,7 +67,7 @@ def test_identical_entries_have_different_commitments(database):
     for _ in range(2):
         db.run(write, ACT)
     first, second = (
-        json.loads(item.data)["content"] for item in db.read(log.list_log_entries, make_act(Role.auditor))
+        json.loads(item.data)["content"] for item in db.read(log.list_log_entries, make_actor(Role.auditor))
     )
     assert first != second
 
@@ -75,7 +75,7 @@ def test_identical_entries_have_different_commitments(database):
 def test_commitments_have_the_same_length_for_any_content(database):
     db.run(write, ACT)
     db.run(write, ACT, subject="x", payload={"long": "a" * 9_000})
-    assert len({len(item.data) for item in db.read(log.list_log_entries, make_act(Role.auditor))}) == 1
+    assert len({len(item.data) for item in db.read(log.list_log_entries, make_actor(Role.auditor))}) == 1
 
 
 def test_only_issued_letter_and_log_maintenance_entries_are_public():
@@ -114,8 +114,8 @@ def test_public_view_of_private_entry_has_only_position_time_and_hash(database):
 
 def test_only_staff_can_get_an_opening_by_position(database):
     db.run(write, ACT)
-    assert db.read(log.get_opening_at, make_act(Role.auditor), position=0) == find_opening()
-    assert db.read(log.get_opening_at, make_act(Role.auditor), position=7) is None
+    assert db.read(log.get_opening_at, make_actor(Role.auditor), position=0) == find_opening()
+    assert db.read(log.get_opening_at, make_actor(Role.auditor), position=7) is None
     with pytest.raises(Forbidden):
         db.read(log.get_opening_at, ACT, position=0)
 
@@ -183,7 +183,7 @@ def test_opening_with_overlong_salt_is_rejected():
 )  # fmt: skip
 def test_integrity_check_detects_tampering_with_private_entries(database, statement, problem):
     for number in range(3):
-        db.run(write, make_act(Role.manager, at=AT), subject=f"s{number}")
+        db.run(write, make_actor(Role.manager, at=AT), subject=f"s{number}")
     assert list_problems() == []
     forge(database, statement)
     problems = list_problems()

@@ -3,25 +3,25 @@
 from portal import db
 from portal.audit import log
 from tests.audit.test_views import write
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 
 def count_vm_steps(key):
     """Count SQLite VM instructions for appending one entry and proving the first."""
-    db.run(log.sign_checkpoint, make_act(), key=key)
+    db.run(log.sign_checkpoint, make_actor(), key=key)
     steps = []
     with db.transaction() as session:
         driver = session.connection().connection.driver_connection
         driver.set_progress_handler(lambda: steps.append(1), 1)
         log.build_inclusion_proof(session, 0, log.get_latest_checkpoint(session))
-        write(session, make_act(), count=1)
+        write(session, make_actor(), count=1)
     driver.set_progress_handler(None, 1)
     return len(steps)
 
 
 def test_append_and_proof_cost_at_most_triples_for_100_times_the_entries(sqlite_database, tmp_path):
     key = log.load_or_make_signer(tmp_path / "log.seed", "portal.example/log")
-    db.run(write, make_act(), count=30)
+    db.run(write, make_actor(), count=30)
     baseline = count_vm_steps(key)
-    db.run(write, make_act(), count=2_969)
+    db.run(write, make_actor(), count=2_969)
     assert count_vm_steps(key) <= 3 * baseline

@@ -19,13 +19,13 @@ from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
 from tests.audit.conftest import TABLES
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 pytestmark = pytest.mark.both_databases
 
 AT = datetime(2026, 11, 21, 3, 4, 5, 678901, UTC)
 ACT = system_actor(AT)
-AUDITOR = make_act(Role.auditor, at=AT)
+AUDITOR = make_actor(Role.auditor, at=AT)
 
 
 @pytest.fixture
@@ -55,7 +55,7 @@ def proof(kind, subject):
 
 
 def test_log_entry_stores_its_fields_and_hashes_the_person_id(database):
-    act = make_act(Role.signatory, at=AT, member_id="m")
+    act = make_actor(Role.signatory, at=AT, member_id="m")
     db.run(lambda s, a: log.append(s, a, "letters:letter:issued", "abc", {"x": "髙橋", "n": 1}), act)
     (entry,) = all_entries()
     assert (entry.position, entry.kind, entry.subject, entry.at) == (0, "letters:letter:issued", "abc", AT)
@@ -325,7 +325,7 @@ def forge(database, *statements):
 )  # fmt: skip
 def test_integrity_check_detects_tampering_with_log_tables(database, key, statement, problem):
     for n in range(7):
-        db.run(add, make_act(Role.counsel, at=AT + timedelta(seconds=n)), start=n)
+        db.run(add, make_actor(Role.counsel, at=AT + timedelta(seconds=n)), start=n)
     db.run(sign, ACT, key=key)
     assert check(key) == integrity.LogCheck(7, 1, ())
     forge(database, statement)
@@ -346,7 +346,7 @@ def test_log_entries_are_paginated_filtered_and_hidden_from_members(database):
     assert db.read(log.get_log_entry, AUDITOR, position=7).subject == "s7"
     assert db.read(log.get_log_entry, AUDITOR, position=99) is None
     with pytest.raises(Forbidden):
-        db.read(log.list_log_entries, make_act(Role.signatory, member_id="m"))
+        db.read(log.list_log_entries, make_actor(Role.signatory, member_id="m"))
 
 
 def test_key_file_is_created_once_with_private_mode_and_validated_on_load(tmp_path):

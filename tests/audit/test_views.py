@@ -15,7 +15,7 @@ from portal.audit.signed_note import Checkpoint, TlogProof, verify_checkpoint
 from portal.core.actor import Actor, system_actor
 from portal.core.errors import NotFound
 from portal.web import responses
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 ENTRIES = 600
 
@@ -46,7 +46,7 @@ def key(tmp_path: Path) -> keys.LogKey:
 
 @pytest.fixture
 def client(database: db.Database, key: keys.LogKey) -> FlaskClient:
-    act = make_act()
+    act = make_actor()
     db.run(write, act, count=ENTRIES)
     db.run(log.sign_checkpoint, system_actor(act.at), key=key)
     db.run(write, act, count=3)  # not signed yet

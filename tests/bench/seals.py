@@ -43,42 +43,44 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     """Measure with a new portal in the empty *folder*. A *trial* is a smoke test."""
     url = f"sqlite:///{folder / 'rensho.db'}"
     app = create_app(Settings(data_dir=folder, database_url=url, secret_key="s" * 40))
-    database, house = db.get_database(), app.extensions["rensho-house"]
+    database, installation = db.get_database(), app.extensions["rensho-house"]
     try:
         with database.write.begin() as connection:
             db.Base.metadata.create_all(connection)
         for count in (1,) if trial else WORKS:
-            record, schedule = _letter(count, house)
+            record, schedule = _letter(count, installation)
             pdf = render_letter_pdf(record, schedule)
-            sealed = _sealed(pdf, house)
-            verify_signature(sealed, find_signatures(sealed)[0], PinnedCertificate.parse(house.sealer.pem()))
-            yield _measure_sealing(pdf, house, trial=trial)
-            yield _measure_registered_letter(sealed, record, house, trial=trial)
+            sealed = _sealed(pdf, installation)
+            verify_signature(
+                sealed, find_signatures(sealed)[0], PinnedCertificate.parse(installation.sealer.pem())
+            )
+            yield _measure_sealing(pdf, installation, trial=trial)
+            yield _measure_registered_letter(sealed, record, installation, trial=trial)
         files = [sealed + b"\n% one line more\n"]  # All of its pages are re-rendered before it is rejected.
         if not trial:
-            files += [deep(), _sealed(render_stub_pdf(*_letter(TOO_MANY, house)), house)]
-        yield from _measure_hostile_uploads(files, app, house)
+            files += [deep(), _sealed(render_stub_pdf(*_letter(TOO_MANY, installation)), installation)]
+        yield from _measure_hostile_uploads(files, app, installation)
     finally:
         db.set_database(None)
         database.dispose()
 
 
-def _letter(count: int, house: Installation) -> tuple[dict[str, Any], bytes]:
+def _letter(count: int, installation: Installation) -> tuple[dict[str, Any], bytes]:
     record, schedule = example(count)
-    record["seal"] |= house.seal_facts()
+    record["seal"] |= installation.seal_facts()
     return record, schedule
 
 
-def _sealed(pdf: bytes, house: Installation) -> bytes:
-    return seal_pdf(pdf, house.sealer, reason="Issued", at=datetime.now(UTC))
+def _sealed(pdf: bytes, installation: Installation) -> bytes:
+    return seal_pdf(pdf, installation.sealer, reason="Issued", at=datetime.now(UTC))
 
 
-def _measure_sealing(pdf: bytes, house: Installation, *, trial: bool) -> Row:
-    own = house.sealer.signer
+def _measure_sealing(pdf: bytes, installation: Installation, *, trial: bool) -> Row:
+    own = installation.sealer.signer
     signer = SimpleSigner(own.signing_cert, own.signing_key, own.cert_registry)
     metadata = PdfSignatureMetadata(field_name="Seal", md_algorithm="sha256")
     ours, plain = time_interleaved(
-        lambda: _sealed(pdf, house),
+        lambda: _sealed(pdf, installation),
         lambda: sign_pdf(IncrementalPdfFileWriter(io.BytesIO(pdf)), metadata, signer),
         times=1 if trial else 5,
         warm=not trial,
@@ -87,10 +89,10 @@ def _measure_sealing(pdf: bytes, house: Installation, *, trial: bool) -> Row:
 
 
 def _measure_registered_letter(
-    sealed: bytes, record: dict[str, Any], house: Installation, *, trial: bool
+    sealed: bytes, record: dict[str, Any], installation: Installation, *, trial: bool
 ) -> Row:
     """Time the verification of a registered letter, from the file on disk to the verdict."""
-    path = house.settings.data_dir / "known.pdf"
+    path = installation.settings.data_dir / "known.pdf"
     path.write_bytes(sealed)
 
     def register(session, _act) -> None:
@@ -105,7 +107,7 @@ def _measure_registered_letter(
         )
 
     def verify() -> None:
-        assert verification.check_upload(path.read_bytes(), house=house).genuine
+        assert verification.check_upload(path.read_bytes(), house=installation).genuine
 
     db.run(register, verification.system_actor_now())
     summing = partial(subprocess.check_output, ["sha256sum", path])
@@ -113,7 +115,7 @@ def _measure_registered_letter(
     return Row(f"verify a registered letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", summed)
 
 
-def _measure_hostile_uploads(files: list[bytes], app: Flask, house: Installation) -> Iterator[Row]:
+def _measure_hostile_uploads(files: list[bytes], app: Flask, installation: Installation) -> Iterator[Row]:
     """Upload each file to ``/verify`` while another thread of the same process requests pages."""
     reader = app.test_client()
 
@@ -134,7 +136,7 @@ def _measure_hostile_uploads(files: list[bytes], app: Flask, house: Installation
             waited.append(sent.result())
     work = "verify a hostile file, worst case"
     yield Row(f"{work}, time", Attempts([max(waited)]), 10)
-    yield Row(f"{work}, memory", Attempts([max(_megabytes(data, house) for data in files)], "MB"), 512)
+    yield Row(f"{work}, memory", Attempts([max(_megabytes(data, installation) for data in files)], "MB"), 512)
     yield Row("page load while verifying a hostile file", Attempts(busy), 1.5, "idle", Attempts(idle))
 
 
@@ -154,9 +156,9 @@ def _median_page_time(page: Callable[[], None], *, until: Callable[[], bool]) ->
     return median(timings)
 
 
-def _megabytes(data: bytes, house: Installation) -> float:
+def _megabytes(data: bytes, installation: Installation) -> float:
     """Return the verifier's peak memory, measured by a small parent process with no other child."""
-    file, pem = house.settings.data_dir / "hostile.pdf", house.settings.keys_dir / "seal.pem"
+    file, pem = installation.settings.data_dir / "hostile.pdf", installation.settings.keys_dir / "seal.pem"
     file.write_bytes(data)
     limits = json.dumps({"seconds": verification.UNREGISTERED_CPU_SECONDS})
     result = json.loads(subprocess.check_output([sys.executable, "-c", MEASURE, file, pem, limits], cwd=ROOT))

@@ -46,7 +46,7 @@ def test_administrator_configures_email_server_and_seal_certificate_in_browser(
         browser.new_context(locale="en", viewport={"width": 1280, "height": 900}) as context,
     ):
         page = context.new_page()
-        set_up_portal(page, re.search(r"http://\S+/setup/\S+", portal.said)[0])
+        set_up_portal(page, re.search(r"http://\S+/setup/\S+", portal.output)[0])
 
         open_settings(page, "Email server")
         page.get_by_label("Server", exact=True).fill("127.0.0.1")

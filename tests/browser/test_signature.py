@@ -14,7 +14,7 @@ from tests.signoffs.views import test_links
 
 pytestmark = pytest.mark.browser
 
-stage_of, site = conftest.stage_of, test_links.site  # the fixtures
+make_scenario, site = conftest.make_scenario, test_links.site  # the fixtures
 
 
 @pytest.fixture
@@ -28,7 +28,7 @@ def url(site) -> Iterator[str]:
 
 def open_page(context, site, url):
     name = site.app.config["SESSION_COOKIE_NAME"]
-    cookie = site.client(site.stage.officers[0]).get_cookie(name)
+    cookie = site.client(site.scenario.officers[0]).get_cookie(name)
     context.add_cookies([{"name": name, "value": cookie.value, "url": url.removesuffix("account/signature")}])
     page = context.new_page()
     page.goto(url)
@@ -50,7 +50,7 @@ def test_drawn_signature_is_saved_at_its_drawn_width(browser: Browser, site, url
         page.get_by_role("button", name="Save drawing").click()
         page.get_by_text("Signature saved.").wait_for()
         assert page.evaluate("document.documentElement.scrollWidth") == 320
-    image = db.read(signatures.find_own_signature, site.stage.officers[0])["signature"]
+    image = db.read(signatures.find_own_signature, site.scenario.officers[0])["signature"]
     assert 480 < image["width"] < 660, "half of the pad's 1,200 pixels"
 
 

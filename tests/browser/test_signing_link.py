@@ -14,7 +14,7 @@ from tests.signoffs.views.test_links import read_secrets, request_signer
 
 pytestmark = pytest.mark.browser
 
-stage_of, site, round_id = conftest.stage_of, test_links.site, test_links.round_id  # the fixtures
+make_scenario, site, round_id = conftest.make_scenario, test_links.site, test_links.round_id  # the fixtures
 PHONE = {"width": 390, "height": 844}
 
 

@@ -16,31 +16,36 @@ TEXTS = {
 }
 
 
-def start_own_letter(stage, language, addressee=ADDRESSEE):
+def start_own_letter(scenario, language, addressee=ADDRESSEE):
     """Point *stage* at a new campaign that all its members have joined, with a published letter."""
     subject, heading, text = TEXTS[language]
     sections = (Section("body", heading, (Block("p1", BlockKind.paragraph, text),)),)
     document = Document((language,), language, {language: subject}, {language: sections})
-    stage.campaign_id = db.run(
+    scenario.campaign_id = db.run(
         campaigns.create_campaign,
-        stage.staff,
+        scenario.staff,
         title={"en": "Paper duty"},
         addressee=addressee,
         summary={},
         collects_works=False,
     ).id
-    db.run(campaigns.invite_members, stage.staff, campaign_id=stage.campaign_id, member_ids=stage.member_ids)
-    for member_id, act in stage.signatories.items():
+    db.run(
+        campaigns.invite_members,
+        scenario.staff,
+        campaign_id=scenario.campaign_id,
+        member_ids=scenario.member_ids,
+    )
+    for member_id, act in scenario.signatories.items():
         db.run(
-            campaigns.answer_invitation, act, campaign_id=stage.campaign_id, member_id=member_id, join=True
+            campaigns.answer_invitation, act, campaign_id=scenario.campaign_id, member_id=member_id, join=True
         )
-    stage.letter_id = db.run(
+    scenario.letter_id = db.run(
         drafting.add_letter,
-        stage.staff,
-        stage.campaign_id,
+        scenario.staff,
+        scenario.campaign_id,
         {"title": {language: subject}},
         document,
         origins={},
     ).id
-    stage.submissions.clear()
-    stage.publish()
+    scenario.submissions.clear()
+    scenario.publish()

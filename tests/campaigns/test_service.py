@@ -14,7 +14,7 @@ from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from tests.application.rows import insert
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 pytestmark = pytest.mark.both_databases
 
@@ -46,13 +46,13 @@ def actors(database) -> Actors:
 
 
 @pytest.fixture
-def lite(database) -> Actors:
+def scenario(database) -> Actors:
     return create_actors()
 
 
 def create_actors() -> Actors:
-    acts = [make_act(Role.signatory, Role.manager, member_id=new_id(), at=AT) for _ in range(2)]
-    actors = Actors(make_act(Role.case_manager, at=AT), *acts)
+    acts = [make_actor(Role.signatory, Role.manager, member_id=new_id(), at=AT) for _ in range(2)]
+    actors = Actors(make_actor(Role.case_manager, at=AT), *acts)
 
     def insert_rows(session, _act):
         for act in (actors.staff, *acts):
@@ -145,16 +145,17 @@ def test_invited_members_join_decline_and_leave_and_each_step_is_logged(actors):
     ]
 
 
-def test_invited_users_get_one_email_even_if_invited_twice(lite):
-    campaign = create(lite)
-    invite(lite, campaign, lite.member)
-    invite(lite, campaign, lite.member, lite.other_member)
+def test_invited_users_get_one_email_even_if_invited_twice(scenario):
+    campaign = create(scenario)
+    invite(scenario, campaign, scenario.member)
+    invite(scenario, campaign, scenario.member, scenario.other_member)
     messages = db.read(
         lambda s, _a: s.execute(sa.text("SELECT recipient, template FROM message ORDER BY recipient")).all(),
-        lite.staff,
+        scenario.staff,
     )
     assert sorted(messages) == sorted(
-        (f"{a.person_id}@member.example", "campaigns/invited") for a in (lite.member, lite.other_member)
+        (f"{a.person_id}@member.example", "campaigns/invited")
+        for a in (scenario.member, scenario.other_member)
     )
 
 
@@ -162,13 +163,16 @@ def test_invited_users_get_one_email_even_if_invited_twice(lite):
     "changes",
     [{"title": {"en": " "}}, {"addressee": {"names": {}}}, {"addressee": {}}, {"order_rule": "by_size"}],
 )
-def test_campaign_with_invalid_title_addressee_or_order_rule_is_rejected(lite, changes):
+def test_campaign_with_invalid_title_addressee_or_order_rule_is_rejected(scenario, changes):
     with pytest.raises(ValidationError):
-        create(lite, **changes)
-    campaign = create(lite)
+        create(scenario, **changes)
+    campaign = create(scenario)
     with pytest.raises(ValidationError):
         db.run(
-            campaigns.update_campaign, lite.staff, campaign_id=campaign.id, **{**CAMPAIGN_FIELDS, **changes}
+            campaigns.update_campaign,
+            scenario.staff,
+            campaign_id=campaign.id,
+            **{**CAMPAIGN_FIELDS, **changes},
         )
 
 
@@ -228,26 +232,28 @@ def test_campaign_is_hidden_from_uninvited_members(actors):
 
 
 @pytest.mark.parametrize("roles", [{Role.viewer}, {Role.contributor}])
-def test_viewer_and_contributor_cannot_answer_campaign_invitation(lite, roles):
-    campaign = create(lite)
-    invite(lite, campaign, lite.member)
+def test_viewer_and_contributor_cannot_answer_campaign_invitation(scenario, roles):
+    campaign = create(scenario)
+    invite(scenario, campaign, scenario.member)
     with pytest.raises(Forbidden):
-        answer(lite, campaign, replace(lite.member, roles=frozenset(roles)))
+        answer(scenario, campaign, replace(scenario.member, roles=frozenset(roles)))
 
 
-def test_members_cannot_create_edit_advance_or_invite_to_campaigns(lite):
-    campaign = create(lite)
+def test_members_cannot_create_edit_advance_or_invite_to_campaigns(scenario):
+    campaign = create(scenario)
     for attempt in (
-        lambda: db.run(campaigns.create_campaign, lite.member, **CAMPAIGN_FIELDS),
-        lambda: db.run(campaigns.update_campaign, lite.member, campaign_id=campaign.id, **CAMPAIGN_FIELDS),
-        lambda: db.run(campaigns.move_stage, lite.member, campaign_id=campaign.id, stage=Stage.letter),
-        lambda: db.run(campaigns.invite_members, lite.member, campaign_id=campaign.id, member_ids=[]),
+        lambda: db.run(campaigns.create_campaign, scenario.member, **CAMPAIGN_FIELDS),
+        lambda: db.run(
+            campaigns.update_campaign, scenario.member, campaign_id=campaign.id, **CAMPAIGN_FIELDS
+        ),
+        lambda: db.run(campaigns.move_stage, scenario.member, campaign_id=campaign.id, stage=Stage.letter),
+        lambda: db.run(campaigns.invite_members, scenario.member, campaign_id=campaign.id, member_ids=[]),
     ):
         with pytest.raises(Forbidden):
             attempt()
 
 
-def test_unknown_member_cannot_be_invited(lite):
-    campaign = create(lite)
+def test_unknown_member_cannot_be_invited(scenario):
+    campaign = create(scenario)
     with pytest.raises(NotFound):
-        db.run(campaigns.invite_members, lite.staff, campaign_id=campaign.id, member_ids=[new_id()])
+        db.run(campaigns.invite_members, scenario.staff, campaign_id=campaign.id, member_ids=[new_id()])

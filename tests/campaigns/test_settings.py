@@ -19,16 +19,16 @@ from tests.application.small_app import client_with_new_seat, small_app, submit
 from tests.campaigns.own_letter import start_own_letter
 from tests.campaigns.test_service import create_actors
 from tests.letters.world import open_test_installation
-from tests.signoffs.stage import DEADLINE, build_scenario
+from tests.signoffs.scenario import DEADLINE, build_scenario
 
 DETAILS = {"title": {"en": "Duty"}, "addressee": {"names": {"en": "Ministry"}}, "summary": {}}
 
 
-def set_collects_works(stage, value):
+def set_collects_works(scenario, value):
     return db.run(
         service.update_campaign,
-        stage.staff,
-        campaign_id=stage.campaign_id,
+        scenario.staff,
+        campaign_id=scenario.campaign_id,
         order_rule="gojuon",
         collects_works=value,
         **DETAILS,
@@ -36,27 +36,29 @@ def set_collects_works(stage, value):
 
 
 def test_collects_works_setting_is_locked_by_started_list_or_open_vote(database):
-    stage = build_scenario()
-    member_id = stage.member_ids[0]
-    start_list = (open_list_for_editing, stage.signatories[member_id], stage.campaign_id, member_id)
-    assert not set_collects_works(stage, False).collects_works
+    scenario = build_scenario()
+    member_id = scenario.member_ids[0]
+    start_list = (open_list_for_editing, scenario.signatories[member_id], scenario.campaign_id, member_id)
+    assert not set_collects_works(scenario, False).collects_works
     with pytest.raises(Conflict, match="does not collect"):
         db.run(*start_list)
     for operation in (works_api.list_submissions, works_api.list_claims):
         with pytest.raises(Conflict, match="does not collect"):
-            db.read(operation, stage.staff, stage.campaign_id, Paging())
-    assert not list(exports._iter_table_items(stage.staff, "submissions", None)), "exports skip the campaign"
-    stage.open()
+            db.read(operation, scenario.staff, scenario.campaign_id, Paging())
+    assert not list(exports._iter_table_items(scenario.staff, "submissions", None)), (
+        "exports skip the campaign"
+    )
+    scenario.open()
     with pytest.raises(ValidationError) as error:
-        set_collects_works(stage, True)
+        set_collects_works(scenario, True)
     assert "vote is open" in str(error.value.problems[0].sentence)
-    db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Lists are needed.")
-    set_collects_works(stage, True)
+    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Lists are needed.")
+    set_collects_works(scenario, True)
     db.run(*start_list)
     with pytest.raises(ValidationError) as error:
-        set_collects_works(stage, False)
+        set_collects_works(scenario, False)
     assert "has started a list" in str(error.value.problems[0].sentence)
-    assert not {"schedule", "recipients", "cc"} & {*stage.open().frame, *stage.round.frame["addressee"]}
+    assert not {"schedule", "recipients", "cc"} & {*scenario.open().frame, *scenario.round.frame["addressee"]}
 
 
 def test_form_and_api_keep_campaign_fields_that_older_clients_omit(tmp_path, sqlite_database):
@@ -110,9 +112,9 @@ def test_unprintable_or_oversized_recipient_lists_are_rejected(sqlite_database):
 
 def test_member_among_recipients_is_reported_before_vote(sqlite_database, tmp_path):
     install_preflight(open_test_installation(tmp_path))
-    stage = build_scenario()
-    start_own_letter(stage, "de", {"names": {"en": "Ministry"}, "cc": ["Company 1, Inc."]})
+    scenario = build_scenario()
+    start_own_letter(scenario, "de", {"names": {"en": "Ministry"}, "cc": ["Company 1, Inc."]})
     preview = db.read(
-        preview_round, stage.staff, letter_id=stage.letter_id, rule="2/3", terms=RoundTerms(DEADLINE)
+        preview_round, scenario.staff, letter_id=scenario.letter_id, rule="2/3", terms=RoundTerms(DEADLINE)
     )
     assert "Company 1, Inc." in next(str(item.told) for item in preview.items if item.fix == "addressee")

@@ -18,7 +18,7 @@ from portal.identity import service as identity
 from portal.letters import service as letters
 from portal.letters.pdf.labels import label
 from portal.letters.verification import service as verification
-from portal.rehearsal import scenario
+from portal.rehearsal.scenario import issue_letter
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections.service import _collect_protected_names
 from portal.signoffs.receipts.document import verify_receipt
@@ -28,7 +28,7 @@ from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, small_app, submit
 from tests.campaigns.own_letter import ADDRESSEE, start_own_letter
 from tests.lib.pdf.poppler import extract_pdf_text
-from tests.signoffs.stage import CONSENTS, build_scenario
+from tests.signoffs.scenario import CONSENTS, build_scenario
 
 FORBIDDEN = re.compile(
     r".{0,40}(\bworks\b|\ba work\b|schedule|著作物|\bAI\b|copyright).{0,40}", re.IGNORECASE
@@ -55,15 +55,15 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
 ):
     with small_app(tmp_path, sqlite_database) as app:
         installation, now = app.extensions["rensho-house"], datetime.now(UTC)
-        stage, worker = build_scenario(2, officers=1, at=now), make_worker(installation)
+        scenario, worker = build_scenario(2, officers=1, at=now), make_worker(installation)
         worker.drain(now)
         earlier_mail = set(installation.settings.outbox_dir.glob("*.eml"))
-        start_own_letter(stage, language)
-        home, texts = f"/campaigns/{stage.campaign_id}", {}
-        signatory = stage.signatories[stage.member_ids[0]]
-        for act in (stage.staff, signatory):
+        start_own_letter(scenario, language)
+        home, texts = f"/campaigns/{scenario.campaign_id}", {}
+        signatory = scenario.signatories[scenario.member_ids[0]]
+        for act in (scenario.staff, signatory):
             db.run(identity.choose_language, act, language=interface)
-        staff, member = client_of(app, stage.staff), client_of(app, signatory)
+        staff, member = client_of(app, scenario.staff), client_of(app, signatory)
         urls, resolve = app.url_map.bind("localhost"), crawl.resolve_local_url
 
         def follow(base, href):
@@ -88,22 +88,24 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
 
         monkeypatch.setattr(crawl, "resolve_local_url", follow)
         with app.test_request_context():
-            opening = url_for("signoffs.open", letter_id=stage.letter_id)
+            opening = url_for("signoffs.open", letter_id=scenario.letter_id)
         read(staff, opening)
-        vote = f"/rounds/{stage.open(deadline=now + timedelta(days=7)).id}"
+        vote = f"/rounds/{scenario.open(deadline=now + timedelta(days=7)).id}"
         read(member, f"{vote}/sign")
         read(staff, vote, f"{home}/board", crawls=True)
         assert "Dr. Erika Muster" in db.read(
-            lambda session, _act: _collect_protected_names(session, stage.round), stage.staff
+            lambda session, _act: _collect_protected_names(session, scenario.round), scenario.staff
         )
-        receipt = stage.sign(0, consents={key: value for key, value in CONSENTS.items() if key != "listing"})
+        receipt = scenario.sign(
+            0, consents={key: value for key, value in CONSENTS.items() if key != "listing"}
+        )
         assert verify_receipt(receipt.document)
-        assert "listing" not in stage.sign(1).signoff.act["consents"], "a consent that nobody asked for"
-        stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
+        assert "listing" not in scenario.sign(1).signoff.act["consents"], "a consent that nobody asked for"
+        scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
         read(staff, f"{vote}/countersign", f"{vote}/draft/public")
-        stage.countersign()
-        issue = scenario.issue_letter(stage.staff, stage.letter_id, installation, worker)
-        db.run(letters.publish_issue, stage.staff, issue_id=issue.id)
+        scenario.countersign()
+        issue = issue_letter(scenario.staff, scenario.letter_id, installation, worker)
+        db.run(letters.publish_issue, scenario.staff, issue_id=issue.id)
         read(staff, f"/issues/{issue.id}", f"{home}/next", crawls=True)
         read(member, f"/issues/{issue.id}", f"{vote}/sign", crawls=True)
         assert f"/issues/{issue.id}/prepared/statement" in texts
@@ -128,7 +130,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
         assert label("internal", language) in certificate, "the first page is marked as internal too"
         pdf = tmp_path / "letter.pdf"
         pdf.write_bytes(installation.files.get(issue.editions[0].file_digest))
-        proof = db.read(lambda session, _act: verification.get_log_proof(session, issue.id), stage.staff)
+        proof = db.read(lambda session, _act: verification.get_log_proof(session, issue.id), scenario.staff)
         assert verification.check_file(pdf, house=installation).genuine
         assert verification.check_file_offline(
             pdf, certificate=installation.sealer.pem(), vkey=installation.log_key.vkey, proof=proof
@@ -139,11 +141,11 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
         with pytest.raises(Conflict, match="no numbered demands"):
             db.run(
                 escalation.start_follow_up_letter,
-                stage.staff,
+                scenario.staff,
                 deadline=now.date() + timedelta(days=9),
                 **today,
             )
         with pytest.raises(Conflict, match="does not collect"):
-            db.read(escalation.build_escalation_draft, stage.staff, purpose="terms", **today)
+            db.read(escalation.build_escalation_draft, scenario.staff, purpose="terms", **today)
         with pytest.raises(Conflict, match="does not collect"):
-            db.run(mandates.set_mandate, signatory, campaign_id=stage.campaign_id, given=True)
+            db.run(mandates.set_mandate, signatory, campaign_id=scenario.campaign_id, given=True)

@@ -11,7 +11,7 @@ from portal.audit import log
 from tests.application.small_app import small_app
 from tests.audit.test_views import write
 from tests.audit.witness import FakeWitness
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.letters.authorities import FakeAuthorities
 
 
@@ -24,7 +24,7 @@ def attested(tmp_path, sqlite_template, monkeypatch):
         (tmp_path / "authority.pem").write_text(authorities.pem())
         parties = {"witnesses": ((witness.vkey, witness.url),), "anchor_urls": (authorities.url + "tsa",)}
         with small_app(tmp_path, sqlite_template, **parties) as app:
-            db.run(write, make_act(), count=3)
+            db.run(write, make_actor(), count=3)
             yield app, witness
 
 

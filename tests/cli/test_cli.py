@@ -31,7 +31,7 @@ from portal.rehearsal import demo, scenario
 from portal.signoffs import service as signoffs
 from portal.worker import make_worker
 from tests.cli.runner import run_command
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.rehearsal.files import rehearse, verify_offline, write_inputs
 from tests.support.servers import ROOT, free_port, running_portal
 
@@ -135,7 +135,7 @@ def test_init_gives_the_first_administrator_a_link_that_works_once(tmp_path):
     assert token.encode() not in (data / "rensho.db").read_bytes()
 
     use_installation(data)
-    anonymous = make_act(at=datetime.now(UTC), person_id="x" * 32)
+    anonymous = make_actor(at=datetime.now(UTC), person_id="x" * 32)
     anonymous = type(anonymous)(**{**vars(anonymous), "person_id": None, "proof": None})
     accepted = db.run(
         members.accept_invitation, anonymous, token=token, name="雲野 さくら", password=scenario.PASSWORD
@@ -397,8 +397,8 @@ def test_up_serves_requests_stops_quickly_and_keeps_data_across_restarts(tmp_pat
         assert urlopen(f"{first.url}/healthz", timeout=5).read() == b"ok\n"
         with urlopen(f"{first.url.replace('localhost', '127.0.0.1')}/", timeout=5) as page:
             assert page.status == 200
-        assert first.said.startswith(f"Data folder: {data}\nDatabase: {data / 'rensho.db'}\n")
-        assert f"Choose a demo user at {first.url}/sign-in" in first.said
+        assert first.output.startswith(f"Data folder: {data}\nDatabase: {data / 'rensho.db'}\n")
+        assert f"Choose a demo user at {first.url}/sign-in" in first.output
         wait_until(
             lambda: not count_pending_digests(data)
         )  # The digest of the demo's comments adds an email.
@@ -412,7 +412,7 @@ def test_up_serves_requests_stops_quickly_and_keeps_data_across_restarts(tmp_pat
     started = time.monotonic()
     with running_portal(data, demo=True) as second:
         assert time.monotonic() - started < 30
-        assert second.said.replace(second.url, "") == first.said.replace(first.url, "")
+        assert second.output.replace(second.url, "") == first.output.replace(first.url, "")
         wait_until(
             lambda: any("FCA-2026-0001" in mail.read_text() for mail in (data / "outbox").glob("*.eml"))
         )

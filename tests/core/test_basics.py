@@ -16,7 +16,7 @@ from portal.core.i18n.messages import msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.permissions import POLICY, STEP_UP_MAX_AGE, Permission, Role
 from portal.core.state_machine import transition
-from tests.conftest import ROOT, make_act
+from tests.conftest import ROOT, make_actor
 
 
 def test_every_permission_has_policy_rule_and_three_part_name():
@@ -26,7 +26,7 @@ def test_every_permission_has_policy_rule_and_three_part_name():
 
 
 def test_permission_check_on_other_member_raises_not_found():
-    act = make_act(Role.signatory, member_id="a" * 32)
+    act = make_actor(Role.signatory, member_id="a" * 32)
     require_permission(act, Permission.signoff_place, member_id="a" * 32)
     with pytest.raises(NotFound):
         require_permission(act, Permission.signoff_place, member_id="b" * 32)
@@ -34,12 +34,12 @@ def test_permission_check_on_other_member_raises_not_found():
 
 def test_permission_check_without_role_raises_forbidden():
     with pytest.raises(Forbidden):
-        require_permission(make_act(Role.viewer, member_id="a" * 32), Permission.signoff_place)
+        require_permission(make_actor(Role.viewer, member_id="a" * 32), Permission.signoff_place)
 
 
 def test_signing_requires_recent_step_up_authentication():
-    act = make_act(Role.signatory, member_id="a" * 32)
-    late = make_act(
+    act = make_actor(Role.signatory, member_id="a" * 32)
+    late = make_actor(
         Role.signatory,
         member_id="a" * 32,
         at=act.at + STEP_UP_MAX_AGE + timedelta(seconds=1),
@@ -48,7 +48,7 @@ def test_signing_requires_recent_step_up_authentication():
     require_permission(act, Permission.signoff_place)
     with pytest.raises(StepUpRequiredError):
         require_permission(late, Permission.signoff_place)
-    never = make_act(Role.signatory, member_id="a" * 32, proof=None)
+    never = make_actor(Role.signatory, member_id="a" * 32, proof=None)
     with pytest.raises(StepUpRequiredError):
         require_permission(never, Permission.signoff_place)
 
@@ -121,7 +121,7 @@ def test_digest_is_independent_of_key_order(value):
 def test_step_up_proof_is_bound_to_permission_and_digest():
     at = datetime.now(UTC)
     binding = step_up_binding("round", "sha256:text")
-    act = make_act(Role.officer, at=at, proof=StepUpProof(Permission.countersignature_place, binding, at))
+    act = make_actor(Role.officer, at=at, proof=StepUpProof(Permission.countersignature_place, binding, at))
     require_permission(act, Permission.countersignature_place, about=binding)
     for permission, about in (
         (Permission.countersignature_refuse, binding),

@@ -12,12 +12,12 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from tests.application.rows import insert
 from tests.application.small_app import small_app
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.correspondence.issued_letter import IssuedLetterFixture
 from tests.letters.world import open_test_installation
-from tests.signoffs.conftest import stage_of
+from tests.signoffs.conftest import make_scenario
 
-__all__ = ["stage_of"]
+__all__ = ["make_scenario"]
 
 AT = datetime(2026, 12, 1, 9, tzinfo=UTC)
 ALL_STAFF = (Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.administrator)
@@ -82,22 +82,26 @@ def scenario(database: db.Database) -> CorrespondenceFixture:
 
 
 @pytest.fixture
-def issued(database, stage_of, tmp_path) -> IssuedLetterFixture:
+def issued(database, make_scenario, tmp_path) -> IssuedLetterFixture:
     """Return a sealed letter, on each supported database."""
-    return IssuedLetterFixture(stage_of(6, officers=1), open_test_installation(tmp_path / "house"))
+    return IssuedLetterFixture(
+        make_scenario(6, officers=1), open_test_installation(tmp_path / "installation")
+    )
 
 
 @pytest.fixture
-def app_and_letter(tmp_path, database, stage_of):
+def app_and_letter(tmp_path, database, make_scenario):
     """Yield the application and a sealed letter, on SQLite."""
     with small_app(tmp_path, database) as app:
-        yield app, IssuedLetterFixture(stage_of(6, officers=1), app.extensions["rensho-house"])
+        yield app, IssuedLetterFixture(make_scenario(6, officers=1), app.extensions["rensho-house"])
 
 
 def create_correspondence_fixture() -> CorrespondenceFixture:
     members = [new_id() for _ in range(4)]
-    actors = [make_act(Role.signatory, Role.contributor, member_id=member_id, at=AT) for member_id in members]
-    fixture = CorrespondenceFixture(new_id(), new_id(), new_id(), make_act(*ALL_STAFF, at=AT), *actors)
+    actors = [
+        make_actor(Role.signatory, Role.contributor, member_id=member_id, at=AT) for member_id in members
+    ]
+    fixture = CorrespondenceFixture(new_id(), new_id(), new_id(), make_actor(*ALL_STAFF, at=AT), *actors)
 
     def rows(session, _act) -> None:
         for act in (fixture.staff, *actors):

@@ -9,7 +9,7 @@ from portal.letters import supplements
 from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
-from tests.signoffs.stage import CONSENTS, SignoffScenario
+from tests.signoffs.scenario import CONSENTS, SignoffScenario
 
 NAMING = ("public", "addressee", "public", "public", "unnamed", "public")
 
@@ -18,43 +18,45 @@ NAMING = ("public", "addressee", "public", "public", "unnamed", "public")
 class IssuedLetterFixture:
     """A sign-off scenario and the letter issued from it."""
 
-    stage: SignoffScenario
-    house: Installation
+    scenario: SignoffScenario
+    installation: Installation
 
     def __post_init__(self) -> None:
         self.letter = self.issue_with(0, 1, 2)
-        self.round = self.stage.round
+        self.round = self.scenario.round
 
     def pass_vote(self, *members: int) -> None:
-        stage = self.stage
-        stage.open("1")
+        scenario = self.scenario
+        scenario.open("1")
         for member in members:
-            stage.sign(member, consents={**CONSENTS, "naming": NAMING[member], "listing": "withheld"})
-        stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
-        stage.countersign()
+            scenario.sign(member, consents={**CONSENTS, "naming": NAMING[member], "listing": "withheld"})
+        scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        scenario.countersign()
 
     def issue_with(self, *members: int) -> letters.IssueView:
         """Have these members approve the scenario's current letter, then seal it."""
         self.pass_vote(*members)
-        staff = self.stage.staff
-        reserved = db.run(issuance.reserve_issue, staff, letter_id=self.stage.letter_id, house=self.house)
-        issuance.seal_issue(staff, issue_id=reserved.id, house=self.house)
+        staff = self.scenario.staff
+        reserved = db.run(
+            issuance.reserve_issue, staff, letter_id=self.scenario.letter_id, house=self.installation
+        )
+        issuance.seal_issue(staff, issue_id=reserved.id, house=self.installation)
         return db.read(letters.get_issue, staff, reserved.id)
 
     def run(self, use_case, act: Actor | None = None, **arguments):
         """Run a service function on the letter, as staff unless *act* is given."""
-        return db.run(use_case, act or self.stage.staff, **{"issue_id": self.letter.id, **arguments})
+        return db.run(use_case, act or self.scenario.staff, **{"issue_id": self.letter.id, **arguments})
 
     def start_supplement(self) -> str:
-        self.stage.letter_id = self.run(supplements.start_supplement)
-        return self.stage.letter_id
+        self.scenario.letter_id = self.run(supplements.start_supplement)
+        return self.scenario.letter_id
 
     def issue_supplement(self, *members: int) -> letters.IssueView:
         self.start_supplement()
         return self.issue_with(*members)
 
     def member(self, number: int) -> Actor:
-        return self.stage.signatories[self.stage.member_ids[number]]
+        return self.scenario.signatories[self.scenario.member_ids[number]]
 
     def get_addenda(self, edition: str = "public"):
         return self.run(letters.get_addenda, name=edition)

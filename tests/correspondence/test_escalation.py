@@ -19,7 +19,7 @@ from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
 from tests.application.small_app import client_of, submit
 from tests.correspondence.test_publication import unpacked
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 
 TODAY = AT.date()
 
@@ -67,8 +67,8 @@ def test_follow_up_letter_repeats_unmet_demands_and_can_be_issued_unedited(app_a
     demands, due = record_response(issued), TODAY + timedelta(days=60)
     with pytest.raises(ValidationError):
         issued.run(escalation.start_follow_up_letter, deadline=TODAY, today=TODAY)
-    issued.stage.letter_id = issued.run(escalation.start_follow_up_letter, deadline=due, today=TODAY).id
-    first, *_, last = issued.stage.publish().document.iter_blocks("en")
+    issued.scenario.letter_id = issued.run(escalation.start_follow_up_letter, deadline=due, today=TODAY).id
+    first, *_, last = issued.scenario.publish().document.iter_blocks("en")
     assert (first.kind, last.kind) == ("salutation", "closing")
     repeated = issued.run(service.list_issue_demands, issue_id=issued.issue_with(0, 3).id)
     assert [(item.text, item.deadline) for item in repeated] == [(item.text, due) for item in demands[1:]]
@@ -77,7 +77,7 @@ def test_follow_up_letter_repeats_unmet_demands_and_can_be_issued_unedited(app_a
 def test_stage_page_shows_the_reason_and_drafts_report_the_responses(app_and_letter):
     app, issued = app_and_letter
     record_response(issued)
-    staff, campaign = client_of(app, issued.stage.staff), f"/campaigns/{issued.stage.campaign_id}"
+    staff, campaign = client_of(app, issued.scenario.staff), f"/campaigns/{issued.scenario.campaign_id}"
     rejected = submit(staff, f"{campaign}/stage", on=f"{campaign}/stages", stage="moon", reason="Silence.")
     assert (rejected.status_code, "Silence." in rejected.text) == (422, True)
     submit(staff, f"{campaign}/stage", on=f"{campaign}/stages", stage="letter", reason="Silence.")
@@ -93,7 +93,7 @@ def test_stage_page_shows_the_reason_and_drafts_report_the_responses(app_and_let
 
 
 def test_term_sheet_needs_counsel_clearance_of_the_current_mandates(issued):
-    staff, scope = issued.stage.staff, {"campaign_id": issued.stage.campaign_id}
+    staff, scope = issued.scenario.staff, {"campaign_id": issued.scenario.campaign_id}
 
     def parties():
         text = documents.render_document_text(
@@ -136,14 +136,14 @@ def test_term_sheet_needs_counsel_clearance_of_the_current_mandates(issued):
     record_opinion()
     assert parties() == [0, 4]
     db.run(mandates.set_mandate, issued.member(0), **scope, given=False)
-    db.run(campaigns.end_participation, issued.member(4), **scope, member_id=issued.stage.member_ids[4])
+    db.run(campaigns.end_participation, issued.member(4), **scope, member_id=issued.scenario.member_ids[4])
     assert_unavailable("No member has granted")
 
 
 @pytest.mark.integration
 def test_case_file_contains_letters_responses_and_their_digests(app_and_letter):
     app, issued = app_and_letter
-    files, staff = issued.house.files, issued.stage.staff
+    files, staff = issued.installation.files, issued.scenario.staff
     for exhibit in "1234":
         files.put(exhibit.encode())
     record_response(issued, file=service.Attachment("../../answer.pdf", files.put(b"their answer")))
@@ -151,8 +151,8 @@ def test_case_file_contains_letters_responses_and_their_digests(app_and_letter):
     worker.drain(datetime.now(UTC))
     task_id = db.run(
         case_file.enqueue_case_file,
-        issued.stage.at(staff, datetime.now(UTC)),
-        campaign_id=issued.stage.campaign_id,
+        issued.scenario.at(staff, datetime.now(UTC)),
+        campaign_id=issued.scenario.campaign_id,
     )
     worker.drain(datetime.now(UTC))
     url = app.url_map.bind("localhost").build("errands.file", {"errand_id": task_id})

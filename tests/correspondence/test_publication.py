@@ -15,7 +15,7 @@ from portal.identity.rate_limits import LIMITS
 from portal.letters import embargo
 from portal.letters import service as letters
 from tests.application.small_app import client_of
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 
 HOUR = timedelta(hours=1)
 
@@ -49,7 +49,7 @@ def test_nothing_is_public_until_the_worker_ends_the_embargo(app_and_letter):
     app, issued = app_and_letter
     issued.run(embargo.set_embargo, until=AT + HOUR)
     issue_path = f"/issues/{issued.letter.id}"
-    early = unpacked(client_of(app, issued.stage.staff).get(f"{issue_path}/press-kit.zip"))
+    early = unpacked(client_of(app, issued.scenario.staff).get(f"{issue_path}/press-kit.zip"))
     assert early["statement.en.txt"].startswith(b"Embargoed until 21 Nov 2026, 19:00 JST")
     assert "Under embargo" in client_of(app, issued.member(0)).get(issue_path).text
     for at, status in ((AT + HOUR / 2, 404), (AT + HOUR, 200)):
@@ -70,7 +70,7 @@ def test_press_kit_names_only_the_members_of_the_public_edition(app_and_letter):
         assert 429 in (
             app.test_client().get(f"/letters/{reference}/press-kit.zip").status_code for _ in range(6)
         )
-    assert kit.pop(f"{reference}.public.pdf") == issued.house.files.get(public.file_digest)
+    assert kit.pop(f"{reference}.public.pdf") == issued.installation.files.get(public.file_digest)
     for language, count in (("en", "on behalf of 3 members"), ("ja", "会員3社を代表して")):
         names = [item["names"][language] for item in public.projection["signatories"]["named"]]
         assert kit[f"signatories.{language}.txt"].decode().splitlines() == names != []
@@ -95,7 +95,9 @@ def test_open_graph_and_schema_org_metadata_match_the_register(app_and_letter):
             element.get("itemprop"): element.get("content") or element.get("href") or element.text_content()
             for element in page.xpath("//*[@itemtype='https://schema.org/Article']//*[@itemprop]")
         }
-        assert graph["og:url"] == item["url"] == f"{issued.house.settings.base_url}{path}?in={language}"
+        assert (
+            graph["og:url"] == item["url"] == f"{issued.installation.settings.base_url}{path}?in={language}"
+        )
         assert page.xpath("head/link[@rel='canonical']/@href") == [item["url"]]
         assert graph["og:title"] == item["headline"] == record["subject"][language]
         assert graph["og:site_name"] == item["name"] == record["association"]["names"][language]

@@ -9,7 +9,7 @@ from portal.core.errors import Conflict
 from portal.letters import embargo, supplements
 from portal.letters import service as letters
 from tests.letters.issuance.test_races import Meeting, together
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 
 pytestmark = pytest.mark.both_databases
 

@@ -16,36 +16,38 @@ from portal.signoffs import service as signoffs
 from tests.application.rows import insert
 from tests.application.small_app import client_of
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.signoffs.stage import AT, DEADLINE
+from tests.signoffs.scenario import AT, DEADLINE
 
 pytestmark = pytest.mark.both_databases
 
 
-def list_roll_members(stage):
-    lines = db.read(lambda session, _act: signoffs.get_roll(session, stage.round.id), stage.staff)
-    return sorted(stage.member_ids.index(line.member_id) for line in lines)
+def list_roll_members(scenario):
+    lines = db.read(lambda session, _act: signoffs.get_roll(session, scenario.round.id), scenario.staff)
+    return sorted(scenario.member_ids.index(line.member_id) for line in lines)
 
 
 @pytest.mark.integration
 def test_late_joiner_signs_the_original_text_and_addressee_and_counts_once(issued):
-    stage = issued.stage
+    scenario = issued.scenario
     other = {
         "title": {"en": "x"},
         "addressee": {"names": {"en": "Other"}},
         "summary": {},
         "order_rule": "gojuon",
     }
-    db.run(campaigns.update_campaign, stage.staff, campaign_id=stage.campaign_id, **other)
-    stage.withdraw(2)
+    db.run(campaigns.update_campaign, scenario.staff, campaign_id=scenario.campaign_id, **other)
+    scenario.withdraw(2)
     assert issued.start_supplement() == issued.start_supplement()
     second = issued.issue_with(3, 4)
-    assert list_roll_members(stage) == [3, 4, 5]
+    assert list_roll_members(scenario) == [3, 4, 5]
     original, supplement = (item.editions[1].projection for item in (issued.letter, second))
     assert (supplement["revision"]["digest"], supplement["addressee"]) == (
         original["revision"]["digest"],
         original["addressee"],
     )
-    printed = strip_whitespace(extract_pdf_text(issued.house.files.get(second.editions[1].file_digest)))
+    printed = strip_whitespace(
+        extract_pdf_text(issued.installation.files.get(second.editions[1].file_digest))
+    )
     assert strip_whitespace("joining: 2. Withdrawn so far: 1. Total as of this supplement: 4.") in printed
     assert "Company4" not in printed
     # The public sees only that a supplement exists until it is published, which must follow its letter.
@@ -55,38 +57,40 @@ def test_late_joiner_signs_the_original_text_and_addressee_and_counts_once(issue
     issued.run(letters.publish_issue)
     issued.run(letters.publish_issue, issue_id=second.id)
     assert [names["en"] for names in issued.get_addenda().backers] == ["Company 0, Inc.", "Company 3, Inc."]
-    stage.withdraw(3)
+    scenario.withdraw(3)
     assert issued.get_addenda().total == 3
     with pytest.raises(Conflict, match="the original letter"):
         issued.run(supplements.start_supplement, issue_id=second.id)
     issued.start_supplement()
-    stage.open("1")
-    assert list_roll_members(stage) == [5]
+    scenario.open("1")
+    assert list_roll_members(scenario) == [5]
     issued.run(letters.withdraw_issue, issue_id=second.id, reason="A slip.")
     assert issued.get_addenda().total == 2
 
 
 def test_supplement_text_is_fixed_and_its_roll_excludes_earlier_signers(app_and_letter):
     _app, issued = app_and_letter
-    stage, letter_id = issued.stage, issued.start_supplement()
+    scenario, letter_id = issued.scenario, issued.start_supplement()
     with pytest.raises(Conflict, match="must use the same text"):
-        db.run(drafting.save_texts, stage.staff, letter_id=letter_id, texts={"en": "# x"}, versions={"en": 1})
-    text = db.read(drafting.parse_working_copy, stage.staff, letter_id=letter_id)
+        db.run(
+            drafting.save_texts, scenario.staff, letter_id=letter_id, texts={"en": "# x"}, versions={"en": 1}
+        )
+    text = db.read(drafting.parse_working_copy, scenario.staff, letter_id=letter_id)
     with pytest.raises(Conflict, match="must use the same text"):
         db.run(
             corrections.publish_editorial_revision,
-            stage.staff,
+            scenario.staff,
             letter_id=letter_id,
             document=text,
             note="A comma.",
         )
-    letter_ids = [db.read(get_current_letter, issued.member(n), stage.campaign_id).id for n in (0, 3)]
+    letter_ids = [db.read(get_current_letter, issued.member(n), scenario.campaign_id).id for n in (0, 3)]
     assert letter_ids == [issued.letter.letter_id, letter_id]
     with db.transaction() as session:
-        insert(session, "member_merged", member_id=stage.member_ids[0], into_id=stage.member_ids[5])
-    stage.staff = stage.at(stage.staff, AT.replace(year=2040))  # the demands were due long ago
-    stage.open("1", deadline=DEADLINE.replace(year=2040))
-    assert list_roll_members(stage) == [3, 4]
+        insert(session, "member_merged", member_id=scenario.member_ids[0], into_id=scenario.member_ids[5])
+    scenario.staff = scenario.at(scenario.staff, AT.replace(year=2040))  # the demands were due long ago
+    scenario.open("1", deadline=DEADLINE.replace(year=2040))
+    assert list_roll_members(scenario) == [3, 4]
 
 
 def test_supplement_to_a_withdrawn_letter_cannot_be_started_or_issued(app_and_letter):
@@ -95,7 +99,7 @@ def test_supplement_to_a_withdrawn_letter_cannot_be_started_or_issued(app_and_le
     issued.pass_vote(3)
     issued.run(letters.withdraw_issue, reason="Settled.")
     with pytest.raises(Conflict, match="no longer in effect"):
-        db.run(issuance.reserve_issue, issued.stage.staff, letter_id=letter_id, house=issued.house)
+        db.run(issuance.reserve_issue, issued.scenario.staff, letter_id=letter_id, house=issued.installation)
     with pytest.raises(Conflict, match="no longer in effect"):
         issued.start_supplement()
 
@@ -109,13 +113,13 @@ def test_notice_is_recorded_once_and_cannot_name_a_hidden_member(issued):
             issued.run(add_notice, kind="correction", text=text)
     valid_text = {"en": "Company 0, Inc. is spelt with 100 % capitals."}
     issued.run(add_notice, kind="correction", text=valid_text)
-    issued.stage.withdraw(1)
+    issued.scenario.withdraw(1)
     issued.run(add_notice, kind="withdrawal", text={})
     for kind in ("correction", "withdrawal"):
         with pytest.raises(Conflict):
             issued.run(add_notice, kind=kind, text=valid_text)
     checked = verification.check_upload(
-        issued.house.files.get(issued.letter.editions[1].file_digest), house=issued.house
+        issued.installation.files.get(issued.letter.editions[1].file_digest), house=issued.installation
     )
     assert valid_text["en"] in "\n".join(checked.lines("ja"))
     result = checked.as_json("en")["since"]
@@ -124,14 +128,15 @@ def test_notice_is_recorded_once_and_cannot_name_a_hidden_member(issued):
         ["correction", "withdrawal"],
     )
     assert (
-        verification.look_up_reference(issued.stage.staff, issued.letter.reference).sequel.sentences() == []
+        verification.look_up_reference(issued.scenario.staff, issued.letter.reference).sequel.sentences()
+        == []
     )  # unpublished
 
 
 def test_withdrawal_stays_on_the_dashboard_until_a_notice_records_it(app_and_letter):
     app, issued = app_and_letter
-    issued.stage.withdraw(1)
-    staff, issue_path = client_of(app, issued.stage.staff), f"/issues/{issued.letter.id}"
+    issued.scenario.withdraw(1)
+    staff, issue_path = client_of(app, issued.scenario.staff), f"/issues/{issued.letter.id}"
     assert "has withdrawn its approval of" in staff.get("/").text
     assert (
         "1 withdrawal has not yet been recorded in a supplement"
@@ -150,7 +155,7 @@ def test_name_removal_is_announced_publicly_without_revealing_the_name(app_and_l
         with pytest.raises(Conflict, match="is not named on"):
             issued.run(supplements.withdraw_name, issued.member(member))
     assert (issued.get_addenda().total, len(issued.get_addenda("addressee").backers)) == (3, 3)
-    issued.stage.withdraw(0)  # withdrawing does not restore the name
+    issued.scenario.withdraw(0)  # withdrawing does not restore the name
     for path in ("/letters/{}", "/verify/{}", "/letters/{}/press"):
         page = app.test_client().get(path.format(issued.letter.reference)).text
         assert "name has been removed from the public page" in page
@@ -163,7 +168,7 @@ def test_supplements_publish_in_order_and_end_when_the_letter_is_withdrawn(app_a
     app, issued = app_and_letter
     issued.run(letters.publish_issue)
     second = issued.issue_supplement(3)
-    issued.stage.staff = issued.stage.at(issued.stage.staff, AT.replace(minute=1))
+    issued.scenario.staff = issued.scenario.at(issued.scenario.staff, AT.replace(minute=1))
     third = issued.issue_supplement(5)
     assert issued.run(letters.list_successors, issue_id=second.id) == ()
     with pytest.raises(Conflict, match="its members count towards"):
@@ -172,7 +177,7 @@ def test_supplements_publish_in_order_and_end_when_the_letter_is_withdrawn(app_a
         issued.run(letters.publish_issue, issue_id=item.id)
     issued.run(letters.withdraw_issue, reason="Settled.")
     assert (
-        verification.look_up_reference(issued.stage.staff, third.reference).sequel.as_json()["members_now"]
+        verification.look_up_reference(issued.scenario.staff, third.reference).sequel.as_json()["members_now"]
         == 0
     )
     for suffix, status in (("", 200), ("/press", 303), ("/press-kit.zip", 409)):

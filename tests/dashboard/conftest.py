@@ -1,5 +1,5 @@
 """Reuse the sign-off fixtures for the dashboard tests."""
 
-from tests.signoffs.conftest import stage_of
+from tests.signoffs.conftest import make_scenario
 
-__all__ = ["stage_of"]
+__all__ = ["make_scenario"]

@@ -17,7 +17,7 @@ from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import reminders
 from tests.application.small_app import small_app, submit
-from tests.signoffs.stage import build_scenario
+from tests.signoffs.scenario import build_scenario
 from tests.support.sessions import client_for
 
 NOW = datetime.now(UTC)

@@ -7,8 +7,8 @@ from portal.signoffs.quorum.evaluation import evaluate_quorum
 from tests.bench.query_counter import count_queries
 
 
-def test_sql_grouped_tally_equals_per_member_tally(database, stage_of):
-    scenario = stage_of(7)
+def test_sql_grouped_tally_equals_per_member_tally(database, make_scenario):
+    scenario = make_scenario(7)
     scenario.submissions.clear()
     conditions = [
         {"kind": "share", "at_least": "2/3", "of": "roll", "by": "weight"},
@@ -45,8 +45,8 @@ def test_sql_grouped_tally_equals_per_member_tally(database, stage_of):
     db.read(compare, scenario.staff)
 
 
-def test_identical_answers_do_not_increase_rows_fetched_for_totals(database, stage_of):
-    scenario = stage_of(8)
+def test_identical_answers_do_not_increase_rows_fetched_for_totals(database, make_scenario):
+    scenario = make_scenario(8)
     scenario.submissions.clear()
     round_ = scenario.open()
 

@@ -33,9 +33,9 @@ from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import WorkKind, WorkListing, WorkRow
 from portal.works.models import DraftWork, InvalidRow, Submission, UndoRecord, WorksList
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import inbox  # noqa: F401 - writes email to a folder
-from tests.signoffs.stage import AT, DEADLINE, build_scenario
+from tests.signoffs.scenario import AT, DEADLINE, build_scenario
 
 pytestmark = [pytest.mark.usefixtures("inbox"), pytest.mark.both_databases]
 
@@ -561,7 +561,7 @@ def test_merge_requires_step_up_bound_to_members_and_preview(scenario):
 @pytest.mark.parametrize("role", [Role.officer, Role.counsel, Role.auditor, Role.manager, Role.signatory])
 def test_unauthorized_roles_cannot_preview_or_merge_members(scenario, role):
     member_id = scenario.member_ids[1] if role in {Role.manager, Role.signatory} else None
-    act = make_act(role, member_id=member_id, at=AT)
+    act = make_actor(role, member_id=member_id, at=AT)
     with pytest.raises(Forbidden):
         db.read(member_merge.preview_member_merge, act, **merge_ids(scenario))
     with pytest.raises(Forbidden):

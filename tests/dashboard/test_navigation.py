@@ -11,7 +11,7 @@ from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import msg
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat
-from tests.signoffs.stage import build_scenario
+from tests.signoffs.scenario import build_scenario
 from tests.signoffs.views import test_links
 from tests.support.sessions import client_for
 from tests.works.sample_lists import make_works_scenario
@@ -51,7 +51,9 @@ def test_campaign_summary_precedes_the_invitation_question(app):
 
 def test_signing_is_the_only_step_shown_when_signature_is_pending(site, round_id):
     steps = (
-        client_for(site.app, site.member(0).person_id).get(f"/campaigns/{site.stage.campaign_id}/steps").text
+        client_for(site.app, site.member(0).person_id)
+        .get(f"/campaigns/{site.scenario.campaign_id}/steps")
+        .text
     )
     assert f'href="/rounds/{round_id}/sign">Review and sign' in steps
     assert steps.count("To do") == 1
@@ -63,7 +65,7 @@ def test_signing_is_the_only_step_shown_when_signature_is_pending(site, round_id
 def test_email_code_session_sees_only_accessible_links(site, round_id):
     signer = test_links.request_signer(site, round_id)
     receipt = signer.confirm(signer.start()).text
-    campaign = f"/campaigns/{site.stage.campaign_id}"
+    campaign = f"/campaigns/{site.scenario.campaign_id}"
     pages = (receipt, signer.client.get(campaign).text, signer.client.get(f"{campaign}/steps").text)
     assert 'aria-label="Main"' not in receipt
     for link in set(re.findall(r'(?:<a [^>]*href|role="search"[^>]*action)="(/[^"#]*)', "".join(pages))):

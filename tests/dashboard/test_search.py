@@ -26,8 +26,8 @@ from portal.works.fields.work import WorkRow
 from portal.works.search import service as works_search
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
-from tests.conftest import make_act
-from tests.signoffs.stage import build_scenario, new_alphabetic_id
+from tests.conftest import make_actor
+from tests.signoffs.scenario import build_scenario, new_alphabetic_id
 from tests.support.sessions import client_for
 
 AT = datetime(2026, 11, 22, 9, tzinfo=UTC)
@@ -61,7 +61,7 @@ def create_user(member_id: str | None, name: str, *roles: Role) -> Actor:
         roles=roles,
         authority="Head",
     )
-    return make_act(*roles, member_id=member_id, person_id=created.id, at=AT, person_name=name)
+    return make_actor(*roles, member_id=member_id, person_id=created.id, at=AT, person_name=name)
 
 
 def create_member(name: str, kana: str, slug: str) -> str:
@@ -72,7 +72,7 @@ def create_member(name: str, kana: str, slug: str) -> str:
 
 
 def create_search_data() -> SearchData:
-    stage = build_scenario(count=1)
+    scenario = build_scenario(count=1)
     mine_id, other_id = (
         create_member("鶫書房", OWN, "tsugumi"),
         create_member("金糸雀堂", CANARY, "kinshijaku"),
@@ -90,7 +90,7 @@ def create_search_data() -> SearchData:
     }
 
     def rows(session, _act) -> None:
-        for campaign, title in ((stage.campaign_id, OWN), (ids["hidden"], CANARY)):
+        for campaign, title in ((scenario.campaign_id, OWN), (ids["hidden"], CANARY)):
             if title == CANARY:
                 insert(session, "campaign", id=campaign, title={"ja": f"{title}の案件"}, addressee={"names": {"en": "Y"}}, summary={},
                        order_rule="gojuon", search_key=build_search_text([f"{title}の案件", "Y"]))  # fmt: skip
@@ -129,13 +129,15 @@ def create_search_data() -> SearchData:
         insert(
             session,
             "letter",
-            campaign_id=stage.campaign_id,
+            campaign_id=scenario.campaign_id,
             number=10,
             languages=["ja"],
             brief={"title": {"ja": f"{CANARY}の草案"}},
         )
         for member in (mine_id, other_id):
-            insert(session, "participation", campaign_id=stage.campaign_id, member_id=member, state="joined")
+            insert(
+                session, "participation", campaign_id=scenario.campaign_id, member_id=member, state="joined"
+            )
         insert(session, "participation", campaign_id=ids["hidden"], member_id=other_id, state="joined")
         revision = insert(
             session, "revision", letter_id=ids["letter"], number=3, document={"subject": {"ja": f"{OWN}の件"}}
@@ -147,7 +149,7 @@ def create_search_data() -> SearchData:
             "letter_issue",
             id=ids["issue"],
             letter_id=ids["letter"],
-            campaign_id=stage.campaign_id,
+            campaign_id=scenario.campaign_id,
             round_id=ids["round"],
             reference="KNR-2026-0001",
             record={},
@@ -155,9 +157,9 @@ def create_search_data() -> SearchData:
             state="sealed",
         )
 
-    db.run(rows, stage.staff)
+    db.run(rows, scenario.staff)
     for act, word in ((mine, OWN), (other, CANARY)):
-        target = {"campaign_id": stage.campaign_id, "member_id": act.member_id}
+        target = {"campaign_id": scenario.campaign_id, "member_id": act.member_id}
         work_rows = [
             WorkRow(
                 f"{word}物語",
@@ -169,7 +171,9 @@ def create_search_data() -> SearchData:
         ]
         db.run(works.replace_rows, act, **target, rows=work_rows)
         db.run(works.submit_list, act, **target, consent="public")
-    return SearchData(stage.staff, mine, other, stage.campaign_id, ids["hidden"], ids["letter"], ids["issue"])
+    return SearchData(
+        scenario.staff, mine, other, scenario.campaign_id, ids["hidden"], ids["letter"], ids["issue"]
+    )
 
 
 @pytest.fixture
@@ -232,7 +236,7 @@ def test_staff_search_finds_all_members_and_their_records(data):
 
 
 def test_viewer_search_returns_no_people(data):
-    viewer = make_act(Role.viewer, member_id=data.mine.member_id, person_id=data.mine.person_id, at=AT)
+    viewer = make_actor(Role.viewer, member_id=data.mine.member_id, person_id=data.mine.person_id, at=AT)
     assert count_hits(viewer, OWN) == dict.fromkeys(("campaigns", "letters", "works", "exhibits"), 1)
 
 

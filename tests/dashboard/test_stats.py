@@ -23,8 +23,8 @@ from portal.signoffs.service import Visibility
 from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, small_app
-from tests.conftest import make_act
-from tests.signoffs.stage import AT, EXAMPLE, build_scenario
+from tests.conftest import make_actor
+from tests.signoffs.scenario import AT, EXAMPLE, build_scenario
 from tests.support.sessions import client_for
 from tests.works.sample_lists import make_works_scenario
 
@@ -254,7 +254,7 @@ def test_draft_works_stats_are_visible_only_to_the_owning_member(app):
     assert "2014" in text
     assert "1999" not in text
     target = {"campaign_id": scenario.campaign_id, "member_id": scenario.other.member_id}
-    for act in (scenario.one, scenario.staff, make_act(Role.auditor, at=AT)):
+    for act in (scenario.one, scenario.staff, make_actor(Role.auditor, at=AT)):
         with pytest.raises((Forbidden, NotFound)):
             db.read(stats.draft_works_stats, act, **target)
 

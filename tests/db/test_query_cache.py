@@ -10,7 +10,7 @@ from portal.core.ids import new_id
 from portal.identity.models import Person
 from tests.application.rows import insert
 from tests.bench.query_counter import count_queries
-from tests.conftest import ON_POSTGRES, make_act
+from tests.conftest import ON_POSTGRES, make_actor
 
 pytestmark = pytest.mark.both_databases
 
@@ -21,7 +21,7 @@ def list_names(session):
 
 
 def read(query=list_names, *args):
-    return db.read(lambda session, _act: query(session, *args), make_act())
+    return db.read(lambda session, _act: query(session, *args), make_actor())
 
 
 def read_as_page(query=list_names):
@@ -30,7 +30,7 @@ def read_as_page(query=list_names):
 
 
 def add_person(name, **columns):
-    db.run(lambda session, _act: insert(session, "person", name=name, **columns), make_act())
+    db.run(lambda session, _act: insert(session, "person", name=name, **columns), make_actor())
 
 
 @pytest.fixture
@@ -121,7 +121,7 @@ def test_prepared_query_sees_pending_changes_and_skips_an_empty_in_list(database
 
     key, late = new_id(), datetime(2199, 1, 1, tzinfo=UTC)
     add_person("Aki", id=key)
-    assert db.run(rename, make_act()) == "Ben"
+    assert db.run(rename, make_actor()) == "Ben"
     assert [row.name for row in read(select_people, (key, new_id()), late)] == ["Ben"]
     assert read(db.get_row, Person, new_id()) is None
     with count_queries() as counter:

@@ -15,7 +15,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.ids import new_id
 from tests.application.rows import insert
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 pytestmark = pytest.mark.both_databases
 
@@ -214,7 +214,7 @@ def test_cached_query_is_cached_only_within_one_read_transaction(database):
         insert(session, "person")
         return before, len(people(session))
 
-    assert [db.read(twice, make_act()), db.run(add_one, make_act()), db.read(twice, make_act())] == [
+    assert [db.read(twice, make_actor()), db.run(add_one, make_actor()), db.read(twice, make_actor())] == [
         0,
         (0, 1),
         1,

@@ -23,7 +23,7 @@ from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import Audience, SharingMode
 from tests.application.rows import insert
 from tests.application.small_app import client_of, client_with_new_seat, small_app
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.drafting.discussion.test_comments import (
     get_latest_revision,
     get_passage,
@@ -32,7 +32,7 @@ from tests.drafting.discussion.test_comments import (
     set_sharing,
 )
 from tests.lib.pdf.poppler import extract_pdf_text
-from tests.signoffs.stage import DUE, LATER, build_scenario
+from tests.signoffs.scenario import DUE, LATER, build_scenario
 from tools.access_docs import BY_TOKEN
 
 TO_STAFF = {"canarycomment", "canaryproposal", "canarywhy", "canaryfile", "canaryquestion"}
@@ -133,7 +133,7 @@ def create_outsider():
             email_key="stranger@example.example",
         )
 
-    act = make_act(Role.signatory, Role.manager, member_id=company, person_id=person)
+    act = make_actor(Role.signatory, Role.manager, member_id=company, person_id=person)
     db.run(rows, act)
     return act
 

@@ -29,7 +29,7 @@ from tests.drafting.views.test_editor import get_form_fields
 from tests.letters.pdf.test_letter import strip_headers_and_footers
 from tests.lib.pdf.examples import make_sample_letter
 from tests.lib.pdf.poppler import extract_pdf_pages
-from tests.signoffs.stage import SignoffScenario, build_scenario
+from tests.signoffs.scenario import SignoffScenario, build_scenario
 
 pytestmark = pytest.mark.hostile("a text that is more than its words")
 

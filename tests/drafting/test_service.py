@@ -12,8 +12,8 @@ from portal.drafting.models import RevisionKind
 from portal.drafting.service import StaleTextError
 from portal.drafting.text.redline import DiffKind
 from portal.notifications import delivery, mailer
-from tests.conftest import make_act
-from tests.signoffs.stage import AT, DUE, EXAMPLE, LATER, build_scenario
+from tests.conftest import make_actor
+from tests.signoffs.scenario import AT, DUE, EXAMPLE, LATER, build_scenario
 
 pytestmark = pytest.mark.both_databases
 
@@ -196,7 +196,7 @@ def test_participant_can_read_revision_but_not_working_copy(scenario):
         db.read(drafting.get_working_copy, signatory, letter_id=scenario.letter_id)
     with pytest.raises(Forbidden):
         db.run(drafting.save_texts, signatory, letter_id=scenario.letter_id, texts={}, versions={})
-    outsider = make_act(Role.manager, member_id="f" * 32, at=AT)
+    outsider = make_actor(Role.manager, member_id="f" * 32, at=AT)
     for query, kw in [
         (drafting.get_letter, {"letter_id": scenario.letter_id}),
         (drafting.list_letters, {"campaign_id": scenario.campaign_id}),

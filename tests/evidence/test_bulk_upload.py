@@ -18,13 +18,13 @@ from portal.evidence import service as evidence
 from portal.members import service as members
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat, submit
-from tests.evidence.test_service import add, files, stage
+from tests.evidence.test_service import add, files, scenario
 from tests.works.sample_lists import make_works_scenario
 
-__all__ = ["files", "stage"]
+__all__ = ["files", "scenario"]
 
 
-def compose(stage, change=lambda brief: brief):
+def compose(scenario, change=lambda brief: brief):
     """Create a letter from the example brief, which describes four exhibits."""
 
     def write(session, act):
@@ -35,17 +35,21 @@ def compose(stage, change=lambda brief: brief):
         brief = change(
             brief_from_toml(examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode())
         )
-        return drafting.create_letter(session, act, campaign_id=stage.campaign_id, brief=brief)
+        return drafting.create_letter(session, act, campaign_id=scenario.campaign_id, brief=brief)
 
-    return db.run(write, stage.staff)
-
-
-def load_exhibits(stage):
-    return db.read(lambda session, _act: evidence.load_exhibits(session, stage.campaign_id), stage.staff)
+    return db.run(write, scenario.staff)
 
 
-def missing_numbers(stage):
-    return [exhibit.number for exhibit in db.read(list_missing_exhibits, stage.staff, stage.campaign_id)]
+def load_exhibits(scenario):
+    return db.read(
+        lambda session, _act: evidence.load_exhibits(session, scenario.campaign_id), scenario.staff
+    )
+
+
+def missing_numbers(scenario):
+    return [
+        exhibit.number for exhibit in db.read(list_missing_exhibits, scenario.staff, scenario.campaign_id)
+    ]
 
 
 def make_upload(text):
@@ -64,44 +68,44 @@ def submit_form(client, path, **changes):
 # --- what the brief describes ---------------------------------------------------------------------
 
 
-def test_exhibit_takes_its_number_from_the_brief_and_cannot_reuse_one(stage, files):
-    compose(stage)
-    assert missing_numbers(stage) == [1, 2, 3, 4]
-    exhibit = add(stage, files, number=3)
+def test_exhibit_takes_its_number_from_the_brief_and_cannot_reuse_one(scenario, files):
+    compose(scenario)
+    assert missing_numbers(scenario) == [1, 2, 3, 4]
+    exhibit = add(scenario, files, number=3)
     assert exhibit.number == 3
-    assert missing_numbers(stage) == [1, 2, 4]
+    assert missing_numbers(scenario) == [1, 2, 4]
     with pytest.raises(ValidationError, match="Correct 1 error") as error:
-        add(stage, files, number=3, data=b"another")
+        add(scenario, files, number=3, data=b"another")
     assert "already added exhibit 3" in error.value.problems[0].sentence.render("en")
-    assert add(stage, files, number=3) == exhibit  # as if the form were submitted twice
-    assert add(stage, files, data=b"one more").number == 4
+    assert add(scenario, files, number=3) == exhibit  # as if the form were submitted twice
+    assert add(scenario, files, data=b"one more").number == 4
 
 
-def test_exhibit_file_must_match_the_expected_digest(stage, files):
+def test_exhibit_file_must_match_the_expected_digest(scenario, files):
     with pytest.raises(ValidationError) as error:
-        add(stage, files, sha256=digest_bytes(b"the capture"))
+        add(scenario, files, sha256=digest_bytes(b"the capture"))
     assert [problem.where for problem in error.value.problems] == ["file"]
-    assert add(stage, files, data=b"the capture", sha256=digest_bytes(b"the capture")).number == 1
+    assert add(scenario, files, data=b"the capture", sha256=digest_bytes(b"the capture")).number == 1
 
 
-def test_abandoned_letter_has_no_missing_exhibits(stage):
-    letter = compose(stage)
-    db.run(drafting.mark_letter_abandoned, stage.staff, letter_id=letter.id)
-    assert missing_numbers(stage) == []
+def test_abandoned_letter_has_no_missing_exhibits(scenario):
+    letter = compose(scenario)
+    db.run(drafting.mark_letter_abandoned, scenario.staff, letter_id=letter.id)
+    assert missing_numbers(scenario) == []
 
 
 # --- the page -------------------------------------------------------------------------------------
 
 
 def test_bulk_upload_takes_details_from_the_brief_and_returns_to_the_draft(app):
-    stage = make_works_scenario()
-    letter = compose(stage)
-    staff = client_with_new_seat(app, stage.staff)
-    path = f"/campaigns/{stage.campaign_id}/exhibits/several?letter={letter.id}"
+    scenario = make_works_scenario()
+    letter = compose(scenario)
+    staff = client_with_new_seat(app, scenario.staff)
+    path = f"/campaigns/{scenario.campaign_id}/exhibits/several?letter={letter.id}"
     uploads = {f"exhibit{n}-file": make_upload(f"capture {n}") for n in (1, 2, 3, 4)}
     response = submit_form(staff, path, **uploads)
     assert (response.status_code, response.location) == (303, f"/drafts/{letter.id}/edit")
-    first, *_, last = load_exhibits(stage)
+    first, *_, last = load_exhibits(scenario)
     (known, *_, notice) = brief_from_toml(
         examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode()
     ).exhibits
@@ -120,10 +124,10 @@ def test_bulk_upload_takes_details_from_the_brief_and_returns_to_the_draft(app):
 
 
 def test_bulk_upload_saves_valid_rows_and_reports_invalid_ones(app):
-    stage = make_works_scenario()
-    compose(stage)
-    staff = client_with_new_seat(app, stage.staff)
-    path = f"/campaigns/{stage.campaign_id}/exhibits/several"
+    scenario = make_works_scenario()
+    compose(scenario)
+    staff = client_with_new_seat(app, scenario.staff)
+    path = f"/campaigns/{scenario.campaign_id}/exhibits/several"
     no_files = submit_form(staff, path)
     assert no_files.status_code == 422
     text = text_of(page(no_files.text))
@@ -145,16 +149,16 @@ def test_bulk_upload_saves_valid_rows_and_reports_invalid_ones(app):
     assert "Exhibit 3, Time captured: The capture date cannot be in the future." in text
     assert "Exhibit 2: Select a file." in text
     assert "typed meanwhile" in partly_valid.text
-    assert [exhibit.number for exhibit in load_exhibits(stage)] == [1, 4]
+    assert [exhibit.number for exhibit in load_exhibits(scenario)] == [1, 4]
     rest = submit_form(staff, path, **{f"exhibit{n}-file": make_upload(str(n)) for n in (2, 3)})
     assert rest.status_code == 303
-    assert [exhibit.number for exhibit in load_exhibits(stage)] == [1, 2, 3, 4]
+    assert [exhibit.number for exhibit in load_exhibits(scenario)] == [1, 2, 3, 4]
 
 
 def test_bulk_upload_without_a_brief_ignores_empty_rows(app):
-    stage = make_works_scenario()
-    staff = client_with_new_seat(app, stage.staff)
-    path = f"/campaigns/{stage.campaign_id}/exhibits/several"
+    scenario = make_works_scenario()
+    staff = client_with_new_seat(app, scenario.staff)
+    path = f"/campaigns/{scenario.campaign_id}/exhibits/several"
     assert "Select at least one file." in submit(staff, path).text
     row = {"title_en": "A clip", "captured_at": "2026-11-01T10:00"}
     first = {f"more1-{key}": value for key, value in row.items()}
@@ -163,14 +167,14 @@ def test_bulk_upload_without_a_brief_ignores_empty_rows(app):
     assert incomplete.status_code == 422  # the third has no file
     assert "Select the exhibit file." in incomplete.text
     assert submit(staff, path, **third, **{"more3-file": make_upload("three")}).status_code == 303
-    assert [exhibit.number for exhibit in load_exhibits(stage)] == [1, 2]
+    assert [exhibit.number for exhibit in load_exhibits(scenario)] == [1, 2]
 
 
 def test_bulk_upload_page_is_forbidden_to_members(app):
-    stage = make_works_scenario()
+    scenario = make_works_scenario()
     assert (
-        client_with_new_seat(app, stage.one)
-        .get(f"/campaigns/{stage.campaign_id}/exhibits/several")
+        client_with_new_seat(app, scenario.one)
+        .get(f"/campaigns/{scenario.campaign_id}/exhibits/several")
         .status_code
         == 403
     )

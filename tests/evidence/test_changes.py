@@ -14,89 +14,93 @@ from portal.evidence import service as evidence
 from portal.evidence.validation import MAX_LENGTHS
 from tests.application.small_app import client_with_new_seat, submit
 from tests.evidence.test_bulk_upload import compose
-from tests.evidence.test_service import add, files, stage
+from tests.evidence.test_service import add, files, scenario
 
-__all__ = ["files", "stage"]
-
-
-def load(stage):
-    return db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id)
+__all__ = ["files", "scenario"]
 
 
-def read_log(stage):
+def load(scenario):
+    return db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id)
+
+
+def read_log(scenario):
     query = sa.text("SELECT kind FROM log_entry WHERE kind LIKE 'evidence:%' ORDER BY position")
-    return [kind.rpartition(":")[2] for kind in db.read(lambda s, _a: s.scalars(query).all(), stage.staff)]
+    return [kind.rpartition(":")[2] for kind in db.read(lambda s, _a: s.scalars(query).all(), scenario.staff)]
 
 
-def test_unprintable_or_overlong_text_is_rejected_on_entry(stage, files):
-    exhibit = add(stage, files)
+def test_unprintable_or_overlong_text_is_rejected_on_entry(scenario, files):
+    exhibit = add(scenario, files)
     for name, limit in MAX_LENGTHS.items():
         is_localized = name in {"title", "note"}
         for text in ("Post 𠀀", "x" * (limit + 1)):
             change = {name: {"ja": text} if is_localized else text}
             with pytest.raises(ValidationError) as added:
-                add(stage, files, data=b"other", **change)
+                add(scenario, files, data=b"other", **change)
             with pytest.raises(ValidationError) as edited:
-                db.run(evidence.edit_exhibit, stage.staff, exhibit_id=exhibit.id, **change)
+                db.run(evidence.edit_exhibit, scenario.staff, exhibit_id=exhibit.id, **change)
             for error in (added, edited):
                 assert [p.where for p in error.value.problems] == [f"{name}_ja" if is_localized else name]
-    assert load(stage) == (exhibit,)
+    assert load(scenario) == (exhibit,)
 
 
-def test_stored_exhibit_with_unprintable_text_can_be_corrected(stage, files):
-    exhibit = add(stage, files, url="https://product.example/1", product="Reel 2")
+def test_stored_exhibit_with_unprintable_text_can_be_corrected(scenario, files):
+    exhibit = add(scenario, files, url="https://product.example/1", product="Reel 2")
     old = sa.text("""UPDATE exhibit SET title = '{"en": "𠀀"}', prompt = '𠀀'""")
-    db.run(lambda s, _a: s.execute(old), stage.staff)
+    db.run(lambda s, _a: s.execute(old), scenario.staff)
     change = {"title": {"en": "Fixed"}, "prompt": "𠀀", "url": ""}
     for _ in range(2):
-        db.run(evidence.edit_exhibit, stage.staff, exhibit_id=exhibit.id, **change)
-    assert load(stage) == (replace(exhibit, **{**change, "url": None}, edited_at=stage.staff.at),)
-    assert read_log(stage) == ["added", "edited"]
+        db.run(evidence.edit_exhibit, scenario.staff, exhibit_id=exhibit.id, **change)
+    assert load(scenario) == (replace(exhibit, **{**change, "url": None}, edited_at=scenario.staff.at),)
+    assert read_log(scenario) == ["added", "edited"]
 
 
-def test_removed_exhibit_is_hidden_and_its_number_is_not_reused(stage, files):
-    first, second = add(stage, files), add(stage, files, data=b"other", title={"en": "Lighthouse"})
+def test_removed_exhibit_is_hidden_and_its_number_is_not_reused(scenario, files):
+    first, second = add(scenario, files), add(scenario, files, data=b"other", title={"en": "Lighthouse"})
     for _ in range(2):
-        db.run(evidence.remove_exhibit, stage.staff, exhibit_id=second.id)
-    assert load(stage) == (first,)
-    assert not db.read(evidence.search_exhibits, stage.staff, words=parse_search_query("lighthouse"))
+        db.run(evidence.remove_exhibit, scenario.staff, exhibit_id=second.id)
+    assert load(scenario) == (first,)
+    assert not db.read(evidence.search_exhibits, scenario.staff, words=parse_search_query("lighthouse"))
     for use_case in (evidence.get_exhibit, evidence.edit_exhibit):
         with pytest.raises(NotFound):
-            db.run(use_case, stage.staff, exhibit_id=second.id)
-    assert add(stage, files, data=b"other", title={"en": "Lighthouse"}).number == 3
-    assert read_log(stage) == ["added", "added", "removed", "added"]
+            db.run(use_case, scenario.staff, exhibit_id=second.id)
+    assert add(scenario, files, data=b"other", title={"en": "Lighthouse"}).number == 3
+    assert read_log(scenario) == ["added", "added", "removed", "added"]
 
 
-def test_members_cannot_change_exhibits(stage, files):
-    exhibit = add(stage, files)
+def test_members_cannot_change_exhibits(scenario, files):
+    exhibit = add(scenario, files)
     for use_case in (evidence.edit_exhibit, evidence.remove_exhibit):
         with pytest.raises(Forbidden):
-            db.run(use_case, stage.one, exhibit_id=exhibit.id)
+            db.run(use_case, scenario.one, exhibit_id=exhibit.id)
 
 
-def test_adding_an_exhibit_again_can_only_narrow_its_audience(stage, files):
-    add(stage, files)
-    assert add(stage, files, addressee_only=True).addressee_only
-    assert add(stage, files).addressee_only
+def test_adding_an_exhibit_again_can_only_narrow_its_audience(scenario, files):
+    add(scenario, files)
+    assert add(scenario, files, addressee_only=True).addressee_only
+    assert add(scenario, files).addressee_only
 
 
-def test_template_accepts_the_gap_of_a_removed_exhibit(stage, files):
-    brief = compose(stage).brief
-    db.run(evidence.remove_exhibit, stage.staff, exhibit_id=add(stage, files).id)
-    assert [e.number for e in db.read(list_missing_exhibits, stage.staff, stage.campaign_id)] == [2, 3, 4]
+def test_template_accepts_the_gap_of_a_removed_exhibit(scenario, files):
+    brief = compose(scenario).brief
+    db.run(evidence.remove_exhibit, scenario.staff, exhibit_id=add(scenario, files).id)
+    assert [e.number for e in db.read(list_missing_exhibits, scenario.staff, scenario.campaign_id)] == [
+        2,
+        3,
+        4,
+    ]
     with_gap = {**brief, "exhibits": [*brief["exhibits"], {**brief["exhibits"][0], "number": 7}]}
     assert [exhibit.number for exhibit in brief_from_json(with_gap).exhibits] == [1, 2, 3, 4, 7]
 
 
-def test_staff_edit_and_remove_an_exhibit_on_its_page(app, stage, files):
-    exhibit = add(stage, files, title={"en": "A clip", "fr": "Un extrait"}, prompt="one\ntwo")
-    client, path = client_with_new_seat(app, stage.staff), f"/exhibits/{exhibit.id}/edit"
-    assert path in client.get(f"/campaigns/{stage.campaign_id}/exhibits").text
+def test_staff_edit_and_remove_an_exhibit_on_its_page(app, scenario, files):
+    exhibit = add(scenario, files, title={"en": "A clip", "fr": "Un extrait"}, prompt="one\ntwo")
+    client, path = client_with_new_seat(app, scenario.staff), f"/exhibits/{exhibit.id}/edit"
+    assert path in client.get(f"/campaigns/{scenario.campaign_id}/exhibits").text
     rejected = submit(client, path, title_en="𠀀")
     assert (rejected.status_code, "U+20000" in rejected.text) == (422, True)
     assert submit(client, path, title_en="Fixed", prompt="one\r\ntwo", addressee_only="y").status_code == 303
-    (saved,) = load(stage)
+    (saved,) = load(scenario)
     assert (saved.title, saved.prompt) == ({"en": "Fixed", "fr": "Un extrait"}, "one\ntwo")
     assert saved.addressee_only
     assert submit(client, f"/exhibits/{exhibit.id}/remove", on=path).status_code == 303
-    assert load(stage) == ()
+    assert load(scenario) == ()

@@ -27,11 +27,11 @@ def files(tmp_path: Path) -> FileStore:
 
 
 @pytest.fixture
-def stage(database) -> WorksScenario:
+def scenario(database) -> WorksScenario:
     return make_works_scenario()
 
 
-def add(stage, files, act=None, **changes):
+def add(scenario, files, act=None, **changes):
     values = {
         "title": {"en": "A clip", "ja": "動画"},
         "captured_at": AT - timedelta(days=1),
@@ -40,7 +40,7 @@ def add(stage, files, act=None, **changes):
         **changes,
     }
     return db.run(
-        evidence.add_exhibit, act or stage.staff, campaign_id=stage.campaign_id, files=files, **values
+        evidence.add_exhibit, act or scenario.staff, campaign_id=scenario.campaign_id, files=files, **values
     )
 
 
@@ -91,10 +91,10 @@ def test_concurrent_puts_of_the_same_file_all_succeed(files):
 # --- exhibits -------------------------------------------------------------------------------------
 
 
-def test_exhibits_are_numbered_in_order_logged_and_cannot_be_renumbered(stage, files):
-    first = add(stage, files)
+def test_exhibits_are_numbered_in_order_logged_and_cannot_be_renumbered(scenario, files):
+    first = add(scenario, files)
     second = add(
-        stage,
+        scenario,
         files,
         data=b"other",
         url="https://product.example/1",
@@ -103,10 +103,10 @@ def test_exhibits_are_numbered_in_order_logged_and_cannot_be_renumbered(stage, f
         note={"ja": "灯台"},
     )
     assert (first.number, second.number, second.sha256, second.size) == (1, 2, digest_bytes(b"other"), 5)
-    assert db.read(evidence.list_exhibits, stage.one, campaign_id=stage.campaign_id) == (first, second)
+    assert db.read(evidence.list_exhibits, scenario.one, campaign_id=scenario.campaign_id) == (first, second)
     with pytest.raises(sa.exc.DBAPIError, match="append-only"):
-        db.run(lambda s, _a: s.execute(sa.text("UPDATE exhibit SET number = 9")), stage.staff)
-    kinds = db.read(lambda s, _a: list(s.scalars(sa.text("SELECT kind FROM log_entry"))), stage.staff)
+        db.run(lambda s, _a: s.execute(sa.text("UPDATE exhibit SET number = 9")), scenario.staff)
+    kinds = db.read(lambda s, _a: list(s.scalars(sa.text("SELECT kind FROM log_entry"))), scenario.staff)
     assert kinds == ["evidence:exhibit:added"] * 2
 
 
@@ -115,37 +115,37 @@ def test_exhibits_are_numbered_in_order_logged_and_cannot_be_renumbered(stage, f
     [{"title": {}}, {"title": {"en": " "}}, {"data": b""}, {"captured_at": AT + timedelta(minutes=1)}],
 )
 def test_exhibit_without_title_or_data_or_with_a_future_date_is_rejected(database, files, changes):
-    stage = make_works_scenario()
+    scenario = make_works_scenario()
     with pytest.raises(ValidationError):
-        add(stage, files, **changes)
-    assert db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff) == ()
+        add(scenario, files, **changes)
+    assert db.read(lambda s, _a: evidence.load_exhibits(s, scenario.campaign_id), scenario.staff) == ()
 
 
-def test_participants_can_read_exhibits_and_only_staff_can_add_them(stage, files):
-    exhibit = add(stage, files)
-    for act in (stage.one, stage.staff):
+def test_participants_can_read_exhibits_and_only_staff_can_add_them(scenario, files):
+    exhibit = add(scenario, files)
+    for act in (scenario.one, scenario.staff):
         assert db.read(evidence.get_exhibit, act, exhibit_id=exhibit.id) == exhibit
     for read in (
-        lambda: db.read(evidence.get_exhibit, stage.stranger, exhibit_id=exhibit.id),
-        lambda: db.read(evidence.list_exhibits, stage.stranger, campaign_id=stage.campaign_id),
-        lambda: db.read(evidence.get_exhibit, stage.asked, exhibit_id=exhibit.id),
-        lambda: db.read(evidence.list_exhibits, stage.asked, campaign_id=stage.campaign_id),
-        lambda: db.read(evidence.get_exhibit, stage.staff, exhibit_id="0" * 32),
+        lambda: db.read(evidence.get_exhibit, scenario.stranger, exhibit_id=exhibit.id),
+        lambda: db.read(evidence.list_exhibits, scenario.stranger, campaign_id=scenario.campaign_id),
+        lambda: db.read(evidence.get_exhibit, scenario.asked, exhibit_id=exhibit.id),
+        lambda: db.read(evidence.list_exhibits, scenario.asked, campaign_id=scenario.campaign_id),
+        lambda: db.read(evidence.get_exhibit, scenario.staff, exhibit_id="0" * 32),
     ):
         with pytest.raises(NotFound):
             read()
     with pytest.raises(Forbidden):
-        add(stage, files, act=stage.one)
+        add(scenario, files, act=scenario.one)
 
 
-def test_concurrently_added_exhibits_get_distinct_numbers(stage, files):
+def test_concurrently_added_exhibits_get_distinct_numbers(scenario, files):
     barrier = threading.Barrier(6)
     errors = []
 
     def add_one(n):
         barrier.wait()
         try:
-            add(stage, files, data=f"clip {n}".encode())
+            add(scenario, files, data=f"clip {n}".encode())
         except Exception as error:
             errors.append(error)
 
@@ -155,7 +155,7 @@ def test_concurrently_added_exhibits_get_distinct_numbers(stage, files):
     for thread in threads:
         thread.join()
     assert errors == []
-    exhibits = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
+    exhibits = db.read(lambda s, _a: evidence.load_exhibits(s, scenario.campaign_id), scenario.staff)
     assert [exhibit.number for exhibit in exhibits] == [1, 2, 3, 4, 5, 6]
 
 
@@ -164,11 +164,11 @@ def test_concurrently_added_exhibits_get_distinct_numbers(stage, files):
 
 @pytest.mark.asvs("3.2.1", "5.4.1")
 def test_staff_upload_exhibits_and_only_participants_download_them_as_attachments(app):
-    stage = make_works_scenario()
+    scenario = make_works_scenario()
     staff, member, outsider = (
-        client_with_new_seat(app, act) for act in (stage.staff, stage.one, stage.stranger)
+        client_with_new_seat(app, act) for act in (scenario.staff, scenario.one, scenario.stranger)
     )
-    home = f"/campaigns/{stage.campaign_id}/exhibits"
+    home = f"/campaigns/{scenario.campaign_id}/exhibits"
     assert "No exhibits yet." in text_of(page(member.get(home).text))
     fields = {"title_en": "A <b>clip", "captured_at": "2026-11-01T10:00", "url": "https://product.example/1"}
     assert submit(staff, f"{home}/new", **fields).status_code == 422
@@ -177,7 +177,7 @@ def test_staff_upload_exhibits_and_only_participants_download_them_as_attachment
     text = text_of(page(member.get(home).text))
     assert "A <b>clip" in text
     assert "Related work: Cloud Story" in text
-    (exhibit,) = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
+    (exhibit,) = db.read(lambda s, _a: evidence.load_exhibits(s, scenario.campaign_id), scenario.staff)
     assert exhibit.captured_at == datetime(
         2026, 11, 1, 1, 0, tzinfo=UTC
     )  # typed in the association's time zone
@@ -190,6 +190,6 @@ def test_staff_upload_exhibits_and_only_participants_download_them_as_attachment
     assert member.get(f"{home}/new").status_code == 403
 
 
-def test_removing_an_unknown_exhibit_raises_not_found(stage):
+def test_removing_an_unknown_exhibit_raises_not_found(scenario):
     with pytest.raises(NotFound):
-        db.run(evidence.remove_exhibit, stage.staff, exhibit_id="0" * 32)
+        db.run(evidence.remove_exhibit, scenario.staff, exhibit_id="0" * 32)

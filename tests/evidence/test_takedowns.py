@@ -117,11 +117,13 @@ def files(tmp_path: Path) -> FileStore:
     return FileStore(FolderBackend(tmp_path / "files"))
 
 
-def add_exhibit(stage: WorksScenario, files: FileStore, title: str, url: str | None) -> evidence.ExhibitView:
+def add_exhibit(
+    scenario: WorksScenario, files: FileStore, title: str, url: str | None
+) -> evidence.ExhibitView:
     return db.run(
         evidence.add_exhibit,
-        stage.staff,
-        campaign_id=stage.campaign_id,
+        scenario.staff,
+        campaign_id=scenario.campaign_id,
         files=files,
         title={"ja": title},
         captured_at=AT - timedelta(days=1),
@@ -131,26 +133,26 @@ def add_exhibit(stage: WorksScenario, files: FileStore, title: str, url: str | N
     )
 
 
-def build_notice(stage: WorksScenario, act, submission_id: str, named, form="google") -> str:
-    scope = {**stage.scope(stage.one), "submission_id": submission_id}
+def build_notice(scenario: WorksScenario, act, submission_id: str, named, form="google") -> str:
+    scope = {**scenario.scope(scenario.one), "submission_id": submission_id}
     return db.read(takedowns.build_takedown_notice, act, **scope, named=named, form=form).data.decode()
 
 
 def test_takedown_notice_lists_each_work_with_all_its_urls(database, files):
-    stage = make_works_scenario()
-    submission = stage.submit_works(stage.one, MIST, ROCKET, SALT)
-    first = add_exhibit(stage, files, "動画「塩の道」「知らない題」", "https://x.example/1")
-    second = add_exhibit(stage, files, "画像", "https://x.example/2")
-    add_exhibit(stage, files, "電話", "by telephone")
-    add_exhibit(stage, files, "紙", None)
-    scope = {**stage.scope(stage.one), "submission_id": submission.id}
-    for act in (stage.one, stage.staff):
+    scenario = make_works_scenario()
+    submission = scenario.submit_works(scenario.one, MIST, ROCKET, SALT)
+    first = add_exhibit(scenario, files, "動画「塩の道」「知らない題」", "https://x.example/1")
+    second = add_exhibit(scenario, files, "画像", "https://x.example/2")
+    add_exhibit(scenario, files, "電話", "by telephone")
+    add_exhibit(scenario, files, "紙", None)
+    scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
+    for act in (scenario.one, scenario.staff):
         assert db.read(takedowns.suggest_exhibits, act, **scope) == (
             takedowns.ExhibitSuggestion(first, ("塩の道",)),
             takedowns.ExhibitSuggestion(second, ()),
         )
         text = build_notice(
-            stage,
+            scenario,
             act,
             submission.id,
             {first.id: "塩の道\n\n 2 ", second.id: "塩の道\nKeeper of the Misty Light"},
@@ -167,15 +169,15 @@ def test_takedown_notice_lists_each_work_with_all_its_urls(database, files):
 
 
 def test_takedown_notice_reports_an_error_for_each_unusable_title(database, files):
-    stage = make_works_scenario()
+    scenario = make_works_scenario()
     hidden = WorkRow("夜の市", consent=WorkListing.addressee)
-    submission = stage.submit_works(stage.one, MIST, SALT, replace(SALT, kind=WorkKind.tv), hidden)
-    stage.submit_works(stage.other, MIST, ROCKET)  # also lists the first: not settled
-    exhibit = add_exhibit(stage, files, "動画", "https://x.example/1")
+    submission = scenario.submit_works(scenario.one, MIST, SALT, replace(SALT, kind=WorkKind.tv), hidden)
+    scenario.submit_works(scenario.other, MIST, ROCKET)  # also lists the first: not settled
+    exhibit = add_exhibit(scenario, files, "動画", "https://x.example/1")
     with pytest.raises(ValidationError) as error:
         build_notice(
-            stage,
-            stage.staff,
+            scenario,
+            scenario.staff,
             submission.id,
             {exhibit.id: f"{ROCKET.title}\n塩の道\n夜の市\n{MIST.title}\n99"},
         )
@@ -193,57 +195,62 @@ def test_takedown_notice_reports_an_error_for_each_unusable_title(database, file
     ):
         assert expected in sentence
     with pytest.raises(ValidationError) as error:
-        build_notice(stage, stage.staff, submission.id, {exhibit.id: " \n", "0" * 32: "塩の道"})
+        build_notice(scenario, scenario.staff, submission.id, {exhibit.id: " \n", "0" * 32: "塩の道"})
     assert "at least one work" in str(error.value.problems[0].sentence)
     assert "夜の市" in build_notice(
-        stage, stage.one, submission.id, {exhibit.id: "夜の市"}
+        scenario, scenario.one, submission.id, {exhibit.id: "夜の市"}
     )  # the owner may disclose it
 
 
 def test_takedown_notice_rejects_works_that_are_disputed_or_owned_by_others(database, files):
     """This covers duplicate rows of the work, whether staff or the member itself decided the claim."""
-    stage = make_works_scenario()
+    scenario = make_works_scenario()
     twice = replace(MIST, code="2", title_en="")
-    submission = stage.submit_works(stage.one, MIST, twice, ROCKET, SALT)
-    others = stage.submit_works(stage.other, MIST, ROCKET)
-    exhibit = add_exhibit(stage, files, "動画", "https://x.example/1")
+    submission = scenario.submit_works(scenario.one, MIST, twice, ROCKET, SALT)
+    others = scenario.submit_works(scenario.other, MIST, ROCKET)
+    exhibit = add_exhibit(scenario, files, "動画", "https://x.example/1")
 
     def list_errors(numbers="1 2 3") -> list[str]:
         with pytest.raises(ValidationError) as error:
-            build_notice(stage, stage.one, submission.id, {exhibit.id: numbers.replace(" ", "\n")})
+            build_notice(scenario, scenario.one, submission.id, {exhibit.id: numbers.replace(" ", "\n")})
         return [str(problem.sentence) for problem in error.value.problems]
 
     assert ["Another member has also listed" in message for message in list_errors()] == [True] * 3
-    claims = db.read(works.list_work_claims, stage.staff, campaign_id=stage.campaign_id)
-    owners = {claim.key: [stage.other.member_id] for claim in claims}
-    scope = {"campaign_id": stage.campaign_id, "reason": "The credits.", "keys": [claims[0].key]}
-    db.run(works.settle_claims, stage.staff, **scope, owners=owners)
+    claims = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
+    owners = {claim.key: [scenario.other.member_id] for claim in claims}
+    scope = {"campaign_id": scenario.campaign_id, "reason": "The credits.", "keys": [claims[0].key]}
+    db.run(works.settle_claims, scenario.staff, **scope, owners=owners)
     rocket = {"keys": [claims[1].key], "answer": NOT_OURS}
-    db.run(works.answer_claims, stage.one, **stage.scope(stage.one), **rocket)
+    db.run(works.answer_claims, scenario.one, **scenario.scope(scenario.one), **rocket)
     assert ["not listed as this company’s work" in message for message in list_errors()] == [True] * 3
     db.run(
         works.return_submission,
-        stage.staff,
-        **stage.scope(stage.other),
+        scenario.staff,
+        **scenario.scope(scenario.other),
         submission_id=others.id,
         reason="Again.",
     )
     assert len(list_errors("3")) == 1  # disclaimed, although no other member lists it now
-    assert "塩の道" in build_notice(stage, stage.one, submission.id, {exhibit.id: "4"})
+    assert "塩の道" in build_notice(scenario, scenario.one, submission.id, {exhibit.id: "4"})
 
 
 def test_takedown_notice_for_another_members_submission_is_not_found(database, files):
-    stage = make_works_scenario()
-    submission = stage.submit_works(stage.one, SALT)
-    exhibit = add_exhibit(stage, files, "動画「塩の道」", "https://x.example/1")
-    for act in (stage.other, stage.asked, stage.stranger):
+    scenario = make_works_scenario()
+    submission = scenario.submit_works(scenario.one, SALT)
+    exhibit = add_exhibit(scenario, files, "動画「塩の道」", "https://x.example/1")
+    for act in (scenario.other, scenario.asked, scenario.stranger):
         with pytest.raises(NotFound):
-            build_notice(stage, act, submission.id, {exhibit.id: "塩の道"})
+            build_notice(scenario, act, submission.id, {exhibit.id: "塩の道"})
         with pytest.raises(NotFound):
-            db.read(takedowns.suggest_exhibits, act, **stage.scope(stage.one), submission_id=submission.id)
+            db.read(
+                takedowns.suggest_exhibits, act, **scenario.scope(scenario.one), submission_id=submission.id
+            )
     with pytest.raises(NotFound):  # another member's submission under the caller's member ID
         db.read(
-            takedowns.suggest_exhibits, stage.other, **stage.scope(stage.other), submission_id=submission.id
+            takedowns.suggest_exhibits,
+            scenario.other,
+            **scenario.scope(scenario.other),
+            submission_id=submission.id,
         )
 
 
@@ -251,12 +258,12 @@ def test_takedown_notice_for_another_members_submission_is_not_found(database, f
 
 
 def test_takedown_page_prefills_titles_and_offers_google_and_lumen_files(app, files):
-    stage = make_works_scenario()
-    submission = stage.submit_works(stage.one, SALT)
-    exhibit = add_exhibit(stage, files, "動画「塩の道」", "https://x.example/1")
-    path = f"/campaigns/{stage.campaign_id}/exhibits/notice/{stage.one.member_id}/{submission.id}"
-    for client in (client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)):
-        offer = f"/campaigns/{stage.campaign_id}/works/members/{stage.one.member_id}/submissions/{submission.id}/files"
+    scenario = make_works_scenario()
+    submission = scenario.submit_works(scenario.one, SALT)
+    exhibit = add_exhibit(scenario, files, "動画「塩の道」", "https://x.example/1")
+    path = f"/campaigns/{scenario.campaign_id}/exhibits/notice/{scenario.one.member_id}/{submission.id}"
+    for client in (client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)):
+        offer = f"/campaigns/{scenario.campaign_id}/works/members/{scenario.one.member_id}/submissions/{submission.id}/files"
         assert f'href="{path}"' in client.get(offer).text
         response = client.get(path)
         assert "塩の道</textarea>" in response.text
@@ -280,10 +287,10 @@ def test_takedown_page_prefills_titles_and_offers_google_and_lumen_files(app, fi
 
 
 def test_takedown_page_explains_that_an_exhibit_url_is_required(app, files):
-    stage = make_works_scenario()
-    submission = stage.submit_works(stage.one, SALT)
-    add_exhibit(stage, files, "紙", None)
-    path = f"/campaigns/{stage.campaign_id}/exhibits/notice/{stage.one.member_id}/{submission.id}"
+    scenario = make_works_scenario()
+    submission = scenario.submit_works(scenario.one, SALT)
+    add_exhibit(scenario, files, "紙", None)
+    path = f"/campaigns/{scenario.campaign_id}/exhibits/notice/{scenario.one.member_id}/{submission.id}"
     assert "A notice needs at least one exhibit with a URL." in text_of(
-        page(client_with_new_seat(app, stage.one).get(path).text)
+        page(client_with_new_seat(app, scenario.one).get(path).text)
     )

@@ -78,7 +78,11 @@ def acting(user: SeatedUser) -> Actor:
 
 
 def build_coalition(
-    house: Installation, *, companies: int, letters: int = 0, works: Callable[[int], str] = WORKS.format
+    installation: Installation,
+    *,
+    companies: int,
+    letters: int = 0,
+    works: Callable[[int], str] = WORKS.format,
 ) -> Coalition:
     """Create an association of *companies* with an open vote, and *letters* that are ready to issue.
 
@@ -87,7 +91,7 @@ def build_coalition(
     """
     now = datetime.now(UTC)
     system = system_actor(now - timedelta(days=2))
-    scenario.set_up_association(system, house, load_example_association()["association"])
+    scenario.set_up_association(system, installation, load_example_association()["association"])
     roles = [Role.case_manager, Role.counsel, Role.administrator]
     staff = _seat(system, None, "staff", roles)
     officer = _seat(system, None, "officer", [Role.officer])
@@ -95,7 +99,7 @@ def build_coalition(
     brief = brief_from_toml(examples.load_example_brief("brief.toml", now.date()).encode(), "brief.toml")
     waiting = []
     for _ in range(letters):
-        round_ = _vote(staff, seats[:3], brief, now, house, works)
+        round_ = _vote(staff, seats[:3], brief, now, installation, works)
         for seat in seats[:3]:
             scenario.approve_round(scenario.actor_for_seat(seat, now), round_.id)
         db.run(signoffs.close_round, scenario.actor_for_seat(staff, now), round_id=round_.id)
@@ -104,7 +108,7 @@ def build_coalition(
             signoffs.countersign_letter, scenario.actor_for_seat(officer, now), round_id=round_.id, **shown
         )
         waiting.append(round_.letter_id)
-    vote = _vote(staff, seats, brief, now, house, works)
+    vote = _vote(staff, seats, brief, now, installation, works)
     return Coalition(
         _seated(staff), [_seated(signatory) for signatory in seats], vote.id, waiting, _seated(officer)
     )
@@ -143,14 +147,14 @@ def _vote(
     seats: Sequence[members.SeatView],
     brief: Brief,
     now: datetime,
-    house: Installation,
+    installation: Installation,
     works: Callable[[int], str],
 ) -> signoffs.RoundView:
     """Create a campaign of these companies with their works, and open a round on its draft."""
     act = scenario.actor_for_seat(staff, now - timedelta(hours=1))
     member_ids = [seat.member_id for seat in seats if seat.member_id]
     campaign = scenario.set_up_campaign(act, brief, member_ids, "alphabetical")
-    scenario.add_exhibits(act, house, campaign.id, brief)
+    scenario.add_exhibits(act, installation, campaign.id, brief)
     for number, seat in enumerate(seats):
         own = scenario.actor_for_seat(seat, now - timedelta(hours=1))
         assert seat.member_id

@@ -101,11 +101,11 @@ def measure(meter: Meter, app: Flask, coalition: Coalition) -> None:
         1,
         lambda: scenario.submit_works_file(member, campaign_id, rows.encode(), "works.csv"),
     )
-    letters, house = iter(coalition.letters), app.extensions["rensho-house"]
+    letters, installation = iter(coalition.letters), app.extensions["rensho-house"]
     meter.of(
         "a letter, sealed and announced",
         len(coalition.letters),
-        lambda: scenario.issue_letter(staff, next(letters), house, worker),
+        lambda: scenario.issue_letter(staff, next(letters), installation, worker),
     )
 
 

@@ -24,21 +24,21 @@ from tests.faults.disks import (
     FaultyInstallation,
 )
 from tests.ops.backup.conftest import carry_and_issue
-from tests.signoffs.conftest import stage_of
+from tests.signoffs.conftest import make_scenario
 from tests.support.tiers import SOAK
 
-__all__ = ["stage_of"]
+__all__ = ["make_scenario"]
 MIN_REJECTIONS = 10_000 if SOAK else 50
 pytestmark = [pytest.mark.soak, pytest.mark.slow, pytest.mark.timeout(3600)]
 
 
-def issue_letter(installation, stage_of):
+def issue_letter(installation, make_scenario):
     """Issue a letter, and record the campaign and the staff user for uploading exhibits."""
     now = datetime.now(UTC)
-    stage = stage_of(3, officers=1, at=now)
-    stage.open("2/3", deadline=now + timedelta(days=14))
-    carry_and_issue(stage, installation.app.extensions["rensho-house"])
-    installation.campaign_id, installation.person_id = stage.campaign_id, stage.staff.person_id
+    scenario = make_scenario(3, officers=1, at=now)
+    scenario.open("2/3", deadline=now + timedelta(days=14))
+    carry_and_issue(scenario, installation.app.extensions["rensho-house"])
+    installation.campaign_id, installation.person_id = scenario.campaign_id, scenario.staff.person_id
 
 
 def open_staff_browser(installation: FaultyInstallation) -> Browser:
@@ -79,10 +79,10 @@ def assert_data_is_intact(installation: FaultyInstallation, uploads: ExhibitUplo
         assert connection.scalar(sa.text("PRAGMA integrity_check")) == "ok"
 
 
-def test_failed_disk_writes_give_clear_errors_and_lose_no_acknowledged_data(tmp_path, stage_of):
+def test_failed_disk_writes_give_clear_errors_and_lose_no_acknowledged_data(tmp_path, make_scenario):
     """First every write fails for lack of space. Then some fail while three users upload exhibits."""
     with disks.installed(tmp_path / "portal") as installation:
-        issue_letter(installation, stage_of)
+        issue_letter(installation, make_scenario)
         pdf = read_issued_pdf(installation)
         with disks.served(installation):
             browsers = [open_staff_browser(installation) for _ in range(3)]

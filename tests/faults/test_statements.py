@@ -21,71 +21,82 @@ from tests.conftest import _postgres
 from tests.faults import disks, routes
 from tests.faults.every_use_case import KINDS, FaultInjector, Ledger, use_cases
 from tests.faults.failure_injection import fail_each, inject_failures
-from tests.ops.backup.conftest import house
-from tests.signoffs.conftest import stage_of
-from tests.signoffs.stage import CONSENTS
+from tests.ops.backup.conftest import installation
+from tests.signoffs.conftest import make_scenario
+from tests.signoffs.scenario import CONSENTS
 from tests.support.sessions import client_for
 
-__all__ = ["house", "stage_of"]
+__all__ = ["installation", "make_scenario"]
 
 
 @pytest.mark.integration
-def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(database, stage_of, house):
+def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(
+    database, make_scenario, installation
+):
     """Each use case commits nothing while its statements fail in turn, and then succeeds."""
     now = datetime.now(UTC)
-    stage = stage_of(2, officers=1, at=now)
-    staff, counts = stage.staff, {}
+    scenario = make_scenario(2, officers=1, at=now)
+    staff, counts = scenario.staff, {}
     with inject_failures() as failer:
 
         def run_with_failures(name, use_case, act, **arguments):
             counts[name], result = fail_each(failer, lambda: db.run(use_case, act, **arguments))
             return result
 
-        stage.round = run_with_failures(
+        scenario.round = run_with_failures(
             "open a vote",
             signoffs.open_round,
             staff,
-            letter_id=stage.letter_id,
+            letter_id=scenario.letter_id,
             rule="1/2",
             deadline=now + timedelta(days=14),
         )
-        for member in stage.member_ids[:1]:
+        for member in scenario.member_ids[:1]:
             run_with_failures(
                 "sign off",
                 signoffs.submit_signoff,
-                stage.signatories[member],
-                round_id=stage.round.id,
+                scenario.signatories[member],
+                round_id=scenario.round.id,
                 decision="approve",
-                shown=stage.shown(member),
+                shown=scenario.shown(member),
                 key=new_id(),
                 consents=CONSENTS,
             )
-        stage.round = run_with_failures(
-            "close the vote", signoffs.close_round, staff, round_id=stage.round.id
+        scenario.round = run_with_failures(
+            "close the vote", signoffs.close_round, staff, round_id=scenario.round.id
         )
-        digests = {"revision_digest": stage.round.revision_digest, "frame_digest": stage.round.frame_digest}
+        digests = {
+            "revision_digest": scenario.round.revision_digest,
+            "frame_digest": scenario.round.frame_digest,
+        }
         run_with_failures(
-            "countersign", signoffs.countersign_letter, stage.officers[0], round_id=stage.round.id, **digests
+            "countersign",
+            signoffs.countersign_letter,
+            scenario.officers[0],
+            round_id=scenario.round.id,
+            **digests,
         )
-        run_with_failures("reserve", issuance.reserve_issue, staff, letter_id=stage.letter_id, house=house)
+        run_with_failures(
+            "reserve", issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=installation
+        )
     print(f"{sum(counts.values())} statements failed, no partial commits: {counts}")
     assert all(count > 10 for count in counts.values())
 
 
 @pytest.mark.integration
-def test_exhibit_form_is_atomic_with_a_clear_error_when_any_statement_fails(tmp_path, stage_of):
+def test_exhibit_form_is_atomic_with_a_clear_error_when_any_statement_fails(tmp_path, make_scenario):
     """The response is a clear error or a true success, even if the database stays unreachable."""
     with disks.installed(tmp_path / "portal") as installation:
-        stage = stage_of(1, officers=1, at=datetime.now(UTC))
+        scenario = make_scenario(1, officers=1, at=datetime.now(UTC))
         client, at = (
-            client_for(installation.app, stage.staff.person_id, disks.seat_of(stage.staff.person_id)),
+            client_for(installation.app, scenario.staff.person_id, disks.seat_of(scenario.staff.person_id)),
             "2026-11-01T09:00",
         )
         installation.app.config["WTF_CSRF_ENABLED"] = False  # CSRF has its own tests.
 
         def send():
             fields = {"title_en": "Hero", "captured_at": at, "file": (io.BytesIO(b"hero"), "a.txt")}
-            return client.post(f"/campaigns/{stage.campaign_id}/exhibits/new", data=fields)
+            return client.post(f"/campaigns/{scenario.campaign_id}/exhibits/new", data=fields)
 
         results, snapshot = routes.RouteFaultResults(), routes.Snapshot.of(installation.database)
         with inject_failures() as failer:

@@ -331,7 +331,7 @@ def audit_work(
 
     Call `finish_pending_jobs` first.
     """
-    house: Installation = app.extensions["rensho-house"]
+    installation: Installation = app.extensions["rensho-house"]
     lost, duplicated, broken = list[str](), list[str](), list[str]()
     with db.get_database().read.connect() as connection:
 
@@ -396,21 +396,21 @@ def audit_work(
         broken.append(f"letters have the numbers {numbers}")
     act = system_actor(datetime.now(UTC))
     expected = db.read(lambda session, _act: list(letters.list_registered_digests(session)), act)
-    lost += [f"file {digest}" for digest in expected if not house.files.sound(digest)]
-    broken += db.read(partial(_find_log_problems, house=house, work=work), act)
+    lost += [f"file {digest}" for digest in expected if not installation.files.sound(digest)]
+    broken += db.read(partial(_find_log_problems, house=installation, work=work), act)
     return WorkloadAudit(
         tuple(lost), tuple(duplicated), tuple(broken), len(arrived), arrived.total() - len(arrived)
     )
 
 
 def _find_log_problems(
-    session: sa.orm.Session, _act: object, *, house: Installation, work: AcknowledgedWork
+    session: sa.orm.Session, _act: object, *, installation: Installation, work: AcknowledgedWork
 ) -> list[str]:
     """Return the log's integrity problems, and any observed checkpoint that it does not extend."""
-    problems = [str(problem) for problem in integrity.verify_log(session, house.log_key).problems]
+    problems = [str(problem) for problem in integrity.verify_log(session, installation.log_key).problems]
     size = log.get_log_size(session)
     for text in work.checkpoints:
-        point = verify_checkpoint(text, house.log_key.verifier)
+        point = verify_checkpoint(text, installation.log_key.verifier)
         if point.size > size or log._compute_root(session, point.size) != point.root:
             problems.append(f"the checkpoint over {point.size} entries belongs to another log")
     return problems

@@ -69,7 +69,7 @@ def _print_progress(results: FuzzResults) -> None:
         if kind not in _REPORTED:
             _REPORTED.add(kind)
             print(
-                f"{findings[0].kind}: {findings[0].where}: {findings[0].said[:400]}",
+                f"{findings[0].kind}: {findings[0].where}: {findings[0].detail[:400]}",
                 file=sys.stderr,
                 flush=True,
             )

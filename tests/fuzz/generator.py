@@ -63,7 +63,7 @@ class Draft:
     headers: dict[str, str] = field(default_factory=dict)
     cookie: str = ""
     body: str = "form"
-    said: list[str] = field(default_factory=list)
+    mutations: list[str] = field(default_factory=list)
     """Descriptions of the mutations applied."""
     keeps_who: bool = True
     """True while the user, method and target are unchanged."""
@@ -106,7 +106,7 @@ def _mutate_value(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
         )
     else:
         draft.fields[at] = name, _value(draft, hints, rng, value)
-    draft.said.append(f"mutated {name}")
+    draft.mutations.append(f"mutated {name}")
     return None
 
 
@@ -123,7 +123,7 @@ def _file_name(rng: Random, original: str) -> str:
 def _drop_field(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
     if draft.fields:
         name, _ = draft.fields.pop(rng.randrange(len(draft.fields)))
-        draft.said.append(f"without {name}")
+        draft.mutations.append(f"without {name}")
 
 
 def _duplicate_field(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
@@ -131,14 +131,14 @@ def _duplicate_field(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
         name, value = rng.choice(draft.fields)
         duplicate = _value(draft, hints, rng, value) if isinstance(value, str) else value
         draft.fields.insert(rng.randrange(len(draft.fields) + 1), (name, duplicate))
-        draft.said.append(f"{name} twice")
+        draft.mutations.append(f"{name} twice")
 
 
 def _add_field(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     """Add a field: an omitted one, one from another page, or a random name."""
     name = rng.choice(hints.names) if hints.names and rng.random() < 0.9 else values.text(rng)[:2_000]
     draft.fields.append((name, _value(draft, hints, rng)))
-    draft.said.append(f"more {name[:40]!r}")
+    draft.mutations.append(f"more {name[:40]!r}")
 
 
 def _add_many_fields(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
@@ -147,7 +147,7 @@ def _add_many_fields(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
     number = rng.choice((50, 990, 1_999, 2_001, 5_000))
     numbered = rng.random() < 0.5
     draft.fields += [(f"{name}-{n}" if numbered else name, str(n)) for n in range(number)]
-    draft.said.append(f"{name} {number} times")
+    draft.mutations.append(f"{name} {number} times")
 
 
 def _mutate_field_name(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
@@ -160,7 +160,7 @@ def _mutate_field_name(draft: Draft, _known: GeneratorHints, rng: Random) -> Non
         (".1" * 400, ".99999999999999999999", ".-1", ".", "..", "[0]", "-0", "-99999999999999999999", "_xx")
     )
     draft.fields[at] = (name + suffix if rng.random() < 0.5 else name.replace(".1", suffix, 1)), value
-    draft.said.append(f"{name}{suffix[:20]}")
+    draft.mutations.append(f"{name}{suffix[:20]}")
 
 
 def _text_for_file(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
@@ -169,7 +169,7 @@ def _text_for_file(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
         name, value = draft.fields[at]
         other = Upload("a.csv", encode_utf8(value)) if isinstance(value, str) else _value(draft, hints, rng)
         draft.fields[at] = name, other
-        draft.said.append(f"{name} of another kind")
+        draft.mutations.append(f"{name} of another kind")
 
 
 # --- Request mutations ---
@@ -179,7 +179,7 @@ def _query(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     for _ in range(rng.choice((1, 1, 1, 2, 5, 500))):
         name = rng.choice(hints.queries) if rng.random() < 0.9 else values.text(rng)[:500]
         draft.query.append((name, _value(draft, hints, rng)[:6_000]))
-    draft.said.append(f"query {draft.query[-1][0][:30]!r}")
+    draft.mutations.append(f"query {draft.query[-1][0][:30]!r}")
 
 
 def _path(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
@@ -198,7 +198,7 @@ def _path(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
         parts = [*parts, rng.choice(("", ".pdf", "edit", "..", ";a=b"))]
     draft.path = "/".join(parts)
     draft.keeps_who = False
-    draft.said.append(f"part {at} of the path")
+    draft.mutations.append(f"part {at} of the path")
 
 
 def _method(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
@@ -206,7 +206,7 @@ def _method(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
         ("GET", "POST", "HEAD", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "CONNECT", "get", "PROPFIND")
     )
     draft.keeps_who = False
-    draft.said.append(draft.method)
+    draft.mutations.append(draft.method)
 
 
 HEADERS: Final[Mapping[str, Sequence[str]]] = {
@@ -245,7 +245,7 @@ HEADERS: Final[Mapping[str, Sequence[str]]] = {
 def _header(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
     name = rng.choice(sorted(HEADERS))
     draft.headers[name] = rng.choice(HEADERS[name])
-    draft.said.append(f"{name}: {draft.headers[name][:40]!r}")
+    draft.mutations.append(f"{name}: {draft.headers[name][:40]!r}")
 
 
 def _cookie(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
@@ -260,7 +260,7 @@ def _cookie(draft: Draft, hints: GeneratorHints, rng: Random) -> None:
     if draft.cookie == other:
         draft.cookie = ""
     draft.keeps_who = False
-    draft.said.append("another cookie")
+    draft.mutations.append("another cookie")
 
 
 BODIES: Final = (
@@ -280,7 +280,7 @@ BODIES: Final = (
 
 def _body(draft: Draft, _known: GeneratorHints, rng: Random) -> None:
     draft.body = rng.choice(BODIES)
-    draft.said.append(f"body {draft.body}")
+    draft.mutations.append(f"body {draft.body}")
 
 
 FORM_MUTATIONS: Final[Sequence[Mutation]] = (

@@ -53,7 +53,7 @@ class FuzzFinding:
     where: str
     about: str
     number: str
-    said: str
+    detail: str
 
 
 @dataclass
@@ -167,7 +167,7 @@ class FuzzCase:
         return is_here or (self.before is not None and self.before.names(word))
 
     def __str__(self) -> str:
-        return f"{self.number} {self.draft.method} {self.endpoint} as {self.persona} ({self.whose}): {'; '.join(self.draft.said)}"
+        return f"{self.number} {self.draft.method} {self.endpoint} as {self.persona} ({self.whose}): {'; '.join(self.draft.mutations)}"
 
 
 def generate_case(context: FuzzContext, seed: int, number: int) -> FuzzCase:
@@ -349,7 +349,7 @@ def _check_related_pages(
         pages.append((case.persona, response.header("location")))
     for persona, url in pages:
         cookie = context.made.cookies.get(persona, "")
-        draft = Draft("GET", url, [], cookie=cookie, said=[*case.draft.said, f"then {url}"])
+        draft = Draft("GET", url, [], cookie=cookie, mutations=[*case.draft.mutations, f"then {url}"])
         headers = (("Host", "localhost:8000"), ("Cookie", f"rensho={cookie}"))
         matched = context.match(url, "GET")
         page_case = FuzzCase(
@@ -392,7 +392,7 @@ def print_results(results: FuzzResults) -> None:
     groups = results.kinds()
     for (kind, where), findings in sorted(groups.items(), key=lambda item: -len(item[1])):
         print(
-            f"{len(findings)} × {kind}: {where}\n    {findings[0].said[:600]}\n    {findings[0].about[-1_500:]}".rstrip()
+            f"{len(findings)} × {kind}: {where}\n    {findings[0].detail[:600]}\n    {findings[0].about[-1_500:]}".rstrip()
         )
     print(
         f"\n{results.requests:,} requests to {len(results.endpoints)} endpoints; {len(results.findings)} findings, {len(groups)} kinds"

@@ -32,7 +32,7 @@ def test_fuzzed_requests_are_reproducible_varied_and_valid_http():
         for name, value in request.headers:
             assert name.isascii()
             assert not set(value.encode("latin-1")) & {0, 10, 13}
-        mutations.update(description.partition(" ")[0] for description in draft.said)
+        mutations.update(description.partition(" ")[0] for description in draft.mutations)
     assert len(mutations) > 20
 
 

@@ -26,7 +26,7 @@ from portal.works.fields import cell_parsers
 from tests.application.small_app import submit
 from tests.faults.clients import APPROVE, hidden_fields
 from tests.identity.pages import small_app
-from tests.signoffs.conftest import stage_of  # noqa: F401 - a fixture
+from tests.signoffs.conftest import make_scenario  # noqa: F401 - a fixture
 from tests.signoffs.views.test_voting import site  # noqa: F401 - a fixture
 
 pytestmark = pytest.mark.both_databases
@@ -138,13 +138,13 @@ def test_overlong_host_header_is_rejected(portal_app):
 
 
 def test_non_ascii_import_table_and_signoff_without_form_key_are_rejected(site):  # noqa: F811
-    stage = site.stage
+    scenario = site.scenario
     response = submit(
-        site.client(stage.staff), "/members/import/confirm", on="/members/import", table="表", shown="x"
+        site.client(scenario.staff), "/members/import/confirm", on="/members/import", table="表", shown="x"
     )
     assert response.status_code == 404
-    vote = stage.open(deadline=stage.staff.at + timedelta(days=20))
-    member, url = site.client(stage.signatories[stage.member_ids[0]]), f"/rounds/{vote.id}/sign"
+    vote = scenario.open(deadline=scenario.staff.at + timedelta(days=20))
+    member, url = site.client(scenario.signatories[scenario.member_ids[0]]), f"/rounds/{vote.id}/sign"
     fields = hidden_fields(member.get(url).text) | APPROVE
     del fields["key"]
     assert member.post(url, data=fields).status_code == 422

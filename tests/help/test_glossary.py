@@ -12,7 +12,7 @@ from portal.core.permissions import Role
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, submit
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.works.sample_lists import AT, make_works_scenario
 
 
@@ -28,7 +28,7 @@ def japanese_client(app, act):
 
 
 def create_administrator():
-    act = make_act(Role.administrator, Role.case_manager, Role.officer, at=AT)
+    act = make_actor(Role.administrator, Role.case_manager, Role.officer, at=AT)
     db.run(lambda s, _a: insert(s, "person", id=act.person_id) and None, act)
     return act
 
@@ -77,11 +77,11 @@ def test_japanese_campaign_form_errors_hide_internal_field_names(app):
 
 
 def test_work_entry_form_errors_are_in_japanese(app):
-    stage = make_works_scenario()
-    client = japanese_client(app, stage.one)
+    scenario = make_works_scenario()
+    client = japanese_client(app, scenario.one)
     response = submit(
         client,
-        f"/campaigns/{stage.campaign_id}/works/rows/new",
+        f"/campaigns/{scenario.campaign_id}/works/rows/new",
         title="霧",
         kind="tv",
         published="soon",
@@ -94,14 +94,14 @@ def test_work_entry_form_errors_are_in_japanese(app):
 
 def test_validation_error_page_shows_japanese_field_label(app, monkeypatch):
     """This page is used when there is no form in which to show the error."""
-    stage = make_works_scenario()
-    client = japanese_client(app, stage.asked)
+    scenario = make_works_scenario()
+    client = japanese_client(app, scenario.asked)
 
     def refuse(*_args, **_kw):
         raise ValidationError([FieldError("reason", msg("Please fill this in."))])
 
     monkeypatch.setattr("portal.campaigns.service.answer_invitation", refuse)
-    home = f"/campaigns/{stage.campaign_id}"
+    home = f"/campaigns/{scenario.campaign_id}"
     text = read_alert_text(submit(client, f"{home}/answer", on=home, answer="join"))
     assert "理由" in text
     assert "reason" not in text

@@ -22,7 +22,7 @@ from portal.members import service as members
 from portal.members.models import Seat
 from portal.notifications import mailer
 from portal.notifications.models import Message
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.identity.pages import Browser, small_app
 from tests.support.sessions import two_factors
 
@@ -50,7 +50,7 @@ def make_staff_account(email: str, *roles: Role) -> tuple[Any, Any]:
 
 def make_stepped_up_actor(who: Any, *roles: Role, at: datetime | None = None) -> Actor:
     """Return an actor for *who* with a step-up proof that covers every action."""
-    act = make_act(*roles, person_id=who.id, at=at)
+    act = make_actor(*roles, person_id=who.id, at=at)
     return Actor(**{**act.__dict__, "proof": StepUpProof(None, "", act.at, two_factors(act.at)[:1])})
 
 

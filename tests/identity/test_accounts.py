@@ -15,7 +15,7 @@ from portal.identity import service as identity
 from portal.identity.login import password_reset
 from portal.identity.models import Challenge, Person
 from portal.members import service as members
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.identity.accounts import (
     NEW_PASSWORD,
     PASSWORD,
@@ -129,7 +129,7 @@ def test_email_change_link_expires(browser, user):
         make_system_actor(),
     )
     for age, is_valid in ((timedelta(minutes=59), True), (accounts.EMAIL_LINK_LIFETIME, False)):
-        act = make_act(person_id=user.id, at=created_at + age)
+        act = make_actor(person_id=user.id, at=created_at + age)
         if is_valid:
             assert db.read(identity.read_pending_email, act, token=token) == OTHER
         else:
@@ -200,7 +200,7 @@ def test_email_change_is_rate_limited_and_requires_step_up(user):
         )
     with pytest.raises(StepUpRequiredError):
         db.run(
-            identity.request_email_change, make_act(Role.viewer, person_id=user.id, proof=None), email=OTHER
+            identity.request_email_change, make_actor(Role.viewer, person_id=user.id, proof=None), email=OTHER
         )
 
 
@@ -249,7 +249,7 @@ def test_user_is_notified_when_seat_is_added_changed_or_ended(user):
         "Your access has been removed",
     ]
     assert all("Kaze Ltd." in mail.text for mail in mails)
-    kinds = [event.kind.value for event in db.read(identity.account_events, make_act(person_id=user.id))]
+    kinds = [event.kind.value for event in db.read(identity.account_events, make_actor(person_id=user.id))]
     assert kinds[:3] == ["seat_ended", "seat_changed", "seat_given"]
 
 
@@ -285,7 +285,7 @@ def test_invitation_does_not_reveal_existing_account_to_manager(user, tmp_path):
     small_app(tmp_path)  # the mailer
     member = make_member("b", "Kaze Ltd.", "", "")
     boss = make_account("boss@kaze.example", "Boss")
-    act = make_act(Role.manager, person_id=boss.id, member_id=member.id)
+    act = make_actor(Role.manager, person_id=boss.id, member_id=member.id)
     views = []
     for email in (EMAIL, "bob@mizuki.example"):
         sent = db.run(
@@ -320,7 +320,7 @@ def test_disabling_account_invalidates_email_change_link(app, browser, user):
 
 
 def test_repeated_reset_job_sends_one_email(app, user):
-    identity.request_password_reset(make_act(person_id=None), email=EMAIL)
+    identity.request_password_reset(make_actor(person_id=None), email=EMAIL)
     payload = db.read(
         lambda s, _a: s.execute(sa.text("SELECT payload FROM job WHERE kind = 'identity.reset'")).scalar(),
         make_system_actor(),

@@ -27,7 +27,7 @@ from portal.identity.rate_limits import (
     get_site_prefix,
     get_subnet,
 )
-from tests.conftest import ROOT, make_act
+from tests.conftest import ROOT, make_actor
 
 pytestmark = pytest.mark.both_databases
 
@@ -155,7 +155,7 @@ def test_rate_limit_keys_hide_account_and_are_unambiguous():
 
 
 def attempt_named_limit(name, address="192.0.2.7", at=AT, **parts):
-    limits = get_rate_limits(name, make_act(at=at, address=address), **parts)
+    limits = get_rate_limits(name, make_actor(at=at, address=address), **parts)
     try:
         db.run(rate_limits.count_attempt, system_actor(at), limits=limits)
     except RateLimitExceeded as error:
@@ -220,7 +220,7 @@ def test_many_users_behind_one_ip_address_can_sign_in(database):
         if number % 10 == 0:
             assert attempt_named_limit("sign-in", account=account) is None
         assert attempt_named_limit("sign-in", account=account) is None
-        limits = get_rate_limits("sign-in", make_act(at=AT, address="192.0.2.7"), account=account)
+        limits = get_rate_limits("sign-in", make_actor(at=AT, address="192.0.2.7"), account=account)
         db.run(rate_limits.refund_attempt, system_actor(AT), limits=limits)
     assert attempt_named_limit("sign-in", account="30@mizuki.example") is None
 

@@ -14,7 +14,7 @@ from portal.identity import service as identity
 from portal.identity import sessions
 from portal.identity.models import Person, SignInSession
 from portal.identity.people import passwords
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 pytestmark = pytest.mark.both_databases
 
@@ -23,7 +23,7 @@ PASSWORD = "four ginkgo leaves on my desk"
 
 
 def anonymous(at=AT, address="192.0.2.7"):
-    return make_act(at=at, address=address, person_id=None)
+    return make_actor(at=at, address=address, person_id=None)
 
 
 def make_person(email="aya@mizuki.example", password=PASSWORD):
@@ -42,7 +42,7 @@ def load_session(token, at=AT):
 
 
 def actor_for(view, at=AT):
-    return make_act(Role.viewer, member_id="m", person_id=view.id, at=at)
+    return make_actor(Role.viewer, member_id="m", person_id=view.id, at=at)
 
 
 def sign_in(at=AT, email="aya@mizuki.example", password=PASSWORD, address="192.0.2.7"):
@@ -324,7 +324,7 @@ def test_account_creation_and_sign_in_are_logged_without_email_address(database)
 
     make_person()
     sign_in()
-    entries = db.read(log.list_log_entries, make_act(Role.auditor))
+    entries = db.read(log.list_log_entries, make_actor(Role.auditor))
     assert [entry.kind for entry in entries] == ["identity:session:begun", "identity:account:made"]
     assert all("mizuki" not in str(entry.content) for entry in entries)
     assert all(b"mizuki" not in entry.data for entry in entries)

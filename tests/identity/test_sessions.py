@@ -14,7 +14,7 @@ from portal.identity import service as identity
 from portal.identity.models import AccountEvent, SignInSession, StepUp
 from portal.members import service as members
 from portal.privacy import purge
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.identity.accounts import (
     NEW_PASSWORD,
     PASSWORD,
@@ -62,7 +62,7 @@ class Scenario:
         db.run(use_case, self.act, **values)
 
     def session_id(self) -> str:
-        rows = db.read(identity.list_sessions, make_act(person_id=self.user.id))
+        rows = db.read(identity.list_sessions, make_actor(person_id=self.user.id))
         return rows[0].id
 
 
@@ -222,7 +222,7 @@ def test_local_and_https_session_cookie_names_are_not_interchangeable(database, 
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
     inside, https = app.test_client(), {"base_url": "https://portal.alliance.example"}
     with inside.session_transaction(**https) as cookie:
-        act = make_act()
+        act = make_actor()
         cookie["_user_id"] = db.run(identity.open_session, act, person_id=user.id, factors=()).token
     value = inside.get_cookie("__Host-rensho", domain="portal.alliance.example").value
     assert inside.get("/account", **https).status_code == 200
@@ -243,7 +243,7 @@ def test_local_development_session_cookie_has_no_host_prefix(scenario):
 @pytest.mark.asvs("7.2.3")
 def test_session_tokens_are_random_and_not_stored_in_plain_text(scenario):
     tokens = {
-        db.run(identity.open_session, make_act(), person_id=scenario.user.id, factors=()).token
+        db.run(identity.open_session, make_actor(), person_id=scenario.user.id, factors=()).token
         for _ in range(50)
     }
     assert len(tokens) == 50
@@ -311,7 +311,7 @@ def test_form_with_just_rotated_token_gets_409_and_is_not_applied(scenario):
     response = other.client.post("/account", data={"csrf_token": token, "name": "X", "language": "en"})
     assert response.status_code == 409
     assert "Another request from this browser was in progress" in response.text
-    assert db.read(identity.list_sessions, make_act(person_id=scenario.user.id))[0].person_name != "X"
+    assert db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))[0].person_name != "X"
 
 
 def test_grace_period_for_rotated_token_ends_after_one_minute(scenario):
@@ -324,13 +324,13 @@ def test_grace_period_for_rotated_token_ends_after_one_minute(scenario):
 @pytest.mark.both_databases
 def test_only_one_concurrent_session_rotation_succeeds(database):
     user = make_account()
-    grant = db.run(identity.open_session, make_act(), person_id=user.id, factors=())
+    grant = db.run(identity.open_session, make_actor(), person_id=user.id, factors=())
     barrier, tokens = threading.Barrier(4), []
 
     def work():
         barrier.wait()
         try:
-            tokens.append(db.run(identity.rotate_session, make_act(), token=grant.token).token)
+            tokens.append(db.run(identity.rotate_session, make_actor(), token=grant.token).token)
         except NotFound:
             tokens.append(None)
 
@@ -349,31 +349,33 @@ def test_polling_request_does_not_reset_idle_timer(scenario):
     last_seen = datetime.now(UTC) - timedelta(minutes=20)
     _update_session(scenario, last_seen_at=last_seen)
     scenario.browser.client.get("/account", headers={"Rensho-Look": "live"})
-    assert db.read(identity.list_sessions, make_act(person_id=scenario.user.id))[0].last_seen_at == last_seen
+    assert (
+        db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))[0].last_seen_at == last_seen
+    )
     scenario.browser.client.get("/account")
-    assert db.read(identity.list_sessions, make_act(person_id=scenario.user.id))[0].last_seen_at > last_seen
+    assert db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))[0].last_seen_at > last_seen
 
 
 @pytest.mark.asvs("7.5.2")
 def test_revoking_another_session_requires_step_up(scenario):
     other = Browser(scenario.app)
     other.sign_in(EMAIL, PASSWORD)
-    first, second = db.read(identity.list_sessions, make_act(person_id=scenario.user.id))
+    first, second = db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))
     assert "This page could not" not in other.get("/account")
     for path in (f"/account/sessions/{second.id}/end", "/account/sessions/end"):
         response = other.client.post(path, data={"csrf_token": other.token("/account")})
         assert response.status_code == 401
-    assert len(db.read(identity.list_sessions, make_act(person_id=scenario.user.id))) == 2
+    assert len(db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))) == 2
     with pytest.raises(StepUpRequiredError):
         db.run(
             identity.revoke_session,
-            make_act(Role.counsel, person_id=scenario.user.id, proof=None),
+            make_actor(Role.counsel, person_id=scenario.user.id, proof=None),
             session_id=second.id,
         )
     other.post("/account/sessions/end", 422, page="/account", password="wrong")
     other.post("/account/sessions/end", page="/account", password=PASSWORD)
     assert [
-        session.id for session in db.read(identity.list_sessions, make_act(person_id=scenario.user.id))
+        session.id for session in db.read(identity.list_sessions, make_actor(person_id=scenario.user.id))
     ] == [first.id]
 
 
@@ -441,7 +443,7 @@ def test_only_administrators_manage_accounts_and_cannot_disable_their_own(scenar
     from portal.core.errors import Forbidden
 
     for role in set(Role) - {Role.administrator, Role.system}:
-        act = make_act(role, person_id=scenario.admin.id, member_id=None)
+        act = make_actor(role, person_id=scenario.admin.id, member_id=None)
         for use_case in (members.revoke_person_sessions, members.disable_person, members.enable_person):
             with pytest.raises(Forbidden):
                 db.run(use_case, act, person_id=scenario.user.id)
@@ -495,12 +497,12 @@ def test_seats_of_disabled_user_are_listed_but_inactive(scenario):
 def test_disabling_account_requires_step_up_for_that_account(scenario):
     from portal.core.actor import StepUpProof
 
-    act = make_act(Role.administrator, person_id=scenario.admin.id)
+    act = make_actor(Role.administrator, person_id=scenario.admin.id)
     other = StepUpProof(Permission.person_manage, step_up_binding(scenario.admin.id), act.at)
     with pytest.raises(StepUpRequiredError):
         db.run(
             members.disable_person,
-            make_act(Role.administrator, person_id=scenario.admin.id, proof=other),
+            make_actor(Role.administrator, person_id=scenario.admin.id, proof=other),
             person_id=scenario.user.id,
         )
 
@@ -509,7 +511,7 @@ def test_disabling_account_requires_step_up_for_that_account(scenario):
 
 
 def list_event_kinds(person) -> list[str]:
-    return [event.kind.value for event in db.read(identity.account_events, make_act(person_id=person.id))]
+    return [event.kind.value for event in db.read(identity.account_events, make_actor(person_id=person.id))]
 
 
 def test_user_sees_own_account_events(scenario):

@@ -12,10 +12,10 @@ from portal.jobs.models import Job
 from portal.jobs.worker import Worker
 from portal.notifications.views import JOB_LABELS
 from portal.worker import make_worker
-from tests.signoffs.conftest import stage_of
+from tests.signoffs.conftest import make_scenario
 from tests.signoffs.views.test_voting import site
 
-__all__ = ["site", "stage_of"]
+__all__ = ["make_scenario", "site"]
 
 
 @pytest.fixture
@@ -34,7 +34,7 @@ def failed_job(site):
 def test_failed_job_is_shown_without_private_data_and_can_be_retried(
     site, failed_job, monkeypatch, interface
 ):
-    staff, payloads = site.client(site.stage.staff), []
+    staff, payloads = site.client(site.scenario.staff), []
     worker = Worker({"letters.publish": lambda _act, payload: payloads.append(payload)})
     page = staff.get("/messages").text
     assert "Publishing an embargoed letter (1)" in page
@@ -58,7 +58,7 @@ def test_failed_job_is_shown_without_private_data_and_can_be_retried(
 
 @pytest.mark.parametrize("interface", ["page", "command"])
 def test_failed_job_is_dropped_and_logged_but_not_from_a_stale_page(site, failed_job, monkeypatch, interface):
-    staff = site.client(site.stage.staff)
+    staff = site.client(site.scenario.staff)
     site.app.config["WTF_CSRF_ENABLED"] = False
     with db.transaction() as session:
         queue.enqueue_job(session, "letters.publish", "to come", {}, datetime.now(UTC) + timedelta(days=1))
@@ -69,11 +69,11 @@ def test_failed_job_is_dropped_and_logged_but_not_from_a_stale_page(site, failed
     else:
         monkeypatch.setattr("portal.cli.server.require_database", lambda: None)
         assert site.app.test_cli_runner().invoke(args="portal worker --drop --once").exit_code == 0
-    assert db.read(queue.list_failing_jobs, site.stage.staff) == ()
+    assert db.read(queue.list_failing_jobs, site.scenario.staff) == ()
     remaining = sa.select(Job.key).where(Job.kind == "letters.publish")
-    assert db.read(lambda session, _act: session.scalars(remaining).all(), site.stage.staff) == ["to come"]
+    assert db.read(lambda session, _act: session.scalars(remaining).all(), site.scenario.staff) == ["to come"]
     logged = sa.select(LogEntry.content).where(LogEntry.kind == "jobs:job:dropped")
-    (entry,) = db.read(lambda session, _act: session.scalars(logged).all(), site.stage.staff)
+    (entry,) = db.read(lambda session, _act: session.scalars(logged).all(), site.scenario.staff)
     assert entry["payload"] == {"kinds": {"letters.publish": 1}}
     assert (entry["person"] is not None) is (interface == "page")
 

@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import Browser
 
 from tests.browser.site import Site, site
-from tests.journeys.stage import create_association
+from tests.journeys.setup_steps import create_association
 from tests.support.servers import launch_browser
 
 

@@ -14,7 +14,7 @@ from portal.core.i18n.messages import msg
 from portal.drafting.composition.brief_parser import dump_toml
 from portal.rehearsal import demo, scenario
 from tests.journeys.people import Person, open_user_browser
-from tests.journeys.stage import load_example
+from tests.journeys.setup_steps import load_example
 from tests.support.programs import require_program
 from tests.support.servers import ROOT, RunningPortal, running_portal
 

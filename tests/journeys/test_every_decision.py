@@ -19,7 +19,7 @@ from tests.browser.scenes.votes import correct_typo
 from tests.browser.site import Site, site
 from tests.journeys.keyboard import KeyboardUser
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.signoffs.stage import CONSENTS
+from tests.signoffs.scenario import CONSENTS
 
 pytestmark = pytest.mark.browser
 

@@ -15,7 +15,7 @@ from tests.browser import pages
 from tests.browser.site import Site
 from tests.browser.walk import SOAK
 from tests.journeys.keyboard import KeyboardUser
-from tests.journeys.stage import (
+from tests.journeys.setup_steps import (
     EMAIL,
     NAME,
     PASSWORD,

@@ -61,7 +61,7 @@ class Journey:
 
     def set_up(self, *, officer=None):
         secretary = self.add_user("sakura@printers.example")
-        secretary.open(re.search(r"http://\S+/setup/\S+", self.portal.said)[0])
+        secretary.open(re.search(r"http://\S+/setup/\S+", self.portal.output)[0])
         secretary.fill("Your full name", "Sakura Kumono")
         secretary.fill("Your email address", secretary.email)
         secretary.enter_credential("Choose a password", PASSWORD)

@@ -21,7 +21,7 @@ from portal.rehearsal import scenario
 from tests.drafting.imports.test_text import WORD_HTML
 from tests.drafting.letters import ENGLISH
 from tests.drafting.strategies import letter_texts, without_ids
-from tests.journeys import stage
+from tests.journeys import setup_steps
 from tests.journeys.people import open_user_browser, place_cursor
 from tests.support.programs import require_program
 from tests.support.sessions import next_code
@@ -43,7 +43,7 @@ PASTE = """(target, html) => {
 
 def sign_in(browser, portal, email):
     person = open_user_browser(
-        browser, portal.url, email=email, password=stage.PASSWORD, code=partial(next_code, email)
+        browser, portal.url, email=email, password=setup_steps.PASSWORD, code=partial(next_code, email)
     )
     person.signs_in()
     return person
@@ -61,16 +61,17 @@ def press(person, label):
 
 
 def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path):
-    staff = stage.create_staff()
-    stage.create_officer()
+    staff = setup_steps.create_staff()
+    setup_steps.create_officer()
     member = db.run(
         members.create_member, staff, row=members.MemberRow(names={"en": "Northgate Ferries Ltd"})
     )
-    signatory = stage.create_signatory(member.id)
+    signatory = setup_steps.create_signatory(member.id)
     campaign_id = start_campaign(staff, [member.id])
     db.run(campaigns.answer_invitation, signatory, campaign_id=campaign_id, member_id=member.id, join=True)
     sakura, naoko, makoto = (
-        sign_in(browser, portal, email) for email in (stage.STAFF_EMAIL, stage.EMAIL, stage.OFFICER_EMAIL)
+        sign_in(browser, portal, email)
+        for email in (setup_steps.STAFF_EMAIL, setup_steps.EMAIL, setup_steps.OFFICER_EMAIL)
     )
 
     sakura.clicks("Write letter")
@@ -96,8 +97,8 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path)
     sakura.opens(sakura.page.url.replace("/comments", "/edit"))
     publish(sakura)
 
-    letter_id = stage.get_only_id(portal, "letter")
-    round_ = stage.open_vote(staff, db.read(drafting.get_letter, staff, letter_id=letter_id).latest)
+    letter_id = setup_steps.get_only_id(portal, "letter")
+    round_ = setup_steps.open_vote(staff, db.read(drafting.get_letter, staff, letter_id=letter_id).latest)
     naoko.opens(f"/rounds/{round_.id}/sign")
     naoko.enters_password()
     naoko.clicks("Approve and sign")
@@ -194,10 +195,10 @@ def check_lists_and_replacing_everything(sakura):
 
 
 def test_editor_round_trips_text_and_saves_when_leaving_page(browser, portal):
-    staff = stage.create_staff()
+    staff = setup_steps.create_staff()
     imported = import_text(ENGLISH, markdown=True)
     letter = db.run(create_imported_letter, staff, campaign_id=start_campaign(staff), imported=imported)
-    sakura = sign_in(browser, portal, stage.STAFF_EMAIL)
+    sakura = sign_in(browser, portal, setup_steps.STAFF_EMAIL)
     page, url = sakura.page, f"{portal.url}/drafts/{letter.id}/edit"
     page.goto(url)
     place_cursor(page.locator(".editor-subject"))

@@ -21,7 +21,7 @@ from portal.members import service as members
 from portal.rehearsal import scenario
 from tests.browser.site import Site
 from tests.journeys.people import Person, open_user_browser
-from tests.journeys.stage import (
+from tests.journeys.setup_steps import (
     EMAIL,
     NAME,
     PASSWORD,

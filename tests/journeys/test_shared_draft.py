@@ -7,7 +7,7 @@ from playwright.sync_api import Browser, expect
 
 from tests.browser.site import Site
 from tests.journeys.people import Person, open_user_browser
-from tests.journeys.stage import (
+from tests.journeys.setup_steps import (
     EMAIL,
     NAME,
     PASSWORD,

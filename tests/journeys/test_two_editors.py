@@ -10,7 +10,7 @@ from portal.drafting import service as drafting
 from portal.rehearsal import scenario
 from tests.browser.site import Site
 from tests.journeys.people import Person, open_user_browser, place_cursor
-from tests.journeys.stage import (
+from tests.journeys.setup_steps import (
     COLLEAGUE_EMAIL,
     PASSWORD,
     STAFF_EMAIL,

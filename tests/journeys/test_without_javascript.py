@@ -8,7 +8,7 @@ from playwright.sync_api import Browser
 
 from tests.browser.site import Site
 from tests.journeys.people import Person
-from tests.journeys.stage import (
+from tests.journeys.setup_steps import (
     EMAIL,
     NAME,
     PASSWORD,

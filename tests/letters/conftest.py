@@ -1,5 +1,5 @@
 """Re-export the sign-off fixtures for the letter tests."""
 
-from tests.signoffs.conftest import lite, stage_of
+from tests.signoffs.conftest import make_scenario, scenario
 
-__all__ = ["lite", "stage_of"]
+__all__ = ["make_scenario", "scenario"]

@@ -82,9 +82,9 @@ def test_rendering_fails_if_a_recorded_image_is_missing():
 
 
 def test_administrator_can_upload_and_remove_the_logo(app):
-    stage = make_works_scenario()
+    scenario = make_works_scenario()
     names = {"en": "Fictional Content Alliance"}
-    admin = replace(stage.staff, roles=frozenset({Role.administrator}))
+    admin = replace(scenario.staff, roles=frozenset({Role.administrator}))
     db.run(members.set_association, admin, names=names, code="FCA", address={}, contact="a@alliance.example")
     staff = client_with_new_seat(app, admin)
     path = "/association/letterhead"
@@ -99,12 +99,12 @@ def test_administrator_can_upload_and_remove_the_logo(app):
     assert (image.get("width"), image.get("height")) == (str(logo.width), str(logo.height)) == ("144", "96")
     assert submit(staff, path, no_logo="y").status_code == 303
     assert staff.get(f"{path}.png").status_code == 404
-    assert client_with_new_seat(app, stage.one).get(path).status_code == 403
+    assert client_with_new_seat(app, scenario.one).get(path).status_code == 403
 
 
 def test_exhibit_image_comes_from_its_own_file_or_an_uploaded_still(app):
-    stage = make_works_scenario()
-    staff, path = client_with_new_seat(app, stage.staff), f"/campaigns/{stage.campaign_id}/exhibits/new"
+    scenario = make_works_scenario()
+    staff, path = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/exhibits/new"
     fields = {"title_en": "A clip", "captured_at": "2026-11-01T10:00"}
 
     def add(name, data, **more):
@@ -124,5 +124,5 @@ def test_exhibit_image_comes_from_its_own_file_or_an_uploaded_still(app):
     )
     wrong = add("video with something", b"video", pictured="y", still=b"text")
     assert "Select a PNG, JPEG, WebP or GIF image." in text_of(page(wrong.text))
-    exhibits = db.read(lambda s, _a: evidence.load_exhibits(s, stage.campaign_id), stage.staff)
+    exhibits = db.read(lambda s, _a: evidence.load_exhibits(s, scenario.campaign_id), scenario.staff)
     assert [exhibit.picture and exhibit.picture["width"] for exhibit in exhibits] == [300, None, None, 60]

@@ -10,7 +10,7 @@ from portal.core.errors import Conflict, Forbidden, StepUpRequiredError
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import PASSWORD, give_seat, make_member, make_person
 from tests.support.sessions import ensure_authenticator, start_test_session
 
@@ -25,7 +25,9 @@ def signatory(database, inbox):
 
 
 def administrator(person_id=None, **more):
-    return make_act(Role.administrator, person_id=person_id or make_person("admin@a.example", "A").id, **more)
+    return make_actor(
+        Role.administrator, person_id=person_id or make_person("admin@a.example", "A").id, **more
+    )
 
 
 def has_second_factor(person) -> bool:
@@ -40,7 +42,7 @@ def test_factor_reset_ends_sessions_and_allows_password_sign_in(signatory):
     db.run(members.reset_person_factors, act, person_id=signatory.id)
     assert not has_second_factor(signatory)
     assert db.read(lambda s, a: identity.load_session(s, token, a.at), act) is None
-    grant = identity.sign_in(make_act(at=act.at), email=signatory.email, password=PASSWORD)
+    grant = identity.sign_in(make_actor(at=act.at), email=signatory.email, password=PASSWORD)
     assert isinstance(grant, identity.SessionGrant)  # no second step; the pages lead to the set-up
     with pytest.raises(Conflict, match="has not set up two-step verification"):
         db.run(members.reset_person_factors, act, person_id=signatory.id)
@@ -49,7 +51,7 @@ def test_factor_reset_ends_sessions_and_allows_password_sign_in(signatory):
 @pytest.mark.parametrize("role", [Role.case_manager, Role.counsel, Role.officer, Role.auditor, Role.manager])
 def test_only_administrator_can_reset_second_factors(signatory, role):
     with pytest.raises(Forbidden):
-        db.run(members.reset_person_factors, make_act(role), person_id=signatory.id)
+        db.run(members.reset_person_factors, make_actor(role), person_id=signatory.id)
     assert has_second_factor(signatory)
 
 

@@ -15,7 +15,7 @@ from portal.core.permissions import Role
 from portal.notifications import bounces, dsn, outbox
 from portal.notifications.delivery import SmtpMailer, deliver_due
 from portal.notifications.models import MessageState
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.notifications.test_delivery import AT, enqueue_mail, list_message_rows, smtp, use_backend
 
 __all__ = ["smtp"]
@@ -85,7 +85,7 @@ def test_bounce_is_matched_by_message_id_or_recipient(database, inbox, header):
     assert states[row.id] == (MessageState.bounced, "5.1.1 550 5.1.1 no such user")
     assert states[other.id][0] is MessageState.sent
     assert process(make_report(header.format(id=row.id)))["known"] == 1  # A repeated report changes nothing.
-    assert db.read(outbox.list_messages, make_act(Role.auditor), state="bounced")[1] == 1
+    assert db.read(outbox.list_messages, make_actor(Role.auditor), state="bounced")[1] == 1
 
 
 def with_date(data, at):
@@ -219,7 +219,7 @@ def test_bounce_processing_enforces_size_limits_and_system_actor(database, inbox
     with pytest.raises(PortalError):
         bounces.process_bounces(system_actor(AT), b"x" * (dsn.MAX_MAILBOX_BYTES + 1))
     with pytest.raises(NotFound):
-        db.run(bounces.mark_bounced, make_act(Role.administrator), returned=dsn.Bounce(None, (), ""))
+        db.run(bounces.mark_bounced, make_actor(Role.administrator), returned=dsn.Bounce(None, (), ""))
 
 
 @pytest.mark.hostile("bounce")

@@ -15,7 +15,7 @@ from portal.notifications import mailer, outbox
 from portal.notifications.delivery import deliver_due
 from portal.notifications.mailer import PermanentMailError
 from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageState
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 pytestmark = pytest.mark.both_databases
 
@@ -111,13 +111,13 @@ def test_concurrent_enqueues_of_same_key_create_one_message(database, inbox):
 
 def test_message_list_omits_secrets_and_is_restricted_by_role(database, inbox):
     enqueue(secret={"path": "/invitation/topsecret"})
-    views, pages = db.read(outbox.list_messages, make_act(Role.case_manager))
+    views, pages = db.read(outbox.list_messages, make_actor(Role.case_manager))
     assert (views[0].to, views[0].state, pages) == ("aya@mizuki.example", "queued", 1)
     assert "topsecret" not in repr(views)
-    assert db.read(outbox.list_messages, make_act(Role.auditor), state="sent")[0] == ()
+    assert db.read(outbox.list_messages, make_actor(Role.auditor), state="sent")[0] == ()
     for role in (Role.manager, Role.signatory, Role.officer):
         with pytest.raises(Forbidden):
-            db.read(outbox.list_messages, make_act(role, member_id="m"))
+            db.read(outbox.list_messages, make_actor(role, member_id="m"))
 
 
 def test_message_statuses_are_looked_up_by_exact_key(database, inbox):
@@ -135,7 +135,7 @@ def test_message_transitions_cover_all_states_and_failed_is_final():
 
 def test_bounced_message_can_be_resent_once_unless_it_had_personal_link(database, inbox):
     """Resending needs permission. A message whose link was wiped can no longer be rebuilt."""
-    staff, auditor = make_act(Role.case_manager, at=SYSTEM.at), make_act(Role.auditor, at=SYSTEM.at)
+    staff, auditor = make_actor(Role.case_manager, at=SYSTEM.at), make_actor(Role.auditor, at=SYSTEM.at)
     personal = enqueue("with a link", secret={"path": "/invitation/topsecret"}, context=INVITED)
     plain = enqueue("without", template="letters/issued", context=ISSUED)
     deliver_due(SYSTEM.at)
@@ -165,4 +165,4 @@ def test_bounced_message_cannot_be_resent_after_email_address_change(database, i
         session.execute(sa.text("UPDATE message SET state = 'bounced'"))
     enqueue("changed", template=outbox.ADDRESS_CHANGED, context={"person_id": "p"})
     with pytest.raises(Conflict, match="email address has changed"):
-        db.run(outbox.resend_message, make_act(Role.case_manager, at=SYSTEM.at), message_id=plain)
+        db.run(outbox.resend_message, make_actor(Role.case_manager, at=SYSTEM.at), message_id=plain)

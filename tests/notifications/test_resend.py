@@ -17,9 +17,9 @@ from portal.notifications import outbox
 from portal.notifications.failures import resend
 from portal.notifications.models import Message, MessageState
 from portal.signoffs.requests import service as requests
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.notifications.test_delivery import enqueue_mail, list_message_rows
-from tests.signoffs.conftest import stage_of
+from tests.signoffs.conftest import make_scenario
 from tests.signoffs.requests.helpers import (
     anonymous_actor,
     get_code,
@@ -30,7 +30,7 @@ from tests.signoffs.requests.helpers import (
 )
 from tests.signoffs.views.test_voting import site
 
-__all__ = ["site", "stage_of"]
+__all__ = ["make_scenario", "site"]
 
 POLICY = resend.ResendPolicy(is_email_relevant, reissue_email)
 
@@ -53,7 +53,7 @@ def list_queued():
 
 
 def resend_all(role=Role.administrator, **later):
-    return resend.resend_failed_messages(make_act(role, at=datetime.now(UTC) + timedelta(**later)), POLICY)
+    return resend.resend_failed_messages(make_actor(role, at=datetime.now(UTC) + timedelta(**later)), POLICY)
 
 
 def invite(member_id, email="new@company.example"):
@@ -70,7 +70,7 @@ def invite(member_id, email="new@company.example"):
 
 @pytest.fixture
 def vote(site):
-    return open_vote(site.stage)
+    return open_vote(site.scenario)
 
 
 def test_resend_all_requeues_failed_emails_once_with_new_links(site, vote, monkeypatch):
@@ -139,13 +139,13 @@ def test_resent_signature_request_is_reminder_only_if_earlier_one_was_delivered(
 
 @pytest.mark.parametrize("reason", ["revoked", "resent", "left"])
 def test_resend_skips_obsolete_invitation(site, reason):
-    invitation = invite(site.stage.member_ids[0])
+    invitation = invite(site.scenario.member_ids[0])
     fail("invitation")
     if reason == "left":
         execute(sa.update(Member).values(left_at=datetime.now(UTC)))
     else:
         use_case = invitations.revoke_invitation if reason == "revoked" else invitations.resend_invitation
-        db.run(use_case, site.stage.staff, invitation_id=invitation.id)
+        db.run(use_case, site.scenario.staff, invitation_id=invitation.id)
     assert resend_all() == (0, 1)
 
 
@@ -192,7 +192,7 @@ def test_only_recent_failures_that_are_not_hard_bounces_are_resent(database, fai
 def test_resend_all_ignores_individually_resent_email(database, key):
     enqueue_mail(key, template="identity/factor")
     fail("identity/factor")
-    db.run(outbox.resend_message, make_act(Role.administrator), message_id=list_message_rows()[0].id)
+    db.run(outbox.resend_message, make_actor(Role.administrator), message_id=list_message_rows()[0].id)
     assert resend_all() == (0, 0)
 
 

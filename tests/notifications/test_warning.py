@@ -13,21 +13,21 @@ from portal.notifications import delivery, views
 from portal.notifications.failures import warning
 from portal.notifications.models import Message
 from portal.web.hooks import EXTENSION_KEY
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.notifications.test_delivery import Backend, use_backend
 from tests.notifications.test_resend import execute, fail, vote
-from tests.signoffs.conftest import stage_of
+from tests.signoffs.conftest import make_scenario
 from tests.signoffs.views.test_voting import site
 
-__all__ = ["site", "stage_of", "vote"]
+__all__ = ["make_scenario", "site", "vote"]
 
 
 def read_staff_pages(site):
-    staff, stage = site.client(site.stage.staff), site.stage
+    staff, scenario = site.client(site.scenario.staff), site.scenario
     paths = (
         "/",
-        f"/campaigns/{stage.campaign_id}/board",
-        f"/campaigns/{stage.campaign_id}/status",
+        f"/campaigns/{scenario.campaign_id}/board",
+        f"/campaigns/{scenario.campaign_id}/status",
         "/messages",
     )
     return [staff.get(path, follow_redirects=True).text for path in paths]
@@ -53,7 +53,7 @@ def test_paused_queue_warning_and_retry_are_shown_only_to_staff(site, vote):
     execute(sa.update(Message).where(Message.paused_since.is_not(None)).values(next_at=later))
     assert delivery.deliver_due(datetime.now(UTC)) == 0
     with pytest.raises(Forbidden):
-        db.run(warning.retry_queue, make_act(Role.auditor))
+        db.run(warning.retry_queue, make_actor(Role.auditor))
     site.app.config["WTF_CSRF_ENABLED"] = False
     assert site.client(vote.staff).post("/messages/retry").status_code == 303
     assert delivery.deliver_due(datetime.now(UTC)) > 0

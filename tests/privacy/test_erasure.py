@@ -22,17 +22,17 @@ from portal.notifications import outbox
 from portal.privacy import data_export, erasure, inventory, purge, retention
 from portal.tasks.runner import TASK_RETENTION
 from tests.application.rows import insert
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import inbox  # noqa: F401 - writes email to a folder
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 
 pytestmark = [pytest.mark.usefixtures("inbox"), pytest.mark.both_databases]
 DAY = timedelta(days=1)
 
 
 @pytest.fixture
-def scenario(database, stage_of):
-    return stage_of(2)
+def scenario(database, make_scenario):
+    return make_scenario(2)
 
 
 # --- the tables -----------------------------------------------------------------------------------
@@ -143,8 +143,8 @@ def test_purge_deletes_expired_data_and_logs_counts(scenario):
 
 def test_worker_purges_each_kind_of_data_after_configured_period(app):
     """The session and the file are 10 days old, and the account event is 40 days old."""
-    now, house = datetime.now(UTC), app.extensions["rensho-house"]
-    file = house.passing.put(b"made")
+    now, installation = datetime.now(UTC), app.extensions["rensho-house"]
+    file = installation.passing.put(b"made")
 
     def insert_old_rows(session, _act):
         insert(session, "association", id=1, names={"en": "A"}, settings={})
@@ -161,7 +161,7 @@ def test_worker_purges_each_kind_of_data_after_configured_period(app):
             counts = [
                 session.scalar(sa.select(sa.func.count(item.id))) for item in (SignInSession, AccountEvent)
             ]
-        return [*counts, house.passing.sound(file)]
+        return [*counts, installation.passing.sound(file)]
 
     db.run(insert_old_rows, system_actor(now))
     assert remaining_after_purge(files=11) == [1, 1, True]
@@ -324,11 +324,11 @@ def test_erasure_rejects_active_user_self_stale_preview_and_bad_actor(scenario):
         erase(scenario, person_id, shown="sha256:" + "0" * 64)
     with pytest.raises(Conflict, match="cannot erase your own account"):
         erase(scenario, scenario.staff.person_id)
-    member = make_act(Role.manager, member_id=scenario.member_ids[0], at=AT)
+    member = make_actor(Role.manager, member_id=scenario.member_ids[0], at=AT)
     with pytest.raises(Forbidden):
         db.read(erasure.preview_erasure, member, person_id=person_id)
     plan = db.read(erasure.preview_erasure, scenario.staff, person_id=person_id)
-    late = make_act(Role.administrator, at=AT, proof=StepUpProof(None, "", AT - timedelta(minutes=6)))
+    late = make_actor(Role.administrator, at=AT, proof=StepUpProof(None, "", AT - timedelta(minutes=6)))
     with pytest.raises(StepUpRequiredError):
         db.run(erasure.erase_account, late, person_id=person_id, shown=plan.digest)
 

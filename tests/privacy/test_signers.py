@@ -18,7 +18,7 @@ from portal.sending.signers import Signer
 from portal.signoffs.requests import links
 from portal.signoffs.requests import service as requests
 from tests.application.small_app import client_of, submit
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.signoffs.requests.helpers import (
     EMAIL,
     anonymous_actor,
@@ -31,8 +31,8 @@ from tests.signoffs.requests.helpers import (
 
 
 @pytest.fixture
-def vote(app, stage_of):
-    return open_vote(stage_of(2, at=anonymous_actor().at))
+def vote(app, make_scenario):
+    return open_vote(make_scenario(2, at=anonymous_actor().at))
 
 
 def find_links(client, path, text):
@@ -80,8 +80,8 @@ def test_person_without_a_seat_is_found_and_erased(app, vote, history):
         db.read(links.open_link, anonymous_actor(), token=token)
 
 
-def test_signer_of_an_unsent_letter_is_found_and_erased(app, stage_of):
-    draft = stage_of(2, at=anonymous_actor().at)
+def test_signer_of_an_unsent_letter_is_found_and_erased(app, make_scenario):
+    draft = make_scenario(2, at=anonymous_actor().at)
     signers = [Signer("Tsubaki Films", "Kana Mori", EMAIL)]
     db.run(sending.save_signers, draft.staff, letter_id=draft.letter_id, signers=signers)
     staff = client_of(app, draft.staff)
@@ -89,14 +89,14 @@ def test_signer_of_an_unsent_letter_is_found_and_erased(app, stage_of):
     assert list_tables_with(EMAIL, "Kana Mori") == set()
 
 
-def test_request_for_comments_is_exported_and_erased(app, stage_of):
-    draft = stage_of(2, at=anonymous_actor().at)
+def test_request_for_comments_is_exported_and_erased(app, make_scenario):
+    draft = make_scenario(2, at=anonymous_actor().at)
     configure(assurance="standard")
     signers = [Signer("Tsubaki Films", "Kana Mori", EMAIL)]
     db.run(sending.circulate_letter, draft.staff, letter_id=draft.letter_id, signers=signers)
     start_code_session(latest_token())
     person = db.read(lambda session, _act: identity.find_person(session, EMAIL), draft.staff)
-    exported = db.read(data_export.export_personal_data, make_act(Role.signatory, person_id=person.id))
+    exported = db.read(data_export.export_personal_data, make_actor(Role.signatory, person_id=person.id))
     assert [request["name"] for request in exported["signature_requests"]] == ["Kana Mori"]
     erase(client_of(app, draft.staff), f"/people/{person.id}/erase")
     assert list_tables_with(EMAIL, "Kana Mori") == set()
@@ -117,4 +117,4 @@ def test_preview_names_everyone_at_a_shared_address_and_erasure_needs_step_up(vo
 def test_members_do_not_see_requested_people(vote):
     send_request(vote)
     assert [person.name for person in db.read(list_signers, vote.staff)] == ["Kana Mori"]
-    assert db.read(list_signers, make_act(Role.manager, member_id=vote.member_ids[1])) == ()
+    assert db.read(list_signers, make_actor(Role.manager, member_id=vote.member_ids[1])) == ()

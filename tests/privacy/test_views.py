@@ -7,7 +7,7 @@ from pathlib import Path
 from portal import db
 from portal.members import service as members
 from tests.application.small_app import client_of, submit
-from tests.signoffs.stage import build_scenario
+from tests.signoffs.scenario import build_scenario
 
 
 def save_page(name, response):

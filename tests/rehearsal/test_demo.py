@@ -22,7 +22,7 @@ from portal.rehearsal.inputs import EXAMPLE
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.frame import get_assurance
 from portal.works import service as works
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.rehearsal.test_demo_sign_in import OWN_PASSWORD, create_account, now
 
 EXAMPLE_MEMBERS = tomllib.loads((EXAMPLE / "association.toml").read_text(encoding="utf-8"))["member"]
@@ -53,7 +53,7 @@ def test_demo_data_is_created_once_and_sign_in_hints_are_returned_each_time(
     assert demo.ensure_demo_data(datetime.now(UTC), installation) == lines
     assert count_rows(database) == before
 
-    staff = make_act(Role.case_manager)
+    staff = make_actor(Role.case_manager)
     listed = db.read(campaigns.list_campaigns, staff)
     assert sorted(campaign.collects_works for campaign in listed) == [False, True]
     letter = next(campaign for campaign in listed if not campaign.collects_works)
@@ -98,7 +98,7 @@ def sign_in(address: str, password: str) -> frozenset[Role]:
 @pytest.mark.integration
 def test_demo_vote_is_open_and_each_member_is_in_its_configured_state(installation: Installation):
     campaign_id = demo.create_demo_data(datetime.now(UTC), installation)
-    staff = make_act(Role.case_manager, Role.auditor)
+    staff = make_actor(Role.case_manager, Role.auditor)
     states = {row["names"]["en"]: row["state"] for row in EXAMPLE_MEMBERS}
     expected = Counter(states.values())
     assert min(expected[state] for state in ("signed", "declined", "submitted", "joined", "invited")) > 0
@@ -133,7 +133,7 @@ def test_demo_vote_is_open_and_each_member_is_in_its_configured_state(installati
 @pytest.mark.integration
 def test_demo_invitations_have_not_expired(installation: Installation):
     demo.create_demo_data(datetime.now(UTC), installation)
-    staff = make_act(Role.case_manager)
+    staff = make_actor(Role.case_manager)
     waiting = [
         item
         for member in db.read(members.list_members, staff)

@@ -23,7 +23,7 @@ from portal.rehearsal import demo, scenario
 from portal.signoffs import service as signoffs
 from tests.application import html_checks
 from tests.application.small_app import small_app, submit
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
 
 USERS = [
@@ -255,7 +255,7 @@ def act_as(email: str) -> Actor:
 @pytest.mark.integration
 def test_demo_visitor_approves_countersigns_and_issues_without_typing_credentials(app):
     campaign_id = demo.create_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
-    (vote,) = db.read(signoffs.list_campaign_rounds, make_act(Role.case_manager), campaign_id=campaign_id)
+    (vote,) = db.read(signoffs.list_campaign_rounds, make_actor(Role.case_manager), campaign_id=campaign_id)
     client = app.test_client()
     assert list_buttons(client.get("/sign-in").text) == USERS
 

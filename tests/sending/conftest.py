@@ -15,7 +15,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.sending import service as sending
 from portal.sending.signers import parse_signers
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.identity.pages import small_app
 
 LETTER = "# Harbour fees\n\nDear Minister,\n\nPlease keep the fees as they are.\n\nYours sincerely,"
@@ -71,7 +71,7 @@ def build_office(session, act):
         members.MemberRow({"en": "Delta GmbH"}, contact_email="recht@delta.example"),
     )
     ids = {row.names["en"]: members.create_member(session, act, row=row).id for row in rows}
-    staff = make_act(*ROLES, person_id=person.id, at=act.at, person_name=person.name)
+    staff = make_actor(*ROLES, person_id=person.id, at=act.at, person_name=person.name)
     imported = import_text(LETTER, markdown=True)
     letter = sending.create_letter(session, staff, addressee={"names": {"en": "Ministry"}}, imported=imported)
     return Office(staff, ids, letter)

@@ -18,7 +18,7 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.rounds import progress
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.sending.test_pages import site  # noqa: F401 - a fixture
 
 pytestmark = pytest.mark.both_databases
@@ -28,7 +28,7 @@ class Vote:
     """An open vote of two companies on a letter that has a typo."""
 
     def __init__(self, site, days=7, **terms):  # noqa: F811
-        self.site, self.office, self.staff = site, site.stage, site.stage.staff
+        self.site, self.office, self.staff = site, site.scenario, site.scenario.staff
         self.office.edit("fees as they are", "feees as they are for 14 days")
         self.id = self.office.send(deadline=self.staff.at + timedelta(days=days), **terms).id
         self.path, self.draft = f"/rounds/{self.id}", f"/drafts/{self.office.letter.id}"
@@ -47,7 +47,7 @@ class Vote:
             members.add_seat(
                 session, act, person_id=person.id, member_id=member_id, roles=[role], authority="CEO"
             )
-            return make_act(
+            return make_actor(
                 role, person_id=person.id, member_id=member_id, at=act.at, person_name=person.name
             )
 

@@ -27,14 +27,16 @@ def site(app, office):
 def press(site, page, status, **fields):
     """Submit the Review page's form."""
     path = re.search(r'action="(/drafts/\w+/review)"', page)[1]
-    response = site.client(site.stage.staff).post(path, data={**read_review_form(page), **fields})
+    response = site.client(site.scenario.staff).post(path, data={**read_review_form(page), **fields})
     assert response.status_code == status, response.text[:6000]
     return response.location or response.text
 
 
 def open_review(site):
-    staff = site.stage.staff
-    return site.get(staff, site.post(staff, f"/drafts/{site.stage.letter.id}/signers", lines=LINES).location)
+    staff = site.scenario.staff
+    return site.get(
+        staff, site.post(staff, f"/drafts/{site.scenario.letter.id}/signers", lines=LINES).location
+    )
 
 
 def test_letter_is_sent_through_letter_signers_and_review_pages(site, office):

@@ -25,8 +25,8 @@ def list_rounds(office):
 
 
 def reopen_review(site):  # noqa: F811
-    site.stage.edit("keep", "never raise")
-    return site.get(site.stage.staff, f"/drafts/{site.stage.letter.id}/review")
+    site.scenario.edit("keep", "never raise")
+    return site.get(site.scenario.staff, f"/drafts/{site.scenario.letter.id}/review")
 
 
 @pytest.mark.parametrize("rule", [{"threshold": "unanimity"}, CUSTOM], ids=["preset", "custom"])

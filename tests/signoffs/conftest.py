@@ -3,40 +3,34 @@
 import pytest
 
 from portal.works import service as works
-from tests.signoffs.stage import build_scenario
+from tests.signoffs.scenario import build_scenario
 
 
 @pytest.fixture
-def stage_of(monkeypatch):
+def make_scenario(monkeypatch):
     """Return a factory that builds a `SignoffScenario` in the current database."""
 
     def make(count=3, **kw):
-        stage = build_scenario(count, **kw)
+        scenario = build_scenario(count, **kw)
         monkeypatch.setattr(
             works,
             "get_latest_submission",
-            lambda _session, _campaign, member_id: stage.submissions.get(member_id),
+            lambda _session, _campaign, member_id: scenario.submissions.get(member_id),
         )
 
         def get_latest(session, campaign_id, member_ids=None):
-            ids = stage.submissions if member_ids is None else member_ids
+            ids = scenario.submissions if member_ids is None else member_ids
             latest = {id_: works.get_latest_submission(session, campaign_id, id_) for id_ in ids}
             return {id_: submission for id_, submission in latest.items() if submission}
 
         monkeypatch.setattr(works, "get_latest_submissions", get_latest)
         monkeypatch.setattr(works, "get_latest_submissions_for", get_latest)
-        return stage
+        return scenario
 
     return make
 
 
 @pytest.fixture
-def stage(database, stage_of):
-    """Build a scenario with three members, two officers and revision 1, on SQLite and PostgreSQL."""
-    return stage_of()
-
-
-@pytest.fixture
-def lite(database, stage_of):
-    """Build the same scenario on SQLite only, for database-independent rules."""
-    return stage_of()
+def scenario(database, make_scenario):
+    """Build a scenario with three members, two officers and revision 1."""
+    return make_scenario()

@@ -13,40 +13,43 @@ from portal.core.errors import Forbidden, PortalError
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import PDF as DOCUMENT
 from tests.members.conftest import STORE, make_basis
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 from tests.signoffs.test_races import run_concurrently
 
 pytestmark = pytest.mark.both_databases
 
 
 @pytest.fixture
-def voting(stage):
+def voting(scenario):
     """Open a round. Member 0's signatory has a verified signing authority."""
-    stage.open()
-    return stage
+    scenario.open()
+    return scenario
 
 
-def get_signatory_seat(stage, member=0):
+def get_signatory_seat(scenario, member=0):
     (seat,) = db.read(
-        lambda s, _a: members.list_active_seats(s, stage.member_ids[member], Role.signatory), stage.staff
+        lambda s, _a: members.list_active_seats(s, scenario.member_ids[member], Role.signatory),
+        scenario.staff,
     )
     return seat
 
 
-def get_current_claim(stage, member=0):
-    return db.read(members.get_claim, stage.staff, claim_id=get_signatory_seat(stage, member).standing.id)
+def get_current_claim(scenario, member=0):
+    return db.read(
+        members.get_claim, scenario.staff, claim_id=get_signatory_seat(scenario, member).standing.id
+    )
 
 
-def withdraw(stage, claim):
-    return db.run(members.withdraw_authority, stage.staff, claim_id=claim.id, reason="Revoked.")
+def withdraw(scenario, claim):
+    return db.run(members.withdraw_authority, scenario.staff, claim_id=claim.id, reason="Revoked.")
 
 
-def renew_authority(stage, manager, **more):
+def renew_authority(scenario, manager, **more):
     """Have a manager of member 0 claim an authority with a document, and have staff verify it."""
-    seat = get_signatory_seat(stage)
+    seat = get_signatory_seat(scenario)
     claim = db.run(
         members.claim_authority,
         manager,
@@ -55,11 +58,11 @@ def renew_authority(stage, manager, **more):
         files=STORE,
         uploads=[members.EvidenceUpload("poa.pdf", DOCUMENT)],
     )
-    return db.run(members.verify_authority, stage.staff, claim_id=claim.id, shown=claim.digest)
+    return db.run(members.verify_authority, scenario.staff, claim_id=claim.id, shown=claim.digest)
 
 
-def make_manager(stage):
-    return make_act(Role.manager, member_id=stage.member_ids[0], at=AT, person_id=_person().id)
+def make_manager(scenario):
+    return make_actor(Role.manager, member_id=scenario.member_ids[0], at=AT, person_id=_person().id)
 
 
 def _person():
@@ -100,9 +103,11 @@ def test_signoff_still_counts_after_authority_is_withdrawn_and_seat_ends(voting)
     assert db.read(lambda s, act: signoffs.get_tally(s, voting.round.id, act.at), voting.staff).approved == 1
 
 
-def _seat_id(stage):
+def _seat_id(scenario):
     with db.get_database().readers() as session:
-        return session.scalar(sa.text("SELECT id FROM seat WHERE member_id = :m"), {"m": stage.member_ids[0]})
+        return session.scalar(
+            sa.text("SELECT id FROM seat WHERE member_id = :m"), {"m": scenario.member_ids[0]}
+        )
 
 
 def test_withdrawn_authority_cannot_sign_or_withdraw(voting):
@@ -141,10 +146,10 @@ def test_officer_without_authority_cannot_countersign(voting):
     assert (record["kind"], record["verified_name"]) == ("office", "Officer 1")
 
 
-def _countersign_and_get_evidence(stage):
+def _countersign_and_get_evidence(scenario):
     from portal.signoffs.models import Countersignature
 
-    stage.countersign(1)
+    scenario.countersign(1)
     with db.get_database().readers() as session:
         return session.scalars(sa.select(Countersignature)).one().act["evidence"]
 

@@ -14,7 +14,7 @@ from portal.members import service as members
 from portal.notifications import delivery
 from portal.signoffs import service as signoffs
 from tests.signoffs.corrections.test_service import amend, submit_objection
-from tests.signoffs.stage import DEADLINE
+from tests.signoffs.scenario import DEADLINE
 
 MAIL = SimpleNamespace(base_url="https://portal.association.example", timezone="Asia/Tokyo")
 TEMPLATES = {
@@ -30,38 +30,45 @@ def add_administrator(session, act):
     members.add_seat(session, act, person_id=person.id, member_id=None, roles=[Role.administrator])
 
 
-def trigger_all_emails(stage):
+def trigger_all_emails(scenario):
     """Run a campaign that triggers each email in `TEMPLATES`."""
-    stage.open("2/3")
-    receipt = stage.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
-    stage.sign(1, "decline", reason="No.")
-    stage.sign(1, "abstain")
+    scenario.open("2/3")
+    receipt = scenario.sign(
+        0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."}
+    )
+    scenario.sign(1, "decline", reason="No.")
+    scenario.sign(1, "abstain")
     db.run(
         signoffs.answer_reservation,
-        stage.staff,
+        scenario.staff,
         reservation_id=receipt.signoff.reservation.id,
         answer="It is soft.",
     )
-    db.run(add_administrator, system_actor(stage.staff.at))  # Only a colleague is asked to confirm.
-    amend(stage)
-    submit_objection(stage, 0)
-    stage.sign(0)
-    stage.carry(1)
-    stage.countersign()
-    stage.withdraw(0)
-    stage.open("1/3")
-    db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="A <mistake>\nin two lines.")
-    stage.open("unanimity")
-    signoffs.close_due_rounds(stage.at(stage.staff, DEADLINE))
-    stage.open("1/3")
-    stage.carry(0)
+    db.run(add_administrator, system_actor(scenario.staff.at))  # Only a colleague is asked to confirm.
+    amend(scenario)
+    submit_objection(scenario, 0)
+    scenario.sign(0)
+    scenario.carry(1)
+    scenario.countersign()
+    scenario.withdraw(0)
+    scenario.open("1/3")
     db.run(
-        signoffs.return_letter_to_drafting, stage.officers[0], round_id=stage.round.id, reason="A wrong name."
+        signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A <mistake>\nin two lines."
+    )
+    scenario.open("unanimity")
+    signoffs.close_due_rounds(scenario.at(scenario.staff, DEADLINE))
+    scenario.open("1/3")
+    scenario.carry(0)
+    db.run(
+        signoffs.return_letter_to_drafting,
+        scenario.officers[0],
+        round_id=scenario.round.id,
+        reason="A wrong name.",
     )
 
 
-def test_signoff_emails_render_in_both_languages(lite):
-    trigger_all_emails(lite)
+def test_signoff_emails_render_in_both_languages(scenario):
+    trigger_all_emails(scenario)
     with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         rows = session.execute(sa.select(table.c.template, table.c.context, table.c.recipient)).all()
@@ -80,8 +87,8 @@ def test_signoff_emails_render_in_both_languages(lite):
                 assert "https://portal.association.example/" in text
 
 
-def test_signoff_emails_name_no_other_member(lite):
-    trigger_all_emails(lite)
+def test_signoff_emails_name_no_other_member(scenario):
+    trigger_all_emails(scenario)
     with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         rows = session.execute(sa.select(table.c.template, table.c.context)).all()
@@ -95,8 +102,8 @@ def test_signoff_emails_name_no_other_member(lite):
             assert not named  # Staff emails name no member, because they pass through third-party mailboxes.
 
 
-def test_rejected_signoff_queues_no_email(lite):
-    lite.open()
+def test_rejected_signoff_queues_no_email(scenario):
+    scenario.open()
 
     def count():
         with db.get_database().readers() as session:
@@ -104,7 +111,7 @@ def test_rejected_signoff_queues_no_email(lite):
 
     before = count()
     with pytest.raises(ValidationError):
-        lite.sign(0, "decline")
+        scenario.sign(0, "decline")
     assert count() == before
 
 
@@ -112,18 +119,18 @@ def test_rejected_signoff_queues_no_email(lite):
     ("by", "expected"),
     [("officer", "did not countersign the approved letter"), ("member", "quorum is no longer met")],
 )
-def test_whole_roll_is_emailed_when_carried_letter_returns_to_drafting(lite, by, expected):
-    lite.open("2/3")
-    lite.carry(0, 1)
+def test_whole_roll_is_emailed_when_carried_letter_returns_to_drafting(scenario, by, expected):
+    scenario.open("2/3")
+    scenario.carry(0, 1)
     if by == "officer":
         db.run(
             signoffs.return_letter_to_drafting,
-            lite.officers[0],
-            round_id=lite.round.id,
+            scenario.officers[0],
+            round_id=scenario.round.id,
             reason="Company 0 is in trouble.",
         )
     else:
-        lite.withdraw(0)
+        scenario.withdraw(0)
     with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         query = sa.select(table.c.context).where(table.c.template == "signoffs/sent_back")

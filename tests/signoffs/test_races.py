@@ -23,7 +23,7 @@ from portal.signoffs.answers import service as answers
 from portal.signoffs.models import Round, Signoff
 from portal.signoffs.rounds import closing
 from tests.conftest import ON_POSTGRES
-from tests.signoffs.stage import DEADLINE
+from tests.signoffs.scenario import DEADLINE
 from tests.support.tiers import SOAK
 
 pytestmark = pytest.mark.both_databases
@@ -50,33 +50,34 @@ def run_concurrently(*jobs):
 
 
 @pytest.fixture
-def stage(database, stage_of):
-    return stage_of(9)
+def scenario(database, make_scenario):
+    return make_scenario(9)
 
 
-def test_concurrent_answers_from_one_company_are_sequenced_and_one_counts(stage):
-    stage.open()
+def test_concurrent_answers_from_one_company_are_sequenced_and_one_counts(scenario):
+    scenario.open()
     results = run_concurrently(
-        *(lambda d=d: stage.sign(0, d, reason="x") for d in ["approve", "decline", "abstain"] * 4)
+        *(lambda d=d: scenario.sign(0, d, reason="x") for d in ["approve", "decline", "abstain"] * 4)
     )
     assert not any(isinstance(result, Exception) for result in results)
     history = db.read(
-        lambda session, _act: signoffs.list_signoff_history(session, stage.round.id), stage.staff
+        lambda session, _act: signoffs.list_signoff_history(session, scenario.round.id), scenario.staff
     )
     assert [signoff.sequence for signoff in history] == list(range(1, 13))
     assert (
         len(
             db.read(
-                lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
+                lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at),
+                scenario.staff,
             )
         )
         == 1
     )
 
 
-def test_concurrent_submissions_of_same_form_create_one_signoff(stage):
-    stage.open()
-    results = run_concurrently(*(lambda: stage.sign(0, key="one-and-the-same") for _ in range(12)))
+def test_concurrent_submissions_of_same_form_create_one_signoff(scenario):
+    scenario.open()
+    results = run_concurrently(*(lambda: scenario.sign(0, key="one-and-the-same") for _ in range(12)))
     assert len({result.digest for result in results}) == 1
     with db.get_database().readers() as session:
         assert session.scalar(sa.select(sa.func.count()).select_from(Signoff)) == 1
@@ -86,18 +87,22 @@ def test_concurrent_submissions_of_same_form_create_one_signoff(stage):
         )
 
 
-def test_closing_during_concurrent_answers_keeps_every_acknowledged_signoff(stage):
-    stage.open("2/3")
-    jobs = [lambda n=n: stage.sign(n) for n in range(9)]
-    jobs += [lambda: db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)] * 4
-    jobs += [lambda n=n: stage.withdraw(n) for n in range(4)]
+def test_closing_during_concurrent_answers_keeps_every_acknowledged_signoff(scenario):
+    scenario.open("2/3")
+    jobs = [lambda n=n: scenario.sign(n) for n in range(9)]
+    jobs += [lambda: db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)] * 4
+    jobs += [lambda n=n: scenario.withdraw(n) for n in range(4)]
     results = run_concurrently(*jobs)
-    view = stage.now()
-    verdict = db.read(lambda session, act: signoffs.get_verdict(session, stage.round.id, act.at), stage.staff)
+    view = scenario.now()
+    verdict = db.read(
+        lambda session, act: signoffs.get_verdict(session, scenario.round.id, act.at), scenario.staff
+    )
     acknowledged = {result.signoff.id for result in results if isinstance(result, signoffs.ReceiptView)}
     stored = {
         result.id
-        for result in db.read(lambda s, _a: signoffs.list_signoff_history(s, stage.round.id), stage.staff)
+        for result in db.read(
+            lambda s, _a: signoffs.list_signoff_history(s, scenario.round.id), scenario.staff
+        )
     }
     assert acknowledged == stored
     if view.state == "carried":
@@ -107,11 +112,13 @@ def test_closing_during_concurrent_answers_keeps_every_acknowledged_signoff(stag
         assert view.state == "open"
 
 
-def test_concurrent_freeze_and_withdrawal_are_serialized(stage):
-    stage.open({"kind": "count", "at_least": 9})
-    stage.carry()
-    stage.countersign()
-    results = run_concurrently(stage.freeze, *(lambda n=n: stage.withdraw(n) for n in range(3)), stage.freeze)
+def test_concurrent_freeze_and_withdrawal_are_serialized(scenario):
+    scenario.open({"kind": "count", "at_least": 9})
+    scenario.carry()
+    scenario.countersign()
+    results = run_concurrently(
+        scenario.freeze, *(lambda n=n: scenario.withdraw(n) for n in range(3)), scenario.freeze
+    )
     frozen = [result for result in results if isinstance(result, signoffs.IssuanceSnapshot)]
     withdrawn = [result.signoff for result in results if isinstance(result, signoffs.ReceiptView)]
     in_time = [result for result in withdrawn if not result.after_number]
@@ -122,8 +129,8 @@ def test_concurrent_freeze_and_withdrawal_are_serialized(stage):
 
 
 @pytest.mark.integration
-def test_concurrent_opens_create_one_round(stage):
-    results = run_concurrently(*([stage.open] * 8))
+def test_concurrent_opens_create_one_round(scenario):
+    results = run_concurrently(*([scenario.open] * 8))
     assert Counter(type(result).__name__ for result in results)["RoundView"] == 1
     assert all(isinstance(result, Conflict | signoffs.RoundView) for result in results)
     with db.get_database().readers() as session:
@@ -136,8 +143,8 @@ def test_concurrent_opens_create_one_round(stage):
 class Paused:
     """Holds the first member's sign-off in the middle of its transaction."""
 
-    def __init__(self, stage, pool):
-        self.stage, self.pool = stage, pool
+    def __init__(self, scenario, pool):
+        self.scenario, self.pool = scenario, pool
         self.inside, self.resume = threading.Event(), threading.Event()
 
     def start_blocking_job(self, job):
@@ -151,12 +158,12 @@ class Paused:
 
     def _waiting(self):
         query = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
-        return db.read(lambda session, _act: session.scalar(sa.text(query)), self.stage.staff)
+        return db.read(lambda session, _act: session.scalar(sa.text(query)), self.scenario.staff)
 
 
 @pytest.fixture
-def paused(stage, monkeypatch):
-    stage.open()
+def paused(scenario, monkeypatch):
+    scenario.open()
     insert_signoff = answers.insert_signoff
 
     def place(*args, **kw):
@@ -167,8 +174,8 @@ def paused(stage, monkeypatch):
 
     monkeypatch.setattr(answers, "insert_signoff", place)
     with ThreadPoolExecutor(3) as pool:
-        pause = Paused(stage, pool)
-        first = pool.submit(stage.sign, 0)
+        pause = Paused(scenario, pool)
+        first = pool.submit(scenario.sign, 0)
         assert pause.inside.wait(20)
         yield pause
         pause.resume.set()
@@ -176,40 +183,40 @@ def paused(stage, monkeypatch):
 
 
 @ON_POSTGRES
-def test_signoffs_run_in_parallel_across_members_and_serially_within_one(stage, paused, monkeypatch):
+def test_signoffs_run_in_parallel_across_members_and_serially_within_one(scenario, paused, monkeypatch):
     # Simulate colleagues, who lock different seats.
     monkeypatch.setattr(answers, "require_live_seat", lambda *_, **__: None)
-    assert not paused.start_blocking_job(lambda: stage.sign(1))
-    colleague = paused.start_blocking_job(lambda: stage.sign(0, "abstain"))
+    assert not paused.start_blocking_job(lambda: scenario.sign(1))
+    colleague = paused.start_blocking_job(lambda: scenario.sign(0, "abstain"))
     paused.resume.set()
     assert colleague.result().signoff.sequence == 2
 
 
 @ON_POSTGRES
-def test_later_signoff_does_not_overtake_waiting_cancellation(stage, paused):
+def test_later_signoff_does_not_overtake_waiting_cancellation(scenario, paused):
     assert paused.start_blocking_job(
-        lambda: db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="No.")
+        lambda: db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="No.")
     )
-    late = paused.start_blocking_job(lambda: stage.sign(1))
+    late = paused.start_blocking_job(lambda: scenario.sign(1))
     paused.resume.set()
     with pytest.raises(Conflict, match="no longer accepting answers"):
         late.result()
 
 
 @ON_POSTGRES
-def test_previous_versions_round_row_lock_waits_for_signoff(stage, paused):
+def test_previous_versions_round_row_lock_waits_for_signoff(scenario, paused):
     def lock_round_row(session, _act):
-        session.get(Round, stage.round.id, with_for_update=True)
+        session.get(Round, scenario.round.id, with_for_update=True)
 
-    assert paused.start_blocking_job(lambda: db.run(lock_round_row, stage.staff))
+    assert paused.start_blocking_job(lambda: db.run(lock_round_row, scenario.staff))
 
 
-def test_concurrent_countersignatures_stop_at_required_number(stage_of, database):
-    stage = stage_of(3, officers=4)
-    stage.open(officers_needed=2)
-    stage.carry()
-    run_concurrently(*(lambda n=n: stage.countersign(n) for n in (0, 1, 2, 3, 0, 1, 2, 3)))
-    countersigning = stage.now().countersigning
+def test_concurrent_countersignatures_stop_at_required_number(make_scenario, database):
+    scenario = make_scenario(3, officers=4)
+    scenario.open(officers_needed=2)
+    scenario.carry()
+    run_concurrently(*(lambda n=n: scenario.countersign(n) for n in (0, 1, 2, 3, 0, 1, 2, 3)))
+    countersigning = scenario.now().countersigning
     assert countersigning.state == "complete"
     assert len(countersigning.signatures) == 2
     assert len({signature.person_id for signature in countersigning.signatures}) == 2
@@ -229,8 +236,8 @@ class LastSecond:
     Of every ten members, one submits its form twice, one has two users answer concurrently, and one withdraws.
     """
 
-    def __init__(self, stage):
-        self.stage, self.members = stage, len(stage.member_ids)
+    def __init__(self, scenario):
+        self.scenario, self.members = scenario, len(scenario.member_ids)
         self.slots, self.over, self.lock = (
             threading.Semaphore(MAX_CONCURRENT_REQUESTS),
             threading.Event(),
@@ -272,8 +279,8 @@ class LastSecond:
         return outcomes is self.receipts
 
     def sign_and_withdraw(self, member):
-        if self.answer(member, self.stage.sign):
-            self.answer(member, self.stage.withdraw)
+        if self.answer(member, self.scenario.sign):
+            self.answer(member, self.scenario.withdraw)
 
     def retry(self, button, done, until):
         """Retry a staff or officer action until it succeeds or *until* is set."""
@@ -290,28 +297,28 @@ class LastSecond:
                 return
 
     def jobs(self):
-        stage, early = self.stage, actor_at_last_moment(self.stage.staff)
+        scenario, early = self.scenario, actor_at_last_moment(self.scenario.staff)
         for member in range(self.members):
             kind = member % 10
             if kind == 0:
-                yield from [lambda m=member: self.answer(m, stage.sign, key=f"the-form-of-{m}")] * 2
+                yield from [lambda m=member: self.answer(m, scenario.sign, key=f"the-form-of-{m}")] * 2
             elif kind == 1:
-                yield lambda m=member: self.answer(m, stage.sign)
-                yield lambda m=member: self.answer(m, stage.sign, decision="decline", reason="No.")
+                yield lambda m=member: self.answer(m, scenario.sign)
+                yield lambda m=member: self.answer(m, scenario.sign, decision="decline", reason="No.")
             elif kind == 2:
                 yield lambda m=member: self.sign_and_withdraw(m)
             else:
-                yield lambda m=member: self.answer(m, stage.sign)
+                yield lambda m=member: self.answer(m, scenario.sign)
 
         def close():
             self.has_read.wait(60)
-            view = db.run(signoffs.close_round, early, round_id=stage.round.id)
+            view = db.run(signoffs.close_round, early, round_id=scenario.round.id)
             self.carried.set()
             return view
 
         yield from [lambda: self.retry(close, self.closed, self.over)] * 3
         for officer in range(2):
-            yield lambda n=officer: self.retry(lambda: stage.countersign(n), self.signed, self.over)
+            yield lambda n=officer: self.retry(lambda: scenario.countersign(n), self.signed, self.over)
 
     def run(self):
         """Run all jobs concurrently, then close the round at its deadline if it is still open."""
@@ -335,8 +342,8 @@ class LastSecond:
         try:
             db.run(
                 signoffs.close_round_if_due,
-                actor_at_last_moment(self.stage.staff, DEADLINE),
-                self.stage.round.id,
+                actor_at_last_moment(self.scenario.staff, DEADLINE),
+                self.scenario.round.id,
             )
         except Exception as error:
             self.errors.append(error)
@@ -345,10 +352,10 @@ class LastSecond:
     def check_outcome(self):
         """Check the outcome against the audit log, whose entries are in commit order."""
         assert not self.errors, self.errors[:3]
-        round_id = self.stage.round.id
+        round_id = self.scenario.round.id
         stored = {
             item.id: item
-            for item in db.read(lambda s, _a: signoffs.list_signoff_history(s, round_id), self.stage.staff)
+            for item in db.read(lambda s, _a: signoffs.list_signoff_history(s, round_id), self.scenario.staff)
         }
         assert {item.signoff.id for item in self.receipts} == set(
             stored
@@ -375,7 +382,7 @@ class LastSecond:
             elif kind == "signoffs:round:quorum_lost":
                 assert not enough
         assert verdicts == 1
-        counted = db.read(lambda s, a: signoffs.get_tally(s, round_id, a.at), self.stage.staff)
+        counted = db.read(lambda s, a: signoffs.get_tally(s, round_id, a.at), self.scenario.staff)
         totals = Counter(decisions.values())
         assert (counted.approved, counted.declined) == (totals["approve"], totals["decline"])
         return Counter(item.decision.value for item in stored.values())
@@ -385,22 +392,22 @@ def actor_at_last_moment(act, at=DEADLINE - SECOND / 1000):
     return replace(act, at=at, proof=StepUpProof(None, "", at))
 
 
-def prepare_last_second(stage):
-    stage.officers = [actor_at_last_moment(officer) for officer in stage.officers]
-    stage.open({"kind": "count", "at_least": int(NEEDED * len(stage.member_ids))}, officers_needed=2)
-    return LastSecond(stage)
+def prepare_last_second(scenario):
+    scenario.officers = [actor_at_last_moment(officer) for officer in scenario.officers]
+    scenario.open({"kind": "count", "at_least": int(NEEDED * len(scenario.member_ids))}, officers_needed=2)
+    return LastSecond(scenario)
 
 
 @pytest.mark.integration
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-def test_tally_matches_log_when_all_members_sign_in_last_second(database, stage_of):
+def test_tally_matches_log_when_all_members_sign_in_last_second(database, make_scenario):
     """30 members; 200 in the soak."""
     members = 200 if SOAK else 30
     started = time.monotonic()
-    stage = stage_of(members)
+    scenario = make_scenario(members)
     ready = time.monotonic()
-    race = prepare_last_second(stage).run()
+    race = prepare_last_second(scenario).run()
     took = time.monotonic() - ready
     acts = race.check_outcome()
     print(
@@ -412,9 +419,9 @@ def test_tally_matches_log_when_all_members_sign_in_last_second(database, stage_
 
 @pytest.mark.integration
 @pytest.mark.parametrize("locked", [True, False])
-def test_last_second_race_is_consistent_only_with_round_lock(database, stage_of, monkeypatch, locked):
+def test_last_second_race_is_consistent_only_with_round_lock(database, make_scenario, monkeypatch, locked):
     """A member pauses between reading the round and answering. This is safe only with the lock."""
-    race = prepare_last_second(stage_of(10)).add_slow_members(monkeypatch, 0.2 if locked else 60)
+    race = prepare_last_second(make_scenario(10)).add_slow_members(monkeypatch, 0.2 if locked else 60)
     if locked:
         race.run().check_outcome()
         return
@@ -431,15 +438,15 @@ def test_last_second_race_is_consistent_only_with_round_lock(database, stage_of,
 
 
 @pytest.mark.integration
-def test_withdrawal_and_freeze_both_succeed_if_lock_is_removed(stage_of, request, monkeypatch):
+def test_withdrawal_and_freeze_both_succeed_if_lock_is_removed(make_scenario, request, monkeypatch):
     """Show that the lock is needed: on PostgreSQL, it keeps the tally valid until the commit."""
     request.getfixturevalue("postgres_cluster")
     database = _postgres_database(request)
     try:
-        stage = stage_of(3)
-        stage.open("unanimity")
-        stage.carry()
-        stage.countersign()
+        scenario = make_scenario(3)
+        scenario.open("unanimity")
+        scenario.carry()
+        scenario.countersign()
         barrier = threading.Barrier(2)
         get_verdict = tally.get_verdict
 
@@ -454,7 +461,7 @@ def test_withdrawal_and_freeze_both_succeed_if_lock_is_removed(stage_of, request
         monkeypatch.setattr(tally, "get_verdict", verdict)
         for module in (closing, answers):
             monkeypatch.setattr(module.db, "lock_row", unlocked)
-        results = run_concurrently(stage.freeze, lambda: stage.withdraw(0, key=new_id()))
+        results = run_concurrently(scenario.freeze, lambda: scenario.withdraw(0, key=new_id()))
         assert not any(isinstance(result, Exception) for result in results), results
     finally:
         db.set_database(None)

@@ -22,13 +22,13 @@ from tests.letters.world import open_test_installation
 
 
 @pytest.fixture
-def house(tmp_path):
-    return open_test_installation(tmp_path / "house")
+def installation(tmp_path):
+    return open_test_installation(tmp_path / "installation")
 
 
 @pytest.fixture
-def lite(database, stage_of):
-    return stage_of()
+def scenario(database, make_scenario):
+    return make_scenario()
 
 
 def draw(background="white", ink="navy", size=(1600, 900)):
@@ -38,9 +38,9 @@ def draw(background="white", ink="navy", size=(1600, 900)):
     return out.getvalue()
 
 
-def upload(officer, house):
+def upload(officer, installation):
     image = signatures.prepare_signature_image(draw())
-    db.run(signatures.set_signature_image, officer, image=image, files=house.files)
+    db.run(signatures.set_signature_image, officer, image=image, files=installation.files)
     return db.read(signatures.find_own_signature, officer)["signature"]
 
 
@@ -62,36 +62,36 @@ def test_blank_or_broken_signature_image_is_rejected(data):
         signatures.prepare_signature_image(data)
 
 
-def test_only_officer_can_set_own_signature_and_others_cannot_read_it(lite, house):
-    first, second = lite.officers[:2]
-    for other in (lite.staff, system_actor(first.at), replace(first, person_id=lite.staff.person_id)):
+def test_only_officer_can_set_own_signature_and_others_cannot_read_it(scenario, installation):
+    first, second = scenario.officers[:2]
+    for other in (scenario.staff, system_actor(first.at), replace(first, person_id=scenario.staff.person_id)):
         with pytest.raises(Forbidden):
             db.run(signatures.set_typed_signature, other, name="Forged")
     for name in (" ", "x" * 41, "a\u202eb"):
         with pytest.raises(ValidationError):
             db.run(signatures.set_typed_signature, first, name=name)
-    image = upload(first, house)
+    image = upload(first, installation)
     assert db.read(export_personal_data, first)["officer_signature"][0]["signature"]["signature"] == image
     with pytest.raises(NotFound):
-        db.read(signatures.load_own_signature_image, second, files=house.files)
+        db.read(signatures.load_own_signature_image, second, files=installation.files)
 
 
-def test_countersignature_keeps_signature_image_after_officer_removes_it(lite, house):
-    first, second = lite.officers[:2]
-    lite.open(officers_needed=2)
-    lite.carry()
-    image = upload(first, house)
-    sign_and_issue(lite, house, first)
+def test_countersignature_keeps_signature_image_after_officer_removes_it(scenario, installation):
+    first, second = scenario.officers[:2]
+    scenario.open(officers_needed=2)
+    scenario.carry()
+    image = upload(first, installation)
+    sign_and_issue(scenario, installation, first)
     db.run(signatures.remove_signature, first)
     assert db.read(signatures.find_own_signature, first) is None
     assert image["file"] in db.read(lambda session, _act: list_required_digests(session), first)
-    sign_and_issue(lite, house, second)
+    sign_and_issue(scenario, installation, second)
 
     (record,) = load_all(first, Issue.record)
     drawn, typed = record["countersignatures"]
     assert drawn["signature"] == image
     assert typed["typed"] in typed["names"].values()
-    assert image["drawn"] in {loaded.digest for loaded in load_record_images(record, house.files.get)}
+    assert image["drawn"] in {loaded.digest for loaded in load_record_images(record, installation.files.get)}
     evidence = {digest_of(document): document for document in load_all(first, Countersignature.act)}
     assert evidence[drawn["digest"]]["printed"] == {"signature": image}
     assert "printed" not in evidence[typed["digest"]]

@@ -26,11 +26,11 @@ def free_port() -> int:
 
 @dataclass(frozen=True)
 class RunningPortal:
-    """A portal running at *url*. *said* is its startup output."""
+    """A portal running at *url*. *output* is its startup output."""
 
     url: str
     data: Path
-    said: str
+    output: str
     pid: int = 0
 
 

@@ -20,7 +20,7 @@ from portal.notifications import delivery, mailer
 from portal.tasks import service as tasks
 from portal.tasks.service import NextLink, ProgressUnit, TaskFile, TaskResult, TaskStep
 from tests.application.rows import insert
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 
@@ -79,8 +79,8 @@ class TaskScenario:
 
 def make_task_scenario(files: FileStore) -> TaskScenario:
     members = [new_id(), new_id()]
-    owner, colleague = (make_act(Role.contributor, member_id=members[0], at=AT) for _ in range(2))
-    other, staff = make_act(Role.contributor, member_id=members[1], at=AT), make_act(Role.auditor, at=AT)
+    owner, colleague = (make_actor(Role.contributor, member_id=members[0], at=AT) for _ in range(2))
+    other, staff = make_actor(Role.contributor, member_id=members[1], at=AT), make_actor(Role.auditor, at=AT)
 
     def insert_rows(session, _act) -> None:
         for number, act in enumerate((owner, colleague, other, staff)):

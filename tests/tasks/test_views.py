@@ -18,7 +18,7 @@ from portal.works.formats.spreadsheet import SMALL_ROWS, is_small_file, read_wor
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, submit
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.works.sample_lists import MEMBER_ROLES, WorksScenario, make_works_scenario
 from tests.works.workbooks import build_xlsx
 
@@ -26,13 +26,13 @@ LARGE_ROW_COUNT = SMALL_ROWS + 500
 
 
 @pytest.fixture
-def stage(app: Flask) -> WorksScenario:
-    stage = make_works_scenario()
+def scenario(app: Flask) -> WorksScenario:
+    scenario = make_works_scenario()
     with db.get_database().write.begin() as connection:  # Let the users receive email.
         connection.execute(
             sa.text("UPDATE person SET language = 'en', email = id || '@member.example', disabled_at = NULL")
         )
-    return stage
+    return scenario
 
 
 def get_page_text(response) -> str:
@@ -69,8 +69,8 @@ def test_upload_counts_as_small_only_within_the_row_and_size_limits(data, expect
     assert is_small_file(data) is expected
 
 
-def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, stage):
-    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, scenario):
+    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     response = upload(client, works_path, build_csv(LARGE_ROW_COUNT, bad=3), "作品 リスト.csv")
     task_path = response.headers["Location"]
     assert re.fullmatch(r"/work/[0-9a-f]{32}", task_path)
@@ -84,7 +84,7 @@ def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, sta
     ):
         assert text in waiting
     assert "http-equiv" not in client.get(task_path).text
-    assert stage.list(stage.one).upload is None
+    assert scenario.list(scenario.one).upload is None
     assert "1 task running" in get_page_text(client.get("/campaigns"))
     drain(app)
     done = client.get(task_path)
@@ -99,17 +99,17 @@ def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, sta
     digest = re.search(r'name="shown"[^>]*value="([^"]+)"', client.get(f"{works_path}/preview").text).group(1)
     response = submit(client, f"{works_path}/confirm", on=f"{works_path}/preview", do="replace", shown=digest)
     assert "/work/" in response.headers["Location"]
-    assert stage.list(stage.one).count == 0
+    assert scenario.list(scenario.one).count == 0
     drain(app)
-    assert stage.list(stage.one).count == LARGE_ROW_COUNT - 3
+    assert scenario.list(scenario.one).count == LARGE_ROW_COUNT - 3
     assert f"Your list now has {LARGE_ROW_COUNT - 3:,} works." in get_page_text(
         client.get(response.headers["Location"])
     )
     assert client.get(f"{works_path}/preview").status_code == 404
 
 
-def test_unreadable_large_works_file_is_rejected_with_the_line_number(app, stage):
-    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+def test_unreadable_large_works_file_is_rejected_with_the_line_number(app, scenario):
+    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT) + b'\n"A\n').headers["Location"]
     drain(app)
     text = get_page_text(client.get(task_path))
@@ -119,18 +119,18 @@ def test_unreadable_large_works_file_is_rejected_with_the_line_number(app, stage
         assert session.scalar(sa.text("SELECT count(*) FROM works_staged_row")) == 0
 
 
-def test_background_import_does_not_change_a_list_that_was_submitted_meanwhile(app, stage):
-    stage.fill(stage.one, WorkRow("A", kind=WorkKind.tv))
-    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+def test_background_import_does_not_change_a_list_that_was_submitted_meanwhile(app, scenario):
+    scenario.fill(scenario.one, WorkRow("A", kind=WorkKind.tv))
+    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
-    stage.submit(stage.one)
+    scenario.submit(scenario.one)
     drain(app)
     assert "This list has been submitted." in get_page_text(client.get(task_path))
-    assert stage.list(stage.one).upload is None
+    assert scenario.list(scenario.one).upload is None
 
 
-def test_finished_task_is_announced_once_on_the_next_page(app, stage):
-    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+def test_finished_task_is_announced_once_on_the_next_page(app, scenario):
+    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
     drain(app)
     polled = client.get("/campaigns", headers={"X-Looks-Again": "1"})
@@ -144,12 +144,12 @@ def test_finished_task_is_announced_once_on_the_next_page(app, stage):
     assert "works found" not in get_page_text(client.get("/campaigns"))
 
 
-def test_task_pages_return_404_for_other_users(app, stage):
-    owner, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+def test_task_pages_return_404_for_other_users(app, scenario):
+    owner, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(owner, works_path, build_csv(LARGE_ROW_COUNT), "canary.csv").headers["Location"]
-    colleague = make_act(*MEMBER_ROLES, member_id=stage.one.member_id)
+    colleague = make_actor(*MEMBER_ROLES, member_id=scenario.one.member_id)
     db.run(lambda session, _a: insert(session, "person", id=colleague.person_id), colleague)
-    for act in (stage.other, stage.staff, colleague):
+    for act in (scenario.other, scenario.staff, colleague):
         client = client_with_new_seat(app, act)
         for path in (task_path, f"{task_path}/file"):
             assert client.get(path).status_code == 404
@@ -161,18 +161,18 @@ def test_task_pages_return_404_for_other_users(app, stage):
     assert app.test_client().get(task_path).status_code == 303  # to sign in
 
 
-def test_import_cancelled_from_the_task_page_changes_nothing(app, stage):
-    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+def test_import_cancelled_from_the_task_page_changes_nothing(app, scenario):
+    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
     assert submit(client, f"{task_path}/stop", on=task_path).status_code == 303
     drain(app)
     assert "No changes were made." in get_page_text(client.get(task_path))
-    assert stage.list(stage.one).upload is None
+    assert scenario.list(scenario.one).upload is None
     assert submit(client, f"{task_path}/stop", on="/account").status_code == 409
 
 
-def test_task_page_is_shown_in_japanese(app, stage):
-    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+def test_task_page_is_shown_in_japanese(app, scenario):
+    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
     submit(client, "/language", on=task_path, language="ja", next=task_path)
     text = get_page_text(client.get(task_path))
@@ -183,12 +183,12 @@ def test_task_page_is_shown_in_japanese(app, stage):
 
 
 @pytest.mark.integration
-def test_long_works_list_is_exported_in_a_background_task(app, stage):
-    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
-    submission = stage.submit(stage.one)
-    member, staff = client_with_new_seat(app, stage.one), client_with_new_seat(app, stage.staff)
-    works_path = f"/campaigns/{stage.campaign_id}/works"
-    submission_path = f"{works_path}/members/{stage.one.member_id}/submissions/{submission.id}"
+def test_long_works_list_is_exported_in_a_background_task(app, scenario):
+    scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
+    submission = scenario.submit(scenario.one)
+    member, staff = client_with_new_seat(app, scenario.one), client_with_new_seat(app, scenario.staff)
+    works_path = f"/campaigns/{scenario.campaign_id}/works"
+    submission_path = f"{works_path}/members/{scenario.one.member_id}/submissions/{submission.id}"
     for client, path in (
         (member, f"{works_path}/works.csv"),
         (member, f"{works_path}/works.xlsx"),
@@ -206,28 +206,28 @@ def test_long_works_list_is_exported_in_a_background_task(app, stage):
         assert len(read_works_file(file.data).rows) == LARGE_ROW_COUNT
     for path in (f"{works_path}/works.exe", f"{submission_path}.exe"):
         assert member.get(path).status_code == 404
-    other = client_with_new_seat(app, stage.other)
+    other = client_with_new_seat(app, scenario.other)
     assert submit(other, f"{submission_path}.csv", on="/account").status_code == 404
     assert other.get(f"{submission_path}.csv").status_code == 404
 
 
-def test_queued_export_fails_if_the_member_has_left_the_campaign(app, stage):
+def test_queued_export_fails_if_the_member_has_left_the_campaign(app, scenario):
     """Access is checked again when the export runs."""
-    stage.fill(stage.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
-    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+    scenario.fill(scenario.one, *(WorkRow(f"Work {n}", kind=WorkKind.tv) for n in range(LARGE_ROW_COUNT)))
+    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = submit(client, f"{works_path}/works.csv").headers["Location"]
     with db.get_database().write.begin() as connection:
         connection.execute(
-            sa.text("DELETE FROM participation WHERE member_id = :id"), {"id": stage.one.member_id}
+            sa.text("DELETE FROM participation WHERE member_id = :id"), {"id": scenario.one.member_id}
         )
     drain(app)
     assert "Failed" in get_page_text(client.get(task_path))
 
 
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)  # The test reads SQLite's query plan.
-def test_each_page_looks_up_unseen_tasks_with_one_indexed_query(app, stage):
+def test_each_page_looks_up_unseen_tasks_with_one_indexed_query(app, scenario):
     """Anonymous users cause no such query."""
-    client = client_with_new_seat(app, stage.one)
+    client = client_with_new_seat(app, scenario.one)
     statements = []
 
     @event.listens_for(db.get_database().read, "before_cursor_execute")
@@ -258,9 +258,9 @@ def test_every_job_kind_is_assigned_to_exactly_one_of_the_four_workers(app):
     assert prompt._endless == everything._endless == {"letters.seal", "letters.archive"}
 
 
-def test_task_is_hidden_from_the_same_person_in_another_seat(app, stage):
-    client, works_path = client_with_new_seat(app, stage.one), f"/campaigns/{stage.campaign_id}/works"
+def test_task_is_hidden_from_the_same_person_in_another_seat(app, scenario):
+    client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
-    other_seat = client_with_new_seat(app, replace(stage.one, member_id=stage.other.member_id))
+    other_seat = client_with_new_seat(app, replace(scenario.one, member_id=scenario.other.member_id))
     assert other_seat.get(task_path).status_code == 404
     assert "1 task running" not in other_seat.get("/campaigns").text

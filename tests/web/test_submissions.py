@@ -18,11 +18,11 @@ from portal.web.submissions import guard, service
 from portal.web.submissions.models import FormSubmission
 from tests.application.small_app import client_with_new_seat
 from tests.conftest import ROOT
-from tests.evidence.test_service import stage
+from tests.evidence.test_service import scenario
 
 pytestmark = pytest.mark.both_databases
 
-__all__ = ["stage"]
+__all__ = ["scenario"]
 
 NEW = "/campaigns/new"
 CAMPAIGN = {"title_en": "Second case", "addressee_en": "Other Labs", "order_rule": "gojuon"}
@@ -42,8 +42,8 @@ WITHOUT_REDIRECT = {
 
 
 @pytest.fixture
-def client(app, stage):
-    return client_with_new_seat(app, stage.staff)
+def client(app, scenario):
+    return client_with_new_seat(app, scenario.staff)
 
 
 def open_form(client, path=NEW, **fields):
@@ -51,56 +51,56 @@ def open_form(client, path=NEW, **fields):
     return {**dict(hidden), **fields}
 
 
-def count(stage, table):
-    return db.read(lambda s, _a: s.scalar(sa.text(f"SELECT count(*) FROM {table}")), stage.staff)
+def count(scenario, table):
+    return db.read(lambda s, _a: s.scalar(sa.text(f"SELECT count(*) FROM {table}")), scenario.staff)
 
 
-def test_repeated_form_creates_nothing_and_leads_to_the_same_page(client, stage):
-    form, before = open_form(client, **CAMPAIGN), count(stage, "campaign")
+def test_repeated_form_creates_nothing_and_leads_to_the_same_page(client, scenario):
+    form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
     first, second = client.post(NEW, data=form), client.post(NEW, data=form)
-    assert count(stage, "campaign") == before + 1
+    assert count(scenario, "campaign") == before + 1
     assert (second.status_code, second.location) == (303, first.location)
     assert "already been submitted" in client.get(second.location).text
 
 
-def test_concurrent_submissions_of_one_form_create_one_campaign(client, stage, monkeypatch):
-    form, before = open_form(client, **CAMPAIGN), count(stage, "campaign")
+def test_concurrent_submissions_of_one_form_create_one_campaign(client, scenario, monkeypatch):
+    form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
     barrier, guard_use_cases = Barrier(2, timeout=20), db.guard_use_cases
     # Both requests get past the early check, so only the transaction can tell them apart.
     monkeypatch.setattr(db, "guard_use_cases", lambda claim: (barrier.wait(), guard_use_cases(claim))[1])
     monkeypatch.setattr(guard, "_WAIT_SECONDS", 20)
     with ThreadPoolExecutor(2) as pool:
         first, second = pool.map(lambda _: client.post(NEW, data=form), range(2))
-    assert count(stage, "campaign") == before + 1
+    assert count(scenario, "campaign") == before + 1
     assert (first.status_code, first.location) == (303, second.location)
 
 
-def test_changed_input_or_new_or_missing_form_id_is_not_a_duplicate(client, stage):
-    form, before = open_form(client, **CAMPAIGN), count(stage, "campaign")
+def test_changed_input_or_new_or_missing_form_id_is_not_a_duplicate(client, scenario):
+    form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
     released = {name: value for name, value in form.items() if name != "form_id"}
     for data in (form, {**form, "title_en": "Third"}, open_form(client, **CAMPAIGN), released, released):
         client.post(NEW, data=data)
-    assert count(stage, "campaign") == before + 5
+    assert count(scenario, "campaign") == before + 5
 
 
-def test_repeated_upload_is_detected_by_file_content(client, stage):
-    path = f"/campaigns/{stage.campaign_id}/exhibits/new"
+def test_repeated_upload_is_detected_by_file_content(client, scenario):
+    path = f"/campaigns/{scenario.campaign_id}/exhibits/new"
     form = open_form(client, path, title_en="A clip", captured_at="2020-01-01T09:00")
     for content in (b"one", b"two", b"two"):
         assert client.post(path, data={**form, "file": (io.BytesIO(content), "a.mp4")}).status_code == 303
-    assert (count(stage, "exhibit"), count(stage, "form_submission")) == (2, 2)
+    assert (count(scenario, "exhibit"), count(scenario, "form_submission")) == (2, 2)
 
 
-def test_failed_use_case_does_not_use_up_the_form(client, stage, monkeypatch):
+def test_failed_use_case_does_not_use_up_the_form(client, scenario, monkeypatch):
     def fail(*_args, **_kwargs):
         raise DatabaseBusyError
 
-    form, before = open_form(client, **CAMPAIGN), count(stage, "campaign")
+    form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
     with monkeypatch.context() as patch:
         patch.setattr(campaigns, "create_campaign", fail)
         assert client.post(NEW, data=form).status_code == 503
     client.post(NEW, data=form)
-    assert count(stage, "campaign") == before + 1
+    assert count(scenario, "campaign") == before + 1
 
 
 def test_form_without_a_result_page_can_be_repeated(client):
@@ -108,30 +108,30 @@ def test_form_without_a_result_page_can_be_repeated(client):
     assert [client.post("/calendar", data=form).status_code for _ in range(2)] == [200, 200]
 
 
-def test_repeated_api_token_form_creates_one_token(client, stage):
+def test_repeated_api_token_form_creates_one_token(client, scenario):
     form = open_form(client, "/api/tokens", name="Robot", days="30", scopes="letters:read")
     assert client.post("/api/tokens", data=form).status_code == 200
     assert client.post("/api/tokens", data=form).location == "/api/tokens"
-    assert count(stage, "api_token") == 1
+    assert count(scenario, "api_token") == 1
 
 
-def test_repetition_creates_nothing_if_the_result_page_was_not_stored(client, stage, monkeypatch):
+def test_repetition_creates_nothing_if_the_result_page_was_not_stored(client, scenario, monkeypatch):
     def fail(*_args):
         raise DatabaseBusyError
 
     monkeypatch.setattr(service.Submission, "finish", fail)
     monkeypatch.setattr(guard, "_WAIT_SECONDS", 0)
-    form, before = open_form(client, **CAMPAIGN), count(stage, "campaign")
+    form, before = open_form(client, **CAMPAIGN), count(scenario, "campaign")
     assert [client.post(NEW, data=form).status_code for _ in range(2)] == [303, 409]
-    assert count(stage, "campaign") == before + 1
+    assert count(scenario, "campaign") == before + 1
 
 
-def test_expired_submissions_are_deleted(client, stage):
+def test_expired_submissions_are_deleted(client, scenario):
     client.post(NEW, data=open_form(client, **CAMPAIGN))
     expire = sa.update(FormSubmission).values(at=datetime.now(UTC) - service.RETENTION)
-    db.run(lambda s, _a: s.execute(expire), stage.staff)
+    db.run(lambda s, _a: s.execute(expire), scenario.staff)
     client.post(NEW, data=open_form(client, **CAMPAIGN))
-    assert count(stage, "form_submission") == 1
+    assert count(scenario, "form_submission") == 1
 
 
 def test_every_creating_form_has_duplicate_submission_guard(app):

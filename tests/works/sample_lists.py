@@ -10,7 +10,7 @@ from portal.core.permissions import Role
 from portal.works import service as works
 from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.rows import insert
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 AT = datetime(2026, 11, 20, 9, tzinfo=UTC)
 MEMBER_ROLES = (Role.signatory, Role.manager, Role.contributor)
@@ -52,8 +52,8 @@ class WorksScenario:
 
 def make_works_scenario() -> WorksScenario:
     members = [new_id() for _ in range(4)]
-    acts = [make_act(*MEMBER_ROLES, member_id=member_id, at=AT) for member_id in members]
-    scenario = WorksScenario(new_id(), *acts, make_act(Role.case_manager, at=AT))
+    acts = [make_actor(*MEMBER_ROLES, member_id=member_id, at=AT) for member_id in members]
+    scenario = WorksScenario(new_id(), *acts, make_actor(Role.case_manager, at=AT))
 
     def rows(session, _act) -> None:
         for act in (*acts, scenario.staff):

@@ -27,7 +27,7 @@ from portal.core.actor import Actor, system_actor
 from portal.core.ids import new_id
 from portal.core.permissions import STAFF_ROLES
 from portal.members import service as members
-from portal.rehearsal import scenario
+from portal.rehearsal.scenario import publish_draft
 from portal.signoffs import service as signoffs
 from portal.works import exports
 from portal.works import service as works
@@ -46,7 +46,7 @@ from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, small_app
 from tests.application.test_log_privacy import served
-from tests.journeys.stage import create_officer, load_brief_without_exhibits
+from tests.journeys.setup_steps import create_officer, load_brief_without_exhibits
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.works.sample_lists import MIST, ROCKET, WorksScenario, make_works_scenario
 from tools.access_docs import BY_TOKEN
@@ -92,7 +92,7 @@ class CanarySite:
     """An application with two campaigns: one with a returned list, and one with an open vote."""
 
     app: Flask
-    stage: WorksScenario
+    scenario: WorksScenario
     owner: ValidatingClient
     other: ValidatingClient
     staff: ValidatingClient
@@ -104,48 +104,49 @@ class CanarySite:
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory, sqlite_template: Path) -> Iterator[CanarySite]:
     with small_app(tmp_path_factory.mktemp("canaries"), sqlite_template) as app:
-        stage = make_works_scenario()
-        stage = replace(
-            stage, **{name: replace(getattr(stage, name), at=datetime.now(UTC)) for name in ("one", "other")},
-            staff=replace(stage.staff, at=datetime.now(UTC), roles=STAFF_ROLES),
+        scenario = make_works_scenario()
+        scenario = replace(
+            scenario, **{name: replace(getattr(scenario, name), at=datetime.now(UTC)) for name in ("one", "other")},
+            staff=replace(scenario.staff, at=datetime.now(UTC), roles=STAFF_ROLES),
         )  # fmt: skip
         clients = [
-            client_with_new_seat(app, act) for act in (stage.one, stage.other, stage.staff, stage.stranger)
+            client_with_new_seat(app, act)
+            for act in (scenario.one, scenario.other, scenario.staff, scenario.stranger)
         ]
-        returned = _create_returned_list(stage)
-        voting = _open_vote(replace(stage, campaign_id=_create_second_campaign(stage)))
-        scope = {"campaign_id": voting["campaign_id"], "member_id": stage.one.member_id}
-        task_id = db.run(exports.enqueue_works_export, stage.one, **scope, submission_id=None, kind="csv")
+        returned = _create_returned_list(scenario)
+        voting = _open_vote(replace(scenario, campaign_id=_create_second_campaign(scenario)))
+        scope = {"campaign_id": voting["campaign_id"], "member_id": scenario.one.member_id}
+        task_id = db.run(exports.enqueue_works_export, scenario.one, **scope, submission_id=None, kind="csv")
         app.extensions["rensho-worker"]().drain(datetime.now(UTC))
         yield CanarySite(
-            app, stage, *clients, ({**returned, "errand_id": task_id}, {**voting, "errand_id": task_id})
+            app, scenario, *clients, ({**returned, "errand_id": task_id}, {**voting, "errand_id": task_id})
         )
 
 
-def _create_returned_list(stage: WorksScenario) -> dict[str, str]:
+def _create_returned_list(scenario: WorksScenario) -> dict[str, str]:
     """Create a returned list with later edits, invalid rows and an unconfirmed upload."""
-    scope, review = stage.scope(stage.one), {**stage.scope(stage.one)}
-    stage.submit_works(stage.other, MIST, ROCKET)
-    submission = stage.submit_works(stage.one, ROW, SHARED_ROW)
-    db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="canarybasis")
+    scope, review = scenario.scope(scenario.one), {**scenario.scope(scenario.one)}
+    scenario.submit_works(scenario.other, MIST, ROCKET)
+    submission = scenario.submit_works(scenario.one, ROW, SHARED_ROW)
+    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="canarybasis")
     review["submission_id"] = submission.id
-    db.run(works.save_work_remark, stage.staff, **review, number=1, text="canaryremark")
-    db.run(works.return_submission, stage.staff, **review, reason="canaryreason")
-    stage.fill(stage.one, WorkRow("canarydraft"), add=True)
+    db.run(works.save_work_remark, scenario.staff, **review, number=1, text="canaryremark")
+    db.run(works.return_submission, scenario.staff, **review, reason="canaryreason")
+    scenario.fill(scenario.one, WorkRow("canarydraft"), add=True)
     for data, name in (
         ("Title,Year,Share\nSalt,2001,\ncanarybroken,2002,150%\n", "a.csv"),
         ("Title\ncanarywaits\n", "canaryfile.csv"),
     ):
         result = read_works_file(data.encode())
         upload = db.run(
-            works.save_upload, stage.one, **scope, file_name=name, data=data.encode(), result=result
+            works.save_upload, scenario.one, **scope, file_name=name, data=data.encode(), result=result
         )
         if name == "a.csv":
-            db.run(works.confirm_upload, stage.one, **scope, shown=upload.id, add=True)
+            db.run(works.confirm_upload, scenario.one, **scope, shown=upload.id, add=True)
     return {**review, "number": "1"}
 
 
-def _create_second_campaign(stage: WorksScenario) -> str:
+def _create_second_campaign(scenario: WorksScenario) -> str:
     """Create a campaign with the same participants."""
     campaign_id = new_id()
 
@@ -154,29 +155,29 @@ def _create_second_campaign(stage: WorksScenario) -> str:
             session, "campaign", id=campaign_id, title={"en": "Vote", "ja": "投票"}, addressee={"names": {"en": "X"}}, summary={},
             order_rule="gojuon",
         )  # fmt: skip
-        for act in (stage.one, stage.other):
+        for act in (scenario.one, scenario.other):
             insert(session, "participation", campaign_id=campaign_id, member_id=act.member_id, state="joined")
 
-    db.run(rows, stage.staff)
+    db.run(rows, scenario.staff)
     return campaign_id
 
 
-def _open_vote(stage: WorksScenario) -> dict[str, str]:
+def _open_vote(scenario: WorksScenario) -> dict[str, str]:
     """Submit both lists, add an unsent staff remark to one, and open a vote on a letter."""
     db.run(
-        members.set_association, system_actor(stage.staff.at), names={"en": "Fictional Association"}, code="FCA",
+        members.set_association, system_actor(scenario.staff.at), names={"en": "Fictional Association"}, code="FCA",
         address={"en": ["1 Example Street"]}, contact="office@fca.example",
     )  # fmt: skip
     create_officer()
-    stage.submit_works(stage.other, MIST, ROCKET)
-    submission = stage.submit_works(stage.one, ROW, SHARED_ROW)
-    scope = {**stage.scope(stage.one), "submission_id": submission.id}
-    db.run(works.save_work_remark, stage.staff, **scope, number=1, text="canaryunsent")
-    db.run(works.settle_claims, stage.staff, campaign_id=stage.campaign_id, reason="canarybasis")
-    revision = scenario.publish_draft(stage.staff, stage.campaign_id, load_brief_without_exhibits(), "First.")
-    deadline = stage.staff.at + timedelta(days=14)
+    scenario.submit_works(scenario.other, MIST, ROCKET)
+    submission = scenario.submit_works(scenario.one, ROW, SHARED_ROW)
+    scope = {**scenario.scope(scenario.one), "submission_id": submission.id}
+    db.run(works.save_work_remark, scenario.staff, **scope, number=1, text="canaryunsent")
+    db.run(works.settle_claims, scenario.staff, campaign_id=scenario.campaign_id, reason="canarybasis")
+    revision = publish_draft(scenario.staff, scenario.campaign_id, load_brief_without_exhibits(), "First.")
+    deadline = scenario.staff.at + timedelta(days=14)
     round_ = db.run(
-        signoffs.open_round, stage.staff, letter_id=revision.letter_id, rule="1", deadline=deadline
+        signoffs.open_round, scenario.staff, letter_id=revision.letter_id, rule="1", deadline=deadline
     )
     return {
         **scope, "number": "1", "letter_id": revision.letter_id, "revision_id": revision.id, "since": revision.id,
@@ -255,7 +256,7 @@ def test_no_page_leaks_works_data_to_other_users(
     found = crawl(site, client)
     assert len(found) > 120
     if who == "other":
-        assert MIST.title in client.get(f"/campaigns/{site.stage.campaign_id}/works").text  # its own list
+        assert MIST.title in client.get(f"/campaigns/{site.scenario.campaign_id}/works").text  # its own list
     assert {path: leaked for path, leaked in found.items() if leaked} == {}
     assert canaries_in_text("\n".join(map(repr, (vars(item) for item in caplog.records)))) == set()
 
@@ -283,7 +284,7 @@ def _token(site: CanarySite) -> str:
 def test_email_to_other_users_leaks_no_works_data(site: CanarySite) -> None:
     with db.get_database().read.connect() as connection:
         query = sa.text("SELECT email FROM person WHERE id = :id")
-        mine = connection.scalar(query, {"id": site.stage.one.person_id})
+        mine = connection.scalar(query, {"id": site.scenario.one.person_id})
     mails: dict[bool, list[str]] = {True: [], False: []}
     for path in site.app.extensions["rensho-settings"].outbox_dir.glob("*.eml"):
         message = email.message_from_bytes(path.read_bytes(), policy=email.policy.default)
@@ -317,7 +318,9 @@ def test_audit_log_leaks_no_works_data(site: CanarySite) -> None:
 def test_signing_page_shows_submission_number_digest_and_counts(site: CanarySite) -> None:
     place = site.places[-1]
     scope = {name: place[name] for name in ("campaign_id", "member_id")}
-    submission = db.read(lambda session, _act: works.get_latest_submission(session, **scope), site.stage.one)
+    submission = db.read(
+        lambda session, _act: works.get_latest_submission(session, **scope), site.scenario.one
+    )
     html = site.owner.get(f"/rounds/{place['round_id']}/sign").text
     text = " ".join(text_of(page(html)).split())
     assert submission is not None

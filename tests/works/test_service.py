@@ -20,7 +20,7 @@ from portal.works.formats.spreadsheet import read_works_file
 from portal.works.models import LIST_TRANSITIONS, ListState
 from portal.works.submissions.service import rows_digest
 from tests.application.rows import insert
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.works.sample_lists import AT, MIST, ROCKET, WorksScenario, make_works_scenario
 
 
@@ -396,7 +396,7 @@ def operations(scenario, owner):
     }
 
 
-@pytest.mark.parametrize("name", operations(WorksScenario("", *[make_act()] * 5), make_act()))
+@pytest.mark.parametrize("name", operations(WorksScenario("", *[make_actor()] * 5), make_actor()))
 def test_operations_on_another_members_list_raise_not_found(scenario, name):
     scenario.fill(scenario.one, MIST)
     upload(scenario, scenario.one)
@@ -430,7 +430,7 @@ def test_staff_cannot_read_or_change_a_members_draft(scenario, name):
     upload(scenario, scenario.one)
     with pytest.raises((NotFound, Forbidden)):
         operations(scenario, scenario.one)[name](
-            make_act(
+            make_actor(
                 *Role,
                 at=AT,
                 roles=frozenset(Role) - {Role.system} - {Role.contributor, Role.signatory, Role.manager},

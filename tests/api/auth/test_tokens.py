@@ -19,13 +19,13 @@ from portal.members import service as members
 from portal.privacy import erasure
 from tests.api.scenario import create_api_client, create_user, now, operation_path, query_column, token
 from tests.application.small_app import client_of
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 MEMBERS = "/api/v1/members"
 
 
 def authenticate(secret: str, **later: float) -> tokens.ApiCaller:
-    return db.read(tokens.resolve_caller, make_act(at=now().at + timedelta(**later)), secret=secret)
+    return db.read(tokens.resolve_caller, make_actor(at=now().at + timedelta(**later)), secret=secret)
 
 
 def test_token_cannot_use_permissions_that_require_step_up(database):
@@ -149,7 +149,7 @@ def test_token_creation_rejects_invalid_input_members_and_wrong_step_up(database
         with pytest.raises(ValidationError):
             token(act, **invalid)
     with pytest.raises(Forbidden):
-        token(make_act(*MEMBER_ROLES, member_id="m"))
+        token(make_actor(*MEMBER_ROLES, member_id="m"))
     log_scope_actor = replace(
         act,
         proof=StepUpProof(

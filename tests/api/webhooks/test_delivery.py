@@ -27,7 +27,7 @@ from portal.jobs.models import Job
 from portal.jobs.worker import Worker
 from tests.api.scenario import now, run_server
 from tests.application.rows import insert
-from tests.conftest import ROOT, make_act
+from tests.conftest import ROOT, make_actor
 from tests.lib.test_http_client import fake_dns
 
 pytestmark = pytest.mark.both_databases
@@ -92,8 +92,8 @@ def accepts(secret: str, headers: dict[str, str], body: bytes, now: datetime) ->
     )
 
 
-def make_actor(role: Role = Role.administrator, **kw) -> Actor:
-    return make_act(role, at=SYSTEM.at, **kw)
+def actor_with(role: Role = Role.administrator, **kw) -> Actor:
+    return make_actor(role, at=SYSTEM.at, **kw)
 
 
 def insert_person(session, act: Actor) -> None:
@@ -102,7 +102,7 @@ def insert_person(session, act: Actor) -> None:
 
 
 def registered(url: str, *kinds: str) -> str:
-    admin = make_actor()
+    admin = actor_with()
     db.run(insert_person, admin)
     return db.run(webhooks.register_endpoint, admin, url=url, kinds=kinds, secret_key=KEY, loopback=True)
 
@@ -210,7 +210,7 @@ def test_410_response_disables_webhook_endpoint(database, receiver) -> None:
 
 def test_disabled_webhook_endpoint_is_not_called(database, receiver) -> None:
     registered(receiver.url, "letters:")
-    admin = make_actor()
+    admin = actor_with()
     (endpoint,) = db.read(webhooks.list_endpoints, admin)
     db.run(write, SYSTEM)
     db.run(delivery.enqueue_webhooks, SYSTEM)
@@ -242,11 +242,11 @@ def test_webhook_secret_is_not_stored_in_plain_text(database, receiver) -> None:
 def test_registering_webhook_requires_administrator_and_recent_step_up(database) -> None:
     call = {"url": "https://hooks.example/x", "kinds": (), "secret_key": KEY}
     with pytest.raises(Forbidden):
-        db.run(webhooks.register_endpoint, make_actor(Role.case_manager), **call)
+        db.run(webhooks.register_endpoint, actor_with(Role.case_manager), **call)
     with pytest.raises(StepUpRequiredError):
         db.run(
             webhooks.register_endpoint,
-            make_actor(proof=StepUpProof(None, "", SYSTEM.at - timedelta(minutes=6))),
+            actor_with(proof=StepUpProof(None, "", SYSTEM.at - timedelta(minutes=6))),
             **call,
         )
 

@@ -65,11 +65,11 @@ class CampaignIds:
 
 def build_campaign(app: Flask, staff: Actor, actors: list[Actor], brief: briefs.Brief) -> CampaignIds:
     """Create a campaign for the members of *actors*, with letters in every state."""
-    house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
+    installation, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     result = CampaignIds()
     campaign = scenario.set_up_campaign(staff, brief, [actor.member_id or "" for actor in actors], "gojuon")
     result.shared["campaign_id"] = campaign.id
-    scenario.add_exhibits(staff, house, campaign.id, brief)
+    scenario.add_exhibits(staff, installation, campaign.id, brief)
     for number, act in enumerate(actors):
         db.run(campaigns.answer_invitation, act, campaign_id=campaign.id, member_id=act.member_id, join=True)
         submission = scenario.submit_works_file(
@@ -81,20 +81,20 @@ def build_campaign(app: Flask, staff: Actor, actors: list[Actor], brief: briefs.
     _drafting(result, staff, campaign.id, brief)
     _discussed(result, staff, actors)
     _voting(result, staff, actors, campaign.id, brief)
-    _offline_answers(result, staff, actors, campaign.id, brief, house)
+    _offline_answers(result, staff, actors, campaign.id, brief, installation)
     now = [refresh_actor(actor) for actor in (staff, *actors)]
     _corrected(result, now[0], now[1:], campaign.id, brief)
     _carried(result, now[0], now[1:], campaign.id, brief)
     issue = _issued(result, now[0], now[1:], campaign.id, brief, app)
-    _correspondence(result, now[0], now[1:], issue, house)
-    _people(result, now[0], house)
+    _correspondence(result, now[0], now[1:], issue, installation)
+    _people(result, now[0], installation)
     result.shared["exhibit_id"] = _first("exhibit", campaign_id=campaign.id)
     worker.drain(datetime.now(UTC))
     # Reserve this one last, so that the worker does not seal it.
     now = [refresh_actor(actor) for actor in (staff, *actors)]
     unsealed = _countersigned(now[0], now[1:], campaign.id, brief)
     result.shared["reserved_issue_id"] = db.run(
-        issuance.reserve_issue, now[0], letter_id=unsealed, house=house
+        issuance.reserve_issue, now[0], letter_id=unsealed, house=installation
     ).id
     with db.get_database().write.begin() as connection:  # Nor may a later run of the worker.
         key = issuance.get_seal_job_key(result.shared["reserved_issue_id"])
@@ -310,7 +310,12 @@ def request_signature(staff: Actor, round_id: str, member_id: str) -> str:
 
 
 def _offline_answers(
-    result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief, house: Any
+    result: CampaignIds,
+    staff: Actor,
+    actors: list[Actor],
+    campaign_id: str,
+    brief: briefs.Brief,
+    installation: Any,
 ) -> None:
     """Add two open votes with offline answers: confirmed in one, awaiting confirmation in the other."""
     colleague = scenario.actor_for_seat(_staff(f"colleague-{campaign_id[-6:]}"), datetime.now(UTC))
@@ -329,7 +334,7 @@ def _offline_answers(
                 heard=OfflineAnswerSource("Somebody", "Director", By.telephone, now.at),
                 shown=scenario.get_displayed_digests(ballot, actor),
                 uploads=[members.EvidenceUpload("note.txt", b"They approve.")],
-                files=house.files,
+                files=installation.files,
                 key=new_id(),
                 consents=CONSENTS,
             )
@@ -407,9 +412,9 @@ def _issued(
     result: CampaignIds, staff: Actor, actors: list[Actor], campaign_id: str, brief: briefs.Brief, app: Flask
 ) -> str:
     """Add a published letter and a sealed one that a member could still join. Return the first's ID."""
-    house, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
+    installation, worker = app.extensions["rensho-house"], app.extensions["rensho-worker"]()
     sealed, published = (
-        scenario.issue_letter(staff, _countersigned(staff, signers, campaign_id, brief), house, worker)
+        scenario.issue_letter(staff, _countersigned(staff, signers, campaign_id, brief), installation, worker)
         for signers in (actors[:1], actors)
     )
     db.run(letters.publish_issue, staff, issue_id=published.id)
@@ -430,7 +435,7 @@ def _issued(
 
 
 def _correspondence(
-    result: CampaignIds, staff: Actor, actors: list[Actor], issue_id: str, house: Any
+    result: CampaignIds, staff: Actor, actors: list[Actor], issue_id: str, installation: Any
 ) -> None:
     """Add deliveries in every state, a response, and an inquiry from each member."""
     states = ("delivery_id", "dispatched_id", "confirmed_id")
@@ -449,7 +454,7 @@ def _correspondence(
                 correspondence.dispatch_delivery, staff, delivery_id=delivery.id, at=staff.at, tracking="1-2"
             )
         if number > 1:
-            receipt = Attachment("receipt.pdf", house.files.put(b"receipt"))
+            receipt = Attachment("receipt.pdf", installation.files.put(b"receipt"))
             db.run(
                 correspondence.confirm_delivery, staff, delivery_id=delivery.id, at=staff.at, proof=receipt
             )
@@ -462,7 +467,7 @@ def _correspondence(
         from_text="Addressee",
         summary="In part.",
         assessed={demand.number: Assessment.refused for demand in demands},
-        file=Attachment("answer.pdf", house.files.put(b"answer")),
+        file=Attachment("answer.pdf", installation.files.put(b"answer")),
     )
     result.shared["response_id"] = answer.id
     for actor in actors:
@@ -472,13 +477,13 @@ def _correspondence(
             campaign_id=result.shared["campaign_id"],
             text="Our hero.",
             url=None,
-            exhibits=[Attachment("clip.mp4", house.files.put(b"clip"))],
+            exhibits=[Attachment("clip.mp4", installation.files.put(b"clip"))],
         )
         result.of[actor.member_id or ""]["inquiry_id"] = raised.id
     db.run(mandates.set_mandate, actors[-1], campaign_id=result.shared["campaign_id"], given=True)
 
 
-def _people(result: CampaignIds, staff: Actor, house: Any) -> None:
+def _people(result: CampaignIds, staff: Actor, installation: Any) -> None:
     """Add an invitation, a viewer's seat and an authority claim for each member."""
     for number, (member_id, own) in enumerate(result.of.items()):
         key = f"{number}-{result.shared['campaign_id'][-6:]}"
@@ -493,7 +498,7 @@ def _people(result: CampaignIds, staff: Actor, house: Any) -> None:
         ).id
         own["named_invitation_id"] = _redirected(staff, member_id, key)
         own["seat_id"] = _seat_of(member_id, key)
-        own.update(_claim(staff, _seat_of(member_id, f"{key}-claimed"), house))
+        own.update(_claim(staff, _seat_of(member_id, f"{key}-claimed"), installation))
 
 
 def _redirected(staff: Actor, member_id: str, key: str) -> str:
@@ -521,14 +526,14 @@ def _redirected(staff: Actor, member_id: str, key: str) -> str:
     return sent.id
 
 
-def _claim(staff: Actor, seat_id: str, house: Any) -> dict[str, str]:
+def _claim(staff: Actor, seat_id: str, installation: Any) -> dict[str, str]:
     """Create an authority claim with a document, pending review by another staff user."""
     claim = db.run(
         members.claim_authority,
         staff,
         seat_id=seat_id,
         basis=_BASIS,
-        files=house.files,
+        files=installation.files,
         uploads=[members.EvidenceUpload("extract.pdf", b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n")],
     )
     return {"authority_id": claim.id, "file_id": _first("authority_file", authority_id=claim.id)}

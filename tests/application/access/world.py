@@ -325,11 +325,11 @@ def _people(test_world: World, system: Actor, own: str) -> None:
         seat = _seat(system, None, name, [Role(name)])
         test_world.personas[name] = Persona(name, seat.person_id, seat.id)
         if name == Role.officer:
-            officer, house = (
+            officer, installation = (
                 scenario.actor_for_seat(seat, system.at),
                 test_world.app.extensions["rensho-house"],
             )
-            scenario.add_signature(officer, house, {"signature": "signature.png"})
+            scenario.add_signature(officer, installation, {"signature": "signature.png"})
 
 
 def _personal(test_world: World) -> None:

@@ -10,8 +10,8 @@ from portal.core.permissions import Role
 from portal.drafting.antitrust import holds
 from portal.drafting.antitrust.screening import AntitrustConcern
 from portal.drafting.models import WordingHold
-from tests.conftest import make_act
-from tests.signoffs.stage import AT, build_scenario
+from tests.conftest import make_actor
+from tests.signoffs.scenario import AT, build_scenario
 
 FLAGGED_TEXT = "Dear colleagues, none of us will license before March."
 
@@ -35,7 +35,7 @@ def hold_if_flagged(scenario, text=FLAGGED_TEXT, object_id="c" * 32, kind="comme
 
 def is_cleared(text=FLAGGED_TEXT, object_id="c" * 32, kind="comment"):
     return db.read(
-        lambda session, _act: holds.is_text_cleared(session, kind, object_id, text), make_act(at=AT)
+        lambda session, _act: holds.is_text_cleared(session, kind, object_id, text), make_actor(at=AT)
     )
 
 
@@ -62,7 +62,7 @@ def test_flagged_text_is_held_until_counsel_clears_it(scenario):
 
 
 def list_log_kinds():
-    return [entry.kind for entry in db.read(log.list_log_entries, make_act(Role.auditor, at=AT))]
+    return [entry.kind for entry in db.read(log.list_log_entries, make_actor(Role.auditor, at=AT))]
 
 
 def test_clearance_applies_only_to_same_text_and_object(scenario):
@@ -93,12 +93,12 @@ def test_hold_decision_requires_counsel_role_and_reason(scenario):
     hold = hold_if_flagged(scenario)
     with pytest.raises(Forbidden):
         db.run(
-            holds.decide_hold, make_act(Role.case_manager, at=AT), hold_id=hold.id, clear=True, reason="So."
+            holds.decide_hold, make_actor(Role.case_manager, at=AT), hold_id=hold.id, clear=True, reason="So."
         )
     with pytest.raises(ValidationError):
         decide(scenario, hold, reason="  ")
     with pytest.raises(NotFound):
         db.run(holds.decide_hold, scenario.staff, hold_id="0" * 32, clear=True, reason="So.")
     with pytest.raises(Forbidden):
-        db.read(holds.list_pending_holds, make_act(Role.signatory, at=AT), campaign_id=scenario.campaign_id)
+        db.read(holds.list_pending_holds, make_actor(Role.signatory, at=AT), campaign_id=scenario.campaign_id)
     assert not is_cleared()

@@ -10,7 +10,7 @@ from portal.drafting.antitrust.screening import AntitrustConcern, finding_from_j
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.clauses import load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft
-from tests.signoffs.stage import EXAMPLE
+from tests.signoffs.scenario import EXAMPLE
 
 FLAGGED = {
     "en": """

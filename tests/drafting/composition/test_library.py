@@ -20,7 +20,7 @@ from portal.drafting.composition.clauses import (
     load_builtin_clauses,
 )
 from portal.identity import service as identity
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 REASON = "Read against the official text."
 CUSTOM_CLAUSE = Clause(
@@ -45,7 +45,7 @@ def create_user(role, name):
             session, act, email=f"{role}@association.example", name=name, language="en"
         )
 
-    return make_act(role, person_id=db.run(make, make_act(Role.system)).id, person_name=name)
+    return make_actor(role, person_id=db.run(make, make_actor(Role.system)).id, person_name=name)
 
 
 @pytest.fixture
@@ -59,7 +59,7 @@ def counsel():
 
 
 def get_current_clause(clause_id):
-    clauses = db.read(lambda session, _act: library.load_current_clauses(session), make_act(Role.auditor))
+    clauses = db.read(lambda session, _act: library.load_current_clauses(session), make_actor(Role.auditor))
     return next((clause for clause in clauses if clause.id == clause_id), None)
 
 
@@ -151,12 +151,12 @@ def test_custom_version_replaces_builtin_clause_once_released(database, staff, c
 
 def test_clause_library_operations_require_matching_role(database, staff, counsel):
     with pytest.raises(Forbidden):
-        add_version(make_act(Role.auditor))
+        add_version(make_actor(Role.auditor))
     add_version(staff)
     with pytest.raises(Forbidden):
         decide(library.release_clause, staff)
     with pytest.raises(Forbidden):
-        db.read(library.list_clause_entries, make_act(Role.signatory, member_id="a" * 32))
+        db.read(library.list_clause_entries, make_actor(Role.signatory, member_id="a" * 32))
     with pytest.raises(NotFound):
         db.read(library.get_clause_history, staff, clause_id="nothing")
 

@@ -15,8 +15,8 @@ from portal.drafting.discussion import comments, policy
 from portal.drafting.text import edits, plain_text
 from portal.drafting.text.edits import ChangeKind, TextChange
 from portal.drafting.visibility import Audience, SharingMode
-from tests.conftest import make_act
-from tests.signoffs.stage import build_scenario
+from tests.conftest import make_actor
+from tests.signoffs.scenario import build_scenario
 
 pytestmark = pytest.mark.both_databases
 
@@ -102,7 +102,7 @@ def test_officer_sees_only_shared_comments_without_author(scenario):
     assert list_visible_texts(scenario, officer) == ["For all."]
     (thread,) = db.read(comments.list_threads, officer, revision_id=get_latest_revision(scenario).id)
     assert thread.comments[0].author.member is None
-    auditor = make_act(Role.auditor, at=scenario.staff.at)
+    auditor = make_actor(Role.auditor, at=scenario.staff.at)
     assert list_visible_texts(scenario, auditor) == ["Too strong.", "For all."]
 
 
@@ -261,7 +261,7 @@ def test_invalid_comment_is_rejected(scenario, overrides, error):
 
 
 def test_non_participant_cannot_access_comments_and_viewer_cannot_write(scenario):
-    outsider = make_act(Role.contributor, member_id=new_id())
+    outsider = make_actor(Role.contributor, member_id=new_id())
     with pytest.raises(NotFound):
         post_comment(scenario, outsider)
     with pytest.raises(NotFound):

@@ -12,7 +12,7 @@ from portal.notifications import delivery, mailer
 from portal.notifications.models import Message
 from tests.drafting.discussion.test_comments import get_signatory, post_comment
 from tests.drafting.discussion.test_proposals import propose, rewording
-from tests.signoffs.stage import build_scenario
+from tests.signoffs.scenario import build_scenario
 
 pytestmark = pytest.mark.both_databases
 

@@ -20,7 +20,7 @@ from tests.drafting.discussion.test_comments import (
     get_signatory,
     set_sharing,
 )
-from tests.signoffs.stage import build_scenario
+from tests.signoffs.scenario import build_scenario
 
 
 @pytest.fixture

@@ -25,7 +25,7 @@ from tests.drafting.discussion.test_proposals import (
     list_proposals,
     propose,
 )
-from tests.signoffs.stage import build_scenario
+from tests.signoffs.scenario import build_scenario
 
 
 @pytest.fixture

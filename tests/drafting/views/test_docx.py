@@ -18,9 +18,9 @@ from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of, submit
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.drafting.docx.word_editor import WordSimulator, repack_docx
-from tests.signoffs.stage import DUE, LATER, SignoffScenario, build_scenario
+from tests.signoffs.scenario import DUE, LATER, SignoffScenario, build_scenario
 
 
 @pytest.fixture
@@ -117,11 +117,11 @@ def test_discarded_word_upload_creates_nothing_and_is_deleted(app, scenario, rev
 
 def test_unconfirmed_word_upload_is_deleted_after_a_day(tmp_path):
     uploads, at = WordUploadStore(FileStore(FolderBackend(tmp_path))), datetime.now(UTC)
-    digest = uploads.of(make_act(Role.manager, member_id="a" * 32, at=at)).put(b"a file")
+    digest = uploads.of(make_actor(Role.manager, member_id="a" * 32, at=at)).put(b"a file")
     assert not uploads.is_past(system_actor(at))
     later = system_actor(at + timedelta(hours=25))
     assert uploads.is_past(later)
     uploads.sweep(system_actor(at))
-    assert uploads.of(make_act(Role.manager, member_id="a" * 32, at=at)).sound(digest)
+    assert uploads.of(make_actor(Role.manager, member_id="a" * 32, at=at)).sound(digest)
     uploads.sweep(later)
-    assert not uploads.of(make_act(Role.manager, member_id="a" * 32, at=at)).sound(digest)
+    assert not uploads.of(make_actor(Role.manager, member_id="a" * 32, at=at)).sound(digest)

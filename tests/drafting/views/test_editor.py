@@ -14,8 +14,8 @@ from portal.drafting import service as drafting
 from portal.identity import service as identity
 from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.small_app import client_of, client_with_new_seat
-from tests.conftest import make_act
-from tests.signoffs.stage import SignoffScenario, build_scenario
+from tests.conftest import make_actor
+from tests.signoffs.scenario import SignoffScenario, build_scenario
 
 AUTOSAVE_HEADERS = {"HX-Request": "true"}
 
@@ -193,7 +193,7 @@ def create_colleague_client(app: Flask) -> ValidatingClient:
         identity.create_person, act, email="kaede@fca.example", name="Kaede Colleague", language="en"
     )
     return client_with_new_seat(
-        app, replace(make_act(Role.case_manager), person_id=person.id, member_id=None)
+        app, replace(make_actor(Role.case_manager), person_id=person.id, member_id=None)
     )
 
 

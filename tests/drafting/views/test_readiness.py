@@ -10,7 +10,7 @@ from portal.drafting.antitrust import holds
 from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.small_app import client_of
 from tests.drafting.views.test_editor import get_form_fields
-from tests.signoffs.stage import SignoffScenario, build_scenario
+from tests.signoffs.scenario import SignoffScenario, build_scenario
 
 
 @pytest.fixture

@@ -12,7 +12,7 @@ from portal.signoffs import service as signoffs
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of
 from tests.lib.pdf.poppler import extract_pdf_pages
-from tests.signoffs.stage import DUE, LATER, SignoffScenario, build_scenario
+from tests.signoffs.scenario import DUE, LATER, SignoffScenario, build_scenario
 
 SINCE = "View changes since your company signed"
 

@@ -24,7 +24,7 @@ from portal.lib.storage.backend import FolderBackend
 from portal.lib.storage.store import FileStore
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_of
-from tests.signoffs.stage import AT, SignoffScenario, build_scenario
+from tests.signoffs.scenario import AT, SignoffScenario, build_scenario
 
 
 @pytest.fixture

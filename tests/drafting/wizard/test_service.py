@@ -9,7 +9,7 @@ from portal.drafting.composition.brief import MAX_BYTES
 from portal.drafting.wizard import service as wizard
 from portal.drafting.wizard.service import StaleStepError
 from portal.drafting.wizard.steps import WizardStep
-from tests.signoffs.stage import build_scenario
+from tests.signoffs.scenario import build_scenario
 
 
 @pytest.fixture

@@ -18,7 +18,7 @@ from portal.identity.models import Challenge, Person
 from portal.jobs.models import Job
 from portal.members import service as members
 from portal.notifications.models import Message
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.identity.accounts import (
     NEW_PASSWORD,
     PASSWORD,
@@ -121,7 +121,7 @@ def test_password_reset_ends_all_sessions_and_does_not_sign_in(app, browser, use
 
 def test_reset_request_and_completion_are_recorded_as_account_events(app, browser, user):
     browser.post(request_reset_link(browser), new=NEW_PASSWORD)
-    kinds = [event.kind.value for event in db.read(identity.account_events, make_act(person_id=user.id))]
+    kinds = [event.kind.value for event in db.read(identity.account_events, make_actor(person_id=user.id))]
     assert kinds == ["password_reset", "reset_asked"]
 
 
@@ -172,7 +172,7 @@ def test_only_one_concurrent_use_of_reset_link_succeeds(app, browser, monkeypatc
         barrier.wait()
         try:
             password_reset.reset_password(
-                make_act(person_id=None), token=token, new=f"{number} crows above the harbour"
+                make_actor(person_id=None), token=token, new=f"{number} crows above the harbour"
             )
             succeeded.append(number)
         except (NotFound, Conflict):
@@ -206,7 +206,7 @@ def test_reset_link_expires_after_thirty_minutes(user, app, browser):
         with pytest.raises(NotFound):
             db.read(identity.read_reset_link, system_actor(late), token=token)
         with pytest.raises(NotFound):
-            identity.reset_password(make_act(at=late), token=token, new=NEW_PASSWORD)
+            identity.reset_password(make_actor(at=late), token=token, new=NEW_PASSWORD)
 
 
 @hostile
@@ -326,7 +326,7 @@ def test_reset_fails_if_account_is_disabled_during_request(app, browser, user, m
 
     monkeypatch.setattr(password_reset.passwords, "hash_password", disable_then_hash)
     with pytest.raises(NotFound):
-        password_reset.reset_password(make_act(), token=token, new=NEW_PASSWORD)
+        password_reset.reset_password(make_actor(), token=token, new=NEW_PASSWORD)
     update_row(Person, user.id, disabled_at=None)
     monkeypatch.undo()
     assert can_sign_in(app, PASSWORD)
@@ -408,7 +408,9 @@ def test_reset_request_runs_same_sql_for_known_and_unknown_accounts(app, browser
         listener = lambda _c, _cur, statement, *_a: statements.append(statement)  # noqa: E731, B023
         engine = db.get_database().write
         sa.event.listen(engine, "before_cursor_execute", listener)
-        identity.request_password_reset(make_act(person_id=None, address=f"192.0.2.{len(runs)}"), email=email)
+        identity.request_password_reset(
+            make_actor(person_id=None, address=f"192.0.2.{len(runs)}"), email=email
+        )
         sa.event.remove(engine, "before_cursor_execute", listener)
         runs.append(statements)
     assert runs[0] == runs[1]
@@ -426,7 +428,7 @@ def test_reset_emails_per_account_are_limited_per_hour(app, browser):
     run_reset_jobs()
     assert len(list_identity_mails("reset")) == password_reset.MAX_RESET_EMAILS
     later = datetime.now(UTC) + timedelta(minutes=61)
-    identity.request_password_reset(make_act(person_id=None, at=later), email=EMAIL)
+    identity.request_password_reset(make_actor(person_id=None, at=later), email=EMAIL)
     run_reset_jobs(later)
     assert len(list_identity_mails("reset")) == password_reset.MAX_RESET_EMAILS + 1
 
@@ -506,7 +508,7 @@ def test_password_reset_keeps_second_factors_and_ends_verified_session(app, brow
     )
     grant = db.run(
         identity.open_session,
-        make_act(),
+        make_actor(),
         person_id=user.id,
         factors=[Factor(FactorKind.totp, datetime.now(UTC))],
     )
@@ -578,7 +580,7 @@ def test_reset_form_over_https_accepts_origin_only_referrer(user, tmp_path):
     app = small_app(tmp_path, base_url="https://portal.alliance.example")
     https = {"base_url": "https://portal.alliance.example"}
     client = app.test_client()
-    identity.request_password_reset(make_act(person_id=None), email=EMAIL)
+    identity.request_password_reset(make_actor(person_id=None), email=EMAIL)
     run_reset_jobs()
     link = list_identity_mails()[-1].link
     token = re.search(r'name="csrf_token"[^>]*value="([^"]+)"', client.get(link, **https).text).group(1)
@@ -622,6 +624,6 @@ def test_reset_job_records_requesters_ip_address(app, browser, user):
     visitor = Browser(app)
     visitor.client.environ_base["REMOTE_ADDR"] = "203.0.113.77"
     request_reset_link(visitor)
-    (event,) = db.read(identity.account_events, make_act(person_id=user.id))
+    (event,) = db.read(identity.account_events, make_actor(person_id=user.id))
     assert (event.address, event.by_other) == ("203.0.113.77", False)
     assert "203.0.113.77" in list_identity_mails()[-1].text

@@ -28,7 +28,7 @@ from portal.identity.mfa import totp, verification
 from portal.identity.models import Passkey, RecoveryCode, SignInSession, Totp
 from portal.notifications import delivery, mailer
 from portal.notifications.models import Message
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.identity.mfa.authenticator import PRESENT, SoftwareAuthenticator, flip_response_bit
 
 AT = datetime(2026, 11, 26, 9, 0, 10, tzinfo=UTC)
@@ -65,7 +65,7 @@ def at(later: float = 0) -> datetime:
 
 
 def anonymous(later: float = 0) -> Actor:
-    return replace(make_act(at=at(later)), person_id=None, proof=None)
+    return replace(make_actor(at=at(later)), person_id=None, proof=None)
 
 
 def start_session(person, *kinds: FactorKind, later: float = 0) -> identity.SessionGrant:
@@ -76,7 +76,7 @@ def start_session(person, *kinds: FactorKind, later: float = 0) -> identity.Sess
 def factor_change_actor(person, later: float = 0) -> Actor:
     """Return an actor for *person* with the step-up proof that changing factors requires."""
     proof = StepUpProof(Permission.factor_change, step_up_binding(person.id), at(later))
-    return replace(make_act(at=at(later), person_id=person.id), proof=proof)
+    return replace(make_actor(at=at(later), person_id=person.id), proof=proof)
 
 
 def enrol_app(person) -> str:
@@ -154,7 +154,7 @@ def test_password_change_cancels_pending_second_step(person):
     enrol_app(person)
     step = identity.sign_in(anonymous(), email=EMAIL, password=PASSWORD)
     grant = start_session(person)
-    act = make_act(at=at(), person_id=person.id)
+    act = make_actor(at=at(), person_id=person.id)
     identity.change_password(act, token=grant.token, old=PASSWORD, new="seven crows above the harbour")
     with pytest.raises(Forbidden):
         identity.complete_second_step(
@@ -626,7 +626,7 @@ def test_user_who_needs_second_factor_can_remove_any_but_the_last(person):
 @pytest.mark.asvs("6.2.1")
 def test_short_password_is_allowed_only_with_second_factor(person):
     short, grant = "harb0ur7", start_session(person)
-    act = make_act(at=at(), person_id=person.id)
+    act = make_actor(at=at(), person_id=person.id)
     with pytest.raises(ValidationError):
         identity.change_password(act, token=grant.token, old=PASSWORD, new=short)
     enrol_app(person)
@@ -665,10 +665,10 @@ def test_another_users_passkey_cannot_be_renamed_or_removed(person):
 
 @pytest.mark.asvs("9.1.1", "9.2.1")
 def test_factor_setup_offer_is_bound_to_user_tamper_proof_and_expires(person, monkeypatch):
-    act = make_act(person_id=person.id)
+    act = make_actor(person_id=person.id)
     offer = identity.create_factor_offer(act, recovery=True)
     assert identity.decrypt_factor_offer(act, offer.sealed) == offer
-    assert identity.decrypt_factor_offer(make_act(), offer.sealed) is None
+    assert identity.decrypt_factor_offer(make_actor(), offer.sealed) is None
     assert identity.decrypt_factor_offer(act, offer.sealed[:-4] + "AAAA") is None
     monkeypatch.setattr(mfa, "OFFER_LIFETIME", timedelta(seconds=-1))
     assert identity.decrypt_factor_offer(act, offer.sealed) is None

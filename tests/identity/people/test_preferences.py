@@ -13,7 +13,7 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.notifications import delivery, mailer
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.identity.pages import Browser, small_app
 
 PASSWORD = "four ginkgo leaves on my desk"
@@ -60,7 +60,7 @@ NOW = datetime.now(UTC)
 
 
 def edit_preferences(person, **preferences):
-    act = make_act(Role.viewer, person_id=person.id)
+    act = make_actor(Role.viewer, person_id=person.id)
     return db.run(
         identity.edit_account, act, name=person.name, language=person.language, preferences=preferences
     )
@@ -93,7 +93,7 @@ def test_choosing_language_requires_user_and_ignores_unknown_language(database):
     with pytest.raises(Forbidden):
         db.run(identity.choose_language, system_actor(NOW), language="ja")
     person = make_person()
-    act = make_act(Role.viewer, person_id=person.id)
+    act = make_actor(Role.viewer, person_id=person.id)
     db.run(identity.choose_language, act, language="en")
     assert load_person(person).language == "en"
     db.run(identity.choose_language, act, language="xx")
@@ -177,7 +177,7 @@ def test_invalid_time_zone_shows_field_error(signed_in, person):
 
 
 def test_association_calendar_applies_unless_user_chooses_one(signed_in, person):
-    act = make_act(Role.administrator, person_id=person.id)
+    act = make_actor(Role.administrator, person_id=person.id)
     names = {"en": "Fictional Content Alliance", "ja": "架空コンテンツ連合会"}
     db.run(
         members.set_association,

@@ -25,7 +25,7 @@ from tests.letters.histories import oracle
 from tests.letters.histories.world import COMPANIES, JOINED, World
 from tests.lib.pdf.poppler import extract_pdf_text
 from tests.signoffs.histories.base import actor_at_time, use_rolled_back_database
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 
 
 class CheckedCampaign(RuleBasedStateMachine):
@@ -33,7 +33,7 @@ class CheckedCampaign(RuleBasedStateMachine):
 
     database: db.Database
     world: World
-    house: Installation
+    installation: Installation
     counts: Counter[str]
     """Histories, steps and accepted or rejected operations, over the whole run."""
 
@@ -156,7 +156,9 @@ class CheckedCampaign(RuleBasedStateMachine):
     def check_sealing(self, stage: str) -> None:
         """Seal the letter if it has a number or passes preflight, and check what it would print."""
         if stage in {"carried", "countersigned"}:
-            findings = db.read(preflight.check_round, self.staff, round_id=self.vote.id, house=self.house)
+            findings = db.read(
+                preflight.check_round, self.staff, round_id=self.vote.id, house=self.installation
+            )
             if any(finding.blocking for finding in findings):
                 self.counts["blocked by preflight"] += 1
                 return
@@ -164,7 +166,9 @@ class CheckedCampaign(RuleBasedStateMachine):
                 self.require(
                     signoffs.countersign_letter, self.world.officer, **self.get_countersign_arguments()
                 )
-            self.require(issuance.reserve_issue, self.staff, letter_id=self.letter_id, house=self.house)
+            self.require(
+                issuance.reserve_issue, self.staff, letter_id=self.letter_id, house=self.installation
+            )
         elif stage != "reserved":
             return
         self.counts["trial seals"] += 1
@@ -174,12 +178,12 @@ class CheckedCampaign(RuleBasedStateMachine):
 
     def seal_and_check(self) -> str:
         """Seal the numbered letter, compare both editions with the oracle and return the issue's ID."""
-        issuance.seal_issue(self.staff, issue_id=self.get_issue().id, house=self.house)
+        issuance.seal_issue(self.staff, issue_id=self.get_issue().id, house=self.installation)
         issue = self.get_issue()
         assert issue.state == "sealed"
         for edition in issue.editions:
-            pdf_text = extract_pdf_text(self.house.files.get(edition.file_digest), "-raw")
-            schedule = self.house.files.get(edition.schedule_digest).decode("utf-8-sig")
+            pdf_text = extract_pdf_text(self.installation.files.get(edition.file_digest), "-raw")
+            schedule = self.installation.files.get(edition.schedule_digest).decode("utf-8-sig")
             record = json.dumps(edition.projection, ensure_ascii=False)
             oracle.check_names(self.vote, edition.edition, edition.projection, pdf_text)
             oracle.check_schedule(self.vote, edition.edition, schedule)

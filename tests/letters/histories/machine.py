@@ -40,7 +40,7 @@ from tests.letters.histories import oracle
 from tests.letters.histories.base import CheckedCampaign
 from tests.letters.histories.world import ADDRESSEE, COMPANIES, TITLE, build_rows, register_company
 from tests.signoffs.histories.base import publish_texts
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 
 TEXT = "# Use of our works\n\n## Request\n\nWe have seen {} in your output. Please stop using our works.\n"
 HARMLESS = "several scenes"
@@ -149,7 +149,7 @@ class LetterMachine(CheckedCampaign):
                     signoffs.countersign_letter, self.world.officer, **arguments
                 ) or self.start_over()
             case "countersigned":
-                arguments = {"letter_id": self.letter_id, "house": self.house}
+                arguments = {"letter_id": self.letter_id, "house": self.installation}
                 self.attempt(issuance.reserve_issue, self.staff, **arguments) or self.start_over()
             case "reserved":
                 self.sealed[self.seal_and_check()] = self.vote
@@ -334,7 +334,7 @@ class LetterMachine(CheckedCampaign):
             captured_at=AT,
             data=new_id().encode(),
             file_name="clip.txt",
-            files=self.house.files,
+            files=self.installation.files,
             addressee_only=private,
             **fields,
         )
@@ -409,7 +409,7 @@ class LetterMachine(CheckedCampaign):
             heard=OfflineAnswerSource("Ito Hana", "Head of Legal", Channel.telephone, self.now),
             shown=self.get_shown(who),
             uploads=[members.EvidenceUpload("note.txt", b"They rang.")],
-            files=self.house.files,
+            files=self.installation.files,
             key=new_id(),
             **contents,
         )

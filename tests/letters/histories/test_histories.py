@@ -26,9 +26,14 @@ HISTORIES_PER_SEED = 6
 
 def run_histories(database, folder, histories: int) -> None:
     """Run this many histories, and print how often each operation was accepted or rejected."""
-    house = open_test_installation(folder)
-    install_preflight(house)
-    attributes = {"database": database, "world": make_world(), "house": house, "counts": Counter()}
+    installation = open_test_installation(folder)
+    install_preflight(installation)
+    attributes = {
+        "database": database,
+        "world": make_world(),
+        "installation": installation,
+        "counts": Counter(),
+    }
     machine = type("Machine", (LetterMachine,), attributes)
     counts, number = machine.counts, FIRST_SEED
     try:

@@ -14,8 +14,8 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.works import service as works
-from tests.conftest import make_act
-from tests.signoffs.stage import AT, STAFF, build_scenario
+from tests.conftest import make_actor
+from tests.signoffs.scenario import AT, STAFF, build_scenario
 from tests.support.db_snapshots import fill_or_restore
 
 
@@ -97,7 +97,7 @@ def _add_user(session: Session, act: Actor, member_id: str | None, roles) -> Act
     )
     authority = {"authority": "Director"} if member_id else {}
     members.add_seat(session, act, person_id=person.id, member_id=member_id, roles=roles, **authority)
-    return make_act(*roles, member_id=member_id, person_id=person.id, person_name=person.name, at=AT)
+    return make_actor(*roles, member_id=member_id, person_id=person.id, person_name=person.name, at=AT)
 
 
 def build_rows(titles) -> list[works.WorkRow]:

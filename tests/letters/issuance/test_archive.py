@@ -37,21 +37,21 @@ def authorities():
 
 
 @pytest.fixture
-def archived(lite, authorities, tmp_path):
+def archived(scenario, authorities, tmp_path):
     """Return the installation, the issue with its first archival copies, and the actor that made them."""
     sealer = load_sealer(authorities.p12(tmp_path / "seal.p12", "open"), "open")
-    house = replace(
-        open_test_installation(tmp_path / "house", tsa_urls=(authorities.url + "tsa",)), sealer=sealer
+    installation = replace(
+        open_test_installation(tmp_path / "installation", tsa_urls=(authorities.url + "tsa",)), sealer=sealer
     )
-    lite.open("2/3")
-    lite.carry(0, 1)
-    lite.countersign()
-    issue = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
-    issuance.seal_issue(lite.staff, issue_id=issue.id, house=house)
-    later = replace(lite.staff, at=lite.staff.at + archive.ARCHIVE_DELAY)
-    archive.archive_issue(later, issue_id=issue.id, number=1, house=house)
-    db.run(log.sign_checkpoint, later, key=house.log_key)
-    return house, db.read(service.get_issue, lite.staff, issue.id), later
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
+    later = replace(scenario.staff, at=scenario.staff.at + archive.ARCHIVE_DELAY)
+    archive.archive_issue(later, issue_id=issue.id, number=1, house=installation)
+    db.run(log.sign_checkpoint, later, key=installation.log_key)
+    return installation, db.read(service.get_issue, scenario.staff, issue.id), later
 
 
 def list_archive_jobs():
@@ -62,25 +62,28 @@ def list_archive_jobs():
 
 @pytest.mark.integration
 def test_archival_copy_is_registered_and_verifies_online_and_offline(archived):
-    house, issue, later = archived
+    installation, issue, later = archived
     (first, planned), (second, renewal) = list_archive_jobs()
     assert (first, planned, second) == (1, later.at, 2)
     assert renewal > later.at + timedelta(days=3000)  # 90 days before the authority's certificate ends
     edition = issue.editions[0]
-    letter, copy = house.files.get(edition.file_digest), house.files.get(edition.copy.file_digest)
+    letter, copy = (
+        installation.files.get(edition.file_digest),
+        installation.files.get(edition.copy.file_digest),
+    )
     assert copy.startswith(letter)
     assert edition.copy.within == len(letter)
 
-    checked = verification.check_upload(copy, house=house)
+    checked = verification.check_upload(copy, house=installation)
     assert checked.genuine
     assert "archival copy" in "\n".join(checked.lines("en"))
     assert checked.as_json("en")["archival_copy"] == 1
-    assert verification.check_upload(letter, house=house).entry.copy is None
+    assert verification.check_upload(letter, house=installation).entry.copy is None
 
     proofs = [
         db.read(lambda s, _a, n=n: verification.get_log_proof(s, issue.id, copy=n), later) for n in (0, 1)
     ]
-    keys = {"certificate_pem": house.sealer.pem(), "log_vkey": house.log_key.vkey}
+    keys = {"certificate_pem": installation.sealer.pem(), "log_vkey": installation.log_key.vkey}
     verdict = verify_bytes(copy, proof_text=proofs[1], **keys)
     assert verdict.genuine, [str(step.sentence) for step in verdict.steps]
     assert f"The {len(copy) - len(letter):,} appended bytes" in str(verdict.steps[2].sentence)
@@ -97,16 +100,18 @@ def test_archival_copy_is_registered_and_verifies_online_and_offline(archived):
 
 @pytest.mark.integration
 def test_archiving_is_idempotent_and_a_renewal_extends_the_previous_copy(archived):
-    house, issue, later = archived
-    archive.archive_issue(later, issue_id=issue.id, number=1, house=house)
+    installation, issue, later = archived
+    archive.archive_issue(later, issue_id=issue.id, number=1, house=installation)
     assert db.read(service.get_issue, later, issue.id) == issue
-    archive.archive_issue(later, issue_id=issue.id, number=2, house=house)
+    archive.archive_issue(later, issue_id=issue.id, number=2, house=installation)
     renewed = db.read(service.get_issue, later, issue.id).editions[0].copy
     assert renewed.number == 2
-    assert house.files.get(renewed.file_digest).startswith(
-        house.files.get(issue.editions[0].copy.file_digest)
+    assert installation.files.get(renewed.file_digest).startswith(
+        installation.files.get(issue.editions[0].copy.file_digest)
     )
-    unreachable = replace(house, settings=replace(house.settings, tsa_urls=("http://127.0.0.1:9/",)))
+    unreachable = replace(
+        installation, settings=replace(installation.settings, tsa_urls=("http://127.0.0.1:9/",))
+    )
     with pytest.raises(TimestampError):  # to be tried again
         archive.archive_issue(later, issue_id=issue.id, number=3, house=unreachable)
 
@@ -160,30 +165,30 @@ def test_archival_copy_of_a_self_made_seal_reports_no_revocation_status(authorit
 
 @pytest.mark.integration
 def test_letter_page_and_bundle_offer_the_archival_copy(site):  # noqa: F811
-    stage, house = site.stage, site.app.extensions["rensho-house"]
-    stage.open("2/3", deadline=stage.staff.at + timedelta(days=20))
-    stage.carry(0, 1)
-    stage.countersign()
-    issue = db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
-    issuance.seal_issue(stage.staff, issue_id=issue.id, house=house)
+    scenario, installation = site.scenario, site.app.extensions["rensho-house"]
+    scenario.open("2/3", deadline=scenario.staff.at + timedelta(days=20))
+    scenario.carry(0, 1)
+    scenario.countersign()
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     page = f"/issues/{issue.id}"
-    assert "Archival copy" not in site.get(stage.staff, page)
-    site.get(stage.staff, f"{page}/public/archival.pdf", 404)
+    assert "Archival copy" not in site.get(scenario.staff, page)
+    site.get(scenario.staff, f"{page}/public/archival.pdf", 404)
     copies = []
-    for source in db.read(archive._list_archive_sources, stage.staff, issue_id=issue.id, number=1):
+    for source in db.read(archive._list_archive_sources, scenario.staff, issue_id=issue.id, number=1):
         archival = ArchivalPdf(
-            house.files.get(source.original) + b"%",
-            stage.staff.at,
-            stage.staff.at + timedelta(days=900),
+            installation.files.get(source.original) + b"%",
+            scenario.staff.at,
+            scenario.staff.at + timedelta(days=900),
             False,
         )
-        copies.append((source, archival, house.files.put(archival.data)))
-    db.run(archive._register_copies, stage.staff, issue_id=issue.id, number=1, copies=copies)
-    db.run(log.sign_checkpoint, stage.staff, key=house.log_key)
-    html = site.get(stage.staff, page)
+        copies.append((source, archival, installation.files.put(archival.data)))
+    db.run(archive._register_copies, scenario.staff, issue_id=issue.id, number=1, copies=copies)
+    db.run(log.sign_checkpoint, scenario.staff, key=installation.log_key)
+    html = site.get(scenario.staff, page)
     assert html.count("Archival copy (PDF)") == 2
-    client = site.client(stage.staff)
+    client = site.client(scenario.staff)
     assert client.get(f"{page}/public/archival.pdf").data in {archival.data for _, archival, _ in copies}
     assert client.get(f"{page}/public/archival.proof").text.startswith("c2sp.org/tlog-proof@v1")
-    paths = db.read(tasks.collect_bundle_files, stage.staff, issue_id=issue.id, house=house)[2]
+    paths = db.read(tasks.collect_bundle_files, scenario.staff, issue_id=issue.id, house=installation)[2]
     assert {"public/letter.public.archival.pdf", "checking/letter.archival.tlog-proof"} <= set(paths)

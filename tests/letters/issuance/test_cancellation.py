@@ -27,133 +27,138 @@ REASON = "The logo of Company 1 is damaged."
 
 
 @pytest.fixture
-def house(tmp_path):
-    house = open_test_installation(tmp_path / "house")
-    mailer.configure_mailer(delivery.create_mailer(house.settings))
-    return house
+def installation(tmp_path):
+    installation = open_test_installation(tmp_path / "installation")
+    mailer.configure_mailer(delivery.create_mailer(installation.settings))
+    return installation
 
 
 @pytest.fixture
-def stage(database, stage_of):
-    return stage_of(3, officers=1)
+def scenario(database, make_scenario):
+    return make_scenario(3, officers=1)
 
 
 @pytest.fixture
-def issue(stage, house):
-    return reserve(stage, house)
+def issue(scenario, installation):
+    return reserve(scenario, installation)
 
 
-def reserve(stage, house):
-    stage.open("2/3")
-    stage.carry(0, 1)
-    stage.countersign()
-    return db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
+def reserve(scenario, installation):
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    return db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
 
 
-def cancel(stage, issue, act=None, reason=REASON):
-    return db.run(cancel_issue, act or stage.staff, issue_id=issue.id, reason=reason)
+def cancel(scenario, issue, act=None, reason=REASON):
+    return db.run(cancel_issue, act or scenario.staff, issue_id=issue.id, reason=reason)
 
 
-def query(stage, statement):
-    return db.read(lambda session, _act: session.execute(statement).all(), stage.staff)
+def query(scenario, statement):
+    return db.read(lambda session, _act: session.execute(statement).all(), scenario.staff)
 
 
-def fail_to_seal(stage, house, monkeypatch):
+def fail_to_seal(scenario, installation, monkeypatch):
     def broken(*_args):
         raise OSError("the logo is unreadable")
 
     with monkeypatch.context() as patch:
         patch.setattr(issuance, "render_letter_pdf", broken)
-        portal_app.make_worker(house).drain(stage.staff.at)
+        portal_app.make_worker(installation).drain(scenario.staff.at)
 
 
 @pytest.mark.integration
-def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(stage, issue, house, monkeypatch):
-    fail_to_seal(stage, house, monkeypatch)
-    stage.withdraw(1)
-    assert cancel(stage, issue).state == cancel(stage, issue).state == "void"
-    (entry,) = db.read(log.list_log_entries, stage.staff, kind="letters:letter:cancelled")
+def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(
+    scenario, issue, installation, monkeypatch
+):
+    fail_to_seal(scenario, installation, monkeypatch)
+    scenario.withdraw(1)
+    assert cancel(scenario, issue).state == cancel(scenario, issue).state == "void"
+    (entry,) = db.read(log.list_log_entries, scenario.staff, kind="letters:letter:cancelled")
     assert entry.content["payload"] == {"reference": issue.reference}
     key = issuance.get_seal_job_key(issue.id)
     assert (
-        db.read(lambda session, _act: tasks.find_task_by_key(session, key), stage.staff).state == "cancelled"
+        db.read(lambda session, _act: tasks.find_task_by_key(session, key), scenario.staff).state
+        == "cancelled"
     )
-    portal_app.make_worker(house).drain(stage.staff.at)
-    assert query(stage, sa.select(Job.state, Job.last_error).where(Job.key == key)) == [(JobState.done, None)]
+    portal_app.make_worker(installation).drain(scenario.staff.at)
+    assert query(scenario, sa.select(Job.state, Job.last_error).where(Job.key == key)) == [
+        (JobState.done, None)
+    ]
     with pytest.raises(Conflict, match="has not been approved"):
-        db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
+        db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
 
-    second = reserve(stage, house)
-    issuance.seal_issue(stage.staff, issue_id=second.id, house=house)
+    second = reserve(scenario, installation)
+    issuance.seal_issue(scenario.staff, issue_id=second.id, house=installation)
     assert (issue.reference[-4:], second.reference[-4:]) == ("0001", "0002")
     listed = db.read(
-        lambda session, _act: service.list_campaign_issues(session, stage.campaign_id), stage.staff
+        lambda session, _act: service.list_campaign_issues(session, scenario.campaign_id), scenario.staff
     )
     assert [(view.id, view.state) for view in listed] == [(second.id, "sealed")]
-    assert [reference.issue_id for reference in db.read(service.list_issue_references, stage.staff)] == [
+    assert [reference.issue_id for reference in db.read(service.list_issue_references, scenario.staff)] == [
         second.id
     ]
-    later = system_actor(stage.staff.at + timedelta(minutes=1))
-    portal_app.make_worker(house).drain(later.at)
-    health = db.read(verification.check_installation_health, later, house=house)
+    later = system_actor(scenario.staff.at + timedelta(minutes=1))
+    portal_app.make_worker(installation).drain(later.at)
+    health = db.read(verification.check_installation_health, later, house=installation)
     assert [str(line) for good, line in health if not good] == []
 
 
-def test_a_cancelled_letter_can_be_abandoned_and_has_no_record(stage, issue):
-    cancel(stage, issue)
-    db.run(signoffs.abandon_letter, stage.staff, letter_id=stage.letter_id)
+def test_a_cancelled_letter_can_be_abandoned_and_has_no_record(scenario, issue):
+    cancel(scenario, issue)
+    db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
     with pytest.raises(NotFound, match="void"):
-        db.read(service.get_full_record, stage.staff, issue.id)
+        db.read(service.get_full_record, scenario.staff, issue.id)
 
 
-def test_cancelling_needs_staff_step_up_and_a_reason(stage, issue):
+def test_cancelling_needs_staff_step_up_and_a_reason(scenario, issue):
     with pytest.raises(Forbidden):
-        cancel(stage, issue, stage.signatories[stage.member_ids[0]])
+        cancel(scenario, issue, scenario.signatories[scenario.member_ids[0]])
     with pytest.raises(StepUpRequiredError):
-        cancel(stage, issue, replace(stage.staff, proof=None))
+        cancel(scenario, issue, replace(scenario.staff, proof=None))
     with pytest.raises(ValidationError):
-        cancel(stage, issue, reason=" ")
+        cancel(scenario, issue, reason=" ")
 
 
-def test_a_sealed_letter_cannot_be_cancelled(stage, issue, house):
-    issuance.seal_issue(stage.staff, issue_id=issue.id, house=house)
+def test_a_sealed_letter_cannot_be_cancelled(scenario, issue, installation):
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     with pytest.raises(Conflict, match="Withdraw it instead"):
-        cancel(stage, issue)
+        cancel(scenario, issue)
 
 
 @pytest.mark.integration
-def test_letter_cancelled_during_sealing_is_not_registered(stage, issue, house, monkeypatch):
+def test_letter_cancelled_during_sealing_is_not_registered(scenario, issue, installation, monkeypatch):
     seal = issuance._seal_with_timestamp_failover
 
     def seal_then_cancel(*args):
         sealed = seal(*args)
-        cancel(stage, issue)
+        cancel(scenario, issue)
         return sealed
 
     monkeypatch.setattr(issuance, "_seal_with_timestamp_failover", seal_then_cancel)
-    issuance.seal_issue(stage.staff, issue_id=issue.id, house=house)
-    view = db.read(service.get_issue, stage.staff, issue.id)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
+    view = db.read(service.get_issue, scenario.staff, issue.id)
     assert (view.state, view.editions) == ("void", ())
-    assert not db.read(log.list_log_entries, stage.staff, kind="letters:letter:issued")
+    assert not db.read(log.list_log_entries, scenario.staff, kind="letters:letter:issued")
 
 
 @pytest.mark.integration
-def test_either_cancelling_or_registering_wins_a_race(stage, issue, monkeypatch):
+def test_either_cancelling_or_registering_wins_a_race(scenario, issue, monkeypatch):
     monkeypatch.setattr(issuance, "notify_issued", lambda *_args: None)
     with Meeting(2, patience=0.3).held():
         together(
-            lambda: cancel(stage, issue),
-            lambda: db.run(issuance._register_editions, stage.staff, issue_id=issue.id, sealed=[]),
+            lambda: cancel(scenario, issue),
+            lambda: db.run(issuance._register_editions, scenario.staff, issue_id=issue.id, sealed=[]),
         )
-    kinds = [entry.kind for entry in db.read(log.list_log_entries, stage.staff, subject=issue.id)]
+    kinds = [entry.kind for entry in db.read(log.list_log_entries, scenario.staff, subject=issue.id)]
     assert ("letters:letter:issued" in kinds) != ("letters:letter:cancelled" in kinds)
-    assert stage.now().sent_back == ("letters:letter:cancelled" in kinds)
+    assert scenario.now().sent_back == ("letters:letter:cancelled" in kinds)
 
 
-def test_officers_and_members_are_notified_but_only_officers_of_the_reason(stage, issue):
-    cancel(stage, issue)
+def test_officers_and_members_are_notified_but_only_officers_of_the_reason(scenario, issue):
+    cancel(scenario, issue)
     outbox = db.Base.metadata.tables["message"].c
-    mails = query(stage, sa.select(outbox.template, outbox.context))
+    mails = query(scenario, sa.select(outbox.template, outbox.context))
     staff = [context for template, context in mails if template == "signoffs/number_cancelled"]
     members = [context for template, context in mails if template == "signoffs/sent_back"]
     assert [context["reason"] for context in staff] == [REASON, REASON]
@@ -161,23 +166,28 @@ def test_officers_and_members_are_notified_but_only_officers_of_the_reason(stage
     assert REASON not in str(members)
 
 
-def test_staff_see_that_the_letter_is_waiting_for_a_time_stamp(stage, issue, database, tmp_path, monkeypatch):
+def test_staff_see_that_the_letter_is_waiting_for_a_time_stamp(
+    scenario, issue, database, tmp_path, monkeypatch
+):
     error = f"{issuance.TIMESTAMP_WAIT_PREFIX}tsa.example: HTTP status 429"
     monkeypatch.setattr("portal.jobs.queue.find_job_error", lambda *_: error)
     with small_app(tmp_path, database) as app:
-        page = client_of(app, stage.staff).get(f"/issues/{issue.id}").text
+        page = client_of(app, scenario.staff).get(f"/issues/{issue.id}").text
     for text in ("Waiting for a time stamp", error, "30 minutes after issuing"):
         assert text in page
 
 
 @pytest.mark.integration
 def test_pages_show_the_sealing_error_the_cancel_link_and_the_void_number(
-    stage, issue, house, database, tmp_path, monkeypatch
+    scenario, issue, installation, database, tmp_path, monkeypatch
 ):
-    fail_to_seal(stage, house, monkeypatch)
+    fail_to_seal(scenario, installation, monkeypatch)
     page = f"/issues/{issue.id}"
     with small_app(tmp_path, database) as app:
-        staff, member = client_of(app, stage.staff), client_of(app, stage.signatories[stage.member_ids[0]])
+        staff, member = (
+            client_of(app, scenario.staff),
+            client_of(app, scenario.signatories[scenario.member_ids[0]]),
+        )
         for text in ("the logo is unreadable", f"{page}/cancel"):
             assert text in staff.get(page).text
             assert text not in member.get(page).text

@@ -25,72 +25,74 @@ pytestmark = pytest.mark.both_databases
 
 
 @pytest.fixture
-def house(tmp_path):
-    return open_test_installation(tmp_path / "house")
+def installation(tmp_path):
+    return open_test_installation(tmp_path / "installation")
 
 
 @pytest.fixture
-def lite(database, stage_of):
-    return stage_of()
+def scenario(database, make_scenario):
+    return make_scenario()
 
 
-def sign_and_issue(stage, house, act=None):
+def sign_and_issue(scenario, installation, act=None):
     return db.run(
         issuance.countersign_and_issue,
-        act or stage.officers[0],
-        round_id=stage.round.id,
-        revision_digest=stage.round.revision_digest,
-        frame_digest=stage.round.frame_digest,
-        house=house,
+        act or scenario.officers[0],
+        round_id=scenario.round.id,
+        revision_digest=scenario.round.revision_digest,
+        frame_digest=scenario.round.frame_digest,
+        house=installation,
     )
 
 
-def test_last_countersignature_issues_once_and_advances_the_campaign_stage(lite, house):
-    lite.open(officers_needed=2)
-    lite.carry()
-    assert sign_and_issue(lite, house) is None
-    assert sign_and_issue(lite, house) is None
-    issue = sign_and_issue(lite, house, lite.officers[1])
-    assert sign_and_issue(lite, house, lite.officers[1]).id == issue.id
+def test_last_countersignature_issues_once_and_advances_the_campaign_stage(scenario, installation):
+    scenario.open(officers_needed=2)
+    scenario.carry()
+    assert sign_and_issue(scenario, installation) is None
+    assert sign_and_issue(scenario, installation) is None
+    issue = sign_and_issue(scenario, installation, scenario.officers[1])
+    assert sign_and_issue(scenario, installation, scenario.officers[1]).id == issue.id
     assert not list_mail("signoffs/complete")
-    assert db.read(campaigns.get_campaign, lite.staff, lite.campaign_id).stage == "letter"
+    assert db.read(campaigns.get_campaign, scenario.staff, scenario.campaign_id).stage == "letter"
 
 
-def test_countersign_and_issue_needs_an_officer_step_up_and_a_new_signature(lite, house):
-    lite.open()
-    lite.carry()
+def test_countersign_and_issue_needs_an_officer_step_up_and_a_new_signature(scenario, installation):
+    scenario.open()
+    scenario.carry()
     with pytest.raises(Forbidden):
-        sign_and_issue(lite, house, lite.staff)
+        sign_and_issue(scenario, installation, scenario.staff)
     with pytest.raises(StepUpRequiredError):
-        sign_and_issue(lite, house, replace(lite.officers[0], proof=None))
-    lite.countersign()
-    assert sign_and_issue(lite, house) is None
+        sign_and_issue(scenario, installation, replace(scenario.officers[0], proof=None))
+    scenario.countersign()
+    assert sign_and_issue(scenario, installation) is None
     with pytest.raises(Forbidden):
-        db.run(issuance.reserve_issue, lite.officers[0], letter_id=lite.letter_id, house=house)
+        db.run(issuance.reserve_issue, scenario.officers[0], letter_id=scenario.letter_id, house=installation)
 
 
-def test_the_signature_is_not_recorded_if_issuing_fails(lite, house):
-    lite.open()
-    lite.carry()
-    broken = replace(house, sealer=SimpleNamespace(problem=lambda _at: msg("The seal has expired.")))
+def test_the_signature_is_not_recorded_if_issuing_fails(scenario, installation):
+    scenario.open()
+    scenario.carry()
+    broken = replace(installation, sealer=SimpleNamespace(problem=lambda _at: msg("The seal has expired.")))
     with pytest.raises(Conflict):
-        sign_and_issue(lite, broken)
-    assert lite.now().countersigning.signatures == ()
+        sign_and_issue(scenario, broken)
+    assert scenario.now().countersigning.signatures == ()
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("shares_addressee_edition", [False, True])
-def test_issued_email_attaches_the_edition_each_recipient_may_see(lite, house, shares_addressee_edition):
+def test_issued_email_attaches_the_edition_each_recipient_may_see(
+    scenario, installation, shares_addressee_edition
+):
     choices = {"members_get_addressee_edition": shares_addressee_edition}
-    db.run(members.update_association_settings, lite.staff, choices=choices, shown="")
-    send_for_signature(lite)
-    lite.sign(0)
-    lite.sign(1)
-    lite.sign(2, "decline", reason="No.")
-    issue = sign_and_issue(lite, house)  # The worker has not closed the round yet.
-    issuance.seal_if_quick(lite.officers[0], issue_id=issue.id, house=house)
+    db.run(members.update_association_settings, scenario.staff, choices=choices, shown="")
+    send_for_signature(scenario)
+    scenario.sign(0)
+    scenario.sign(1)
+    scenario.sign(2, "decline", reason="No.")
+    issue = sign_and_issue(scenario, installation)  # The worker has not closed the round yet.
+    issuance.seal_if_quick(scenario.officers[0], issue_id=issue.id, house=installation)
 
-    editions = db.read(letters.get_issue, lite.staff, issue.id).editions
+    editions = db.read(letters.get_issue, scenario.staff, issue.id).editions
     names = {edition.file_digest: edition.edition for edition in editions}
     mail = list_mail("letters/issued")
     received = {context["reader"]: names[context[ATTACHMENTS_KEY][0]["digest"]] for _, context in mail}
@@ -100,25 +102,29 @@ def test_issued_email_attaches_the_edition_each_recipient_may_see(lite, house, s
     assert received["Signatory 2"] == received["Outside Counsel"] == "public"
 
     assert [recipient for recipient, context in mail if context["signature_request_id"]] == [OUTSIDER]
-    token = build_download_context(house, dict(mail)[OUTSIDER])["download_path"].rpartition("/")[2]
-    _, digest = db.read(resolve_download, lite.staff, token=token, house=house)
+    token = build_download_context(installation, dict(mail)[OUTSIDER])["download_path"].rpartition("/")[2]
+    _, digest = db.read(resolve_download, scenario.staff, token=token, house=installation)
     assert names[digest] == "public"
     for forged in (token[:-4], "é", ""):
         with pytest.raises(NotFound):
-            db.read(resolve_download, lite.staff, token=forged, house=house)
-    db.run(requests.revoke_request, lite.staff, round_id=lite.round.id, member_id=lite.member_ids[2])
+            db.read(resolve_download, scenario.staff, token=forged, house=installation)
+    db.run(
+        requests.revoke_request, scenario.staff, round_id=scenario.round.id, member_id=scenario.member_ids[2]
+    )
     with pytest.raises(NotFound):
-        db.read(resolve_download, lite.staff, token=token, house=house)
+        db.read(resolve_download, scenario.staff, token=token, house=installation)
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("is_same_person", [False, True])
-def test_certificate_shows_security_level_late_additions_and_sender_overlap(lite, house, is_same_person):
+def test_certificate_shows_security_level_late_additions_and_sender_overlap(
+    scenario, installation, is_same_person
+):
     if is_same_person:
-        lite.staff = replace(lite.officers[0], roles=lite.staff.roles | {Role.officer})
-    lite.open()
-    lite.carry()
-    record = db.read(letters.get_full_record, lite.staff, sign_and_issue(lite, house).id)
+        scenario.staff = replace(scenario.officers[0], roles=scenario.staff.roles | {Role.officer})
+    scenario.open()
+    scenario.carry()
+    record = db.read(letters.get_full_record, scenario.staff, sign_and_issue(scenario, installation).id)
     record["counted"]["added"] = [{"names": {"en": "Latecomer Ltd."}, "at": "2026-11-22T09:00:00Z"}]
     text = " ".join(" ".join(extract_pdf_pages(render_certificate_pdf(record))).split())
     assert "Strict: signers need" in text

@@ -31,13 +31,13 @@ from tests.support.tiers import SOAK
 
 
 @pytest.fixture
-def carried(database, stage_of):
+def carried(database, make_scenario):
     """Return a scenario whose letter is ready to issue."""
-    stage = stage_of(3, officers=1)
-    stage.open("2/3")
-    stage.carry(0, 1)
-    stage.countersign()
-    return stage
+    scenario = make_scenario(3, officers=1)
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    return scenario
 
 
 @pytest.fixture
@@ -62,46 +62,46 @@ def copy_database(database, request, tmp_path):
         request.getfixturevalue("postgres_admin").exec_driver_sql(f"DROP DATABASE {name} WITH (FORCE)")
 
 
-def sealing_worker(house):
+def sealing_worker(installation):
     """Return the portal's worker without its periodic jobs, which another process may also run."""
-    worker = app.make_worker(house)
+    worker = app.make_worker(installation)
     worker._schedule = ()
     return worker
 
 
-def issue(url, house, stage):
+def issue(url, installation, scenario):
     """Reserve and seal the letter, then sign a checkpoint."""
     database = db.Database(url)
     db.set_database(database)
-    db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
-    while sealing_worker(house).run_once(stage.staff.at):
+    db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    while sealing_worker(installation).run_once(scenario.staff.at):
         pass
-    db.run(log.sign_checkpoint, stage.staff, key=house.log_key)
+    db.run(log.sign_checkpoint, scenario.staff, key=installation.log_key)
     database.dispose()
 
 
-def restart_and_check(url, house, stage):
+def restart_and_check(url, installation, scenario):
     """Restart, issue again in case the first request was lost, and return the problems found."""
-    at = stage.staff.at + queue.LEASE + timedelta(seconds=1)
+    at = scenario.staff.at + queue.LEASE + timedelta(seconds=1)
     database = db.Database(url)
     db.set_database(database)
     try:
         log_problems = db.read(
-            lambda session, _act: integrity.verify_log(session, house.log_key), system_actor(at)
+            lambda session, _act: integrity.verify_log(session, installation.log_key), system_actor(at)
         ).problems
-        db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
-        while sealing_worker(house).run_once(at):
+        db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+        while sealing_worker(installation).run_once(at):
             pass
-        db.run(log.sign_checkpoint, system_actor(at), key=house.log_key)
+        db.run(log.sign_checkpoint, system_actor(at), key=installation.log_key)
         return [
             *map(str, log_problems),
-            *db.read(lambda session, _act: list(find_problems(session, house)), system_actor(at)),
+            *db.read(lambda session, _act: list(find_problems(session, installation)), system_actor(at)),
         ]
     finally:
         database.dispose()
 
 
-def find_problems(session, house):
+def find_problems(session, installation):
     issues = session.scalars(sa.select(Issue)).all()
     kinds = session.scalars(sa.select(LogEntry.kind).where(LogEntry.kind.startswith("letters:letter:"))).all()
     if [(row.state, row.reference) for row in issues] != [(IssueState.sealed, "FCA-2026-0001")]:
@@ -114,15 +114,15 @@ def find_problems(session, house):
     proof = log.find_inclusion_proof(session, issuance.ISSUED_ENTRY_KIND, issues[0].id) if issues else None
     for row in editions:
         verdict = verify_bytes(
-            house.files.get(row.file_digest),
-            certificate_pem=house.sealer.pem(),
-            log_vkey=house.log_key.vkey,
+            installation.files.get(row.file_digest),
+            certificate_pem=installation.sealer.pem(),
+            log_vkey=installation.log_key.vkey,
             proof_text=proof.text() if proof else None,
             render=render_stub_pdf,
         )
         if not verdict.genuine:
             yield f"{row.edition}: {[str(step.sentence) for step in verdict.steps if step.name in verdict.failed]}"
-    yield from map(str, integrity.verify_log(session, house.log_key).problems)
+    yield from map(str, integrity.verify_log(session, installation.log_key).problems)
 
 
 @pytest.fixture
@@ -134,11 +134,11 @@ def killed_at(carried, copy_database, tmp_path, monkeypatch):
     sealer = load_sealer(p12, "open")
 
     def kill(moment):
-        house = replace(open_test_installation(tmp_path / new_id()), sealer=sealer)
-        mailer.configure_mailer(delivery.create_mailer(house.settings))
+        installation = replace(open_test_installation(tmp_path / new_id()), sealer=sealer)
+        mailer.configure_mailer(delivery.create_mailer(installation.settings))
         url = copy_database()
-        killed, report = run_until_crash(lambda: issue(url, house, carried), moment)
-        return killed, report, restart_and_check(url, house, carried)
+        killed, report = run_until_crash(lambda: issue(url, installation, carried), moment)
+        return killed, report, restart_and_check(url, installation, carried)
 
     return kill
 

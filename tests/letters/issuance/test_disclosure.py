@@ -20,8 +20,8 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import closing
 from portal.works import service as works
 from tests.application.small_app import client_of, small_app
-from tests.conftest import make_act
-from tests.signoffs.stage import CONSENTS, build_scenario, start_of_minute
+from tests.conftest import make_actor
+from tests.signoffs.scenario import CONSENTS, build_scenario, start_of_minute
 
 HIDDEN = {**CONSENTS, "naming": "unnamed", "listing": "withheld"}
 
@@ -30,71 +30,73 @@ class Campaign:
     """Three members with real works lists. The first signs publicly and the second unnamed."""
 
     def __init__(self, app):
-        self.app, self.house = app, app.extensions["rensho-house"]
-        self.stage = build_scenario(3, officers=1, at=start_of_minute())
-        self.stage.submissions.clear()
-        self.staff = self.stage.staff
+        self.app, self.installation = app, app.extensions["rensho-house"]
+        self.scenario = build_scenario(3, officers=1, at=start_of_minute())
+        self.scenario.submissions.clear()
+        self.staff = self.scenario.staff
 
     def manager(self, n):
-        signatory = self.stage.signatories[self.stage.member_ids[n]]
-        return make_act(
+        signatory = self.scenario.signatories[self.scenario.member_ids[n]]
+        return make_actor(
             Role.manager, member_id=signatory.member_id, person_id=signatory.person_id, at=signatory.at
         )
 
     def list_works(self, n, *titles):
         data = "title,kind,year\n" + "".join(f"{title},film,2020\n" for title in titles)
-        submission = submit_works_file(self.manager(n), self.stage.campaign_id, data.encode(), "works.csv")
-        self.stage.submissions[self.stage.member_ids[n]] = submission
+        submission = submit_works_file(self.manager(n), self.scenario.campaign_id, data.encode(), "works.csv")
+        self.scenario.submissions[self.scenario.member_ids[n]] = submission
 
     def add_sentence(self, sentence):
-        self.stage.publish(change=lambda _code, text: f"{text.rstrip()} {sentence}\n")
+        self.scenario.publish(change=lambda _code, text: f"{text.rstrip()} {sentence}\n")
 
     def add_exhibit(self, title):
         db.run(
             evidence.add_exhibit,
             self.staff,
-            campaign_id=self.stage.campaign_id,
+            campaign_id=self.scenario.campaign_id,
             title={"en": title, "ja": title},
             captured_at=self.staff.at - timedelta(days=1),
             data=title.encode(),
             file_name="clip.txt",
-            files=self.house.files,
+            files=self.installation.files,
         )
 
     def open(self, rule="2"):
-        self.stage.open(rule, deadline=self.staff.at + timedelta(days=7))
+        self.scenario.open(rule, deadline=self.staff.at + timedelta(days=7))
 
     def vote(self, rule="2"):
         self.open(rule)
-        self.stage.sign(0)
-        self.stage.sign(1, consents=HIDDEN)
+        self.scenario.sign(0)
+        self.scenario.sign(1, consents=HIDDEN)
 
     def reserve(self):
-        self.stage.round = db.run(signoffs.close_round, self.staff, round_id=self.stage.round.id)
-        self.stage.countersign()
-        return db.run(issuance.reserve_issue, self.staff, letter_id=self.stage.letter_id, house=self.house)
+        self.scenario.round = db.run(signoffs.close_round, self.staff, round_id=self.scenario.round.id)
+        self.scenario.countersign()
+        return db.run(
+            issuance.reserve_issue, self.staff, letter_id=self.scenario.letter_id, house=self.installation
+        )
 
     def issue(self):
         reserved = self.reserve()
-        issuance.seal_issue(self.staff, issue_id=reserved.id, house=self.house)
+        issuance.seal_issue(self.staff, issue_id=reserved.id, house=self.installation)
         return db.read(letters.get_issue, self.staff, reserved.id)
 
     def project(self):
         """Return the public edition's record and schedule as they would be now, as one text."""
 
         def build(session, act):
-            frozen = closing.preview_issuance(session, act, round_id=self.stage.round.id)
-            return snapshot.build_round_record(session, act, frozen, None, self.house)
+            frozen = closing.preview_issuance(session, act, round_id=self.scenario.round.id)
+            return snapshot.build_round_record(session, act, frozen, None, self.installation)
 
         full, listed = db.read(build, self.staff)
         projection, schedule = project_record(full, EditionKind.public, listed)
         return json.dumps(projection, ensure_ascii=False) + schedule.decode()
 
     def read(self, act, page=""):
-        return client_of(self.app, act).get(f"/rounds/{self.stage.round.id}{page}").text
+        return client_of(self.app, act).get(f"/rounds/{self.scenario.round.id}{page}").text
 
     def read_as(self, n):
-        return self.read(self.stage.signatories[self.stage.member_ids[n]], "/sign")
+        return self.read(self.scenario.signatories[self.scenario.member_ids[n]], "/sign")
 
 
 @pytest.fixture
@@ -126,9 +128,9 @@ def test_withheld_title_is_not_published_by_an_exhibit_a_reason_or_a_supplement(
             kind="correction",
             text={"en": "Starfall Odyssey"},
         )
-    campaign.stage.letter_id = db.run(supplements.start_supplement, campaign.staff, issue_id=issue.id)
+    campaign.scenario.letter_id = db.run(supplements.start_supplement, campaign.staff, issue_id=issue.id)
     campaign.open("1")
-    campaign.stage.sign(2)
+    campaign.scenario.sign(2)
     assert "Starfall" not in campaign.project()
 
 
@@ -147,14 +149,14 @@ def test_co_owner_cannot_tell_an_unnamed_partner_from_one_that_declined(campaign
     campaign.list_works(0, "Harbour Lights", "Starfall Odyssey", "Autumn Song")
     campaign.list_works(1, "Starfall Odyssey")
     campaign.list_works(2, "Autumn Song")
-    for n, member_id in enumerate(campaign.stage.member_ids):
-        own = {"campaign_id": campaign.stage.campaign_id, "member_id": member_id}
+    for n, member_id in enumerate(campaign.scenario.member_ids):
+        own = {"campaign_id": campaign.scenario.campaign_id, "member_id": member_id}
         keys = [claim.key for claim in db.read(works.list_own_claims, campaign.manager(n), **own)]
         db.run(works.mark_joint, campaign.manager(n), **own, keys=keys)
     campaign.vote()
-    campaign.stage.sign(2, "decline", reason="No.")
+    campaign.scenario.sign(2, "decline", reason="No.")
     for edition in campaign.issue().editions:
-        schedule = campaign.house.files.get(edition.schedule_digest).decode()
+        schedule = campaign.installation.files.get(edition.schedule_digest).decode()
         assert [word for word in ("Harbour", "Starfall", "Autumn") if word in schedule] == ["Harbour"]
 
 
@@ -201,9 +203,9 @@ def test_member_and_staff_are_told_of_a_mention_while_the_vote_is_open(campaign)
     page = campaign.read_as(1)
     assert page.index(notice) < page.rindex("has observed copies") < page.index('name="naming"')
     assert "Company 1, Inc. has not signed yet" in campaign.read(campaign.staff)
-    campaign.stage.sign(1, consents=HIDDEN)
-    campaign.stage.sign(2, consents={**CONSENTS, "listing": "addressee"})
+    campaign.scenario.sign(1, consents=HIDDEN)
+    campaign.scenario.sign(2, consents={**CONSENTS, "listing": "addressee"})
     assert campaign.read(campaign.staff).count("answered without giving consent") == 2
-    campaign.stage.sign(1)
-    campaign.stage.sign(2)
+    campaign.scenario.sign(1)
+    campaign.scenario.sign(2)
     assert "without the necessary consent" not in campaign.read(campaign.staff)

@@ -20,19 +20,19 @@ from portal.signoffs.disclosure.matcher import TermKind
 from portal.tasks import service as tasks
 from tests.letters.world import open_test_installation
 from tests.lib.pdf.poppler import extract_pdf_pages
-from tests.signoffs.stage import CONSENTS
+from tests.signoffs.scenario import CONSENTS
 
 EDITIONS = ("addressee", "public")
 
 
 @pytest.fixture
-def house(tmp_path):
-    return open_test_installation(tmp_path / "house")
+def installation(tmp_path):
+    return open_test_installation(tmp_path / "installation")
 
 
 @pytest.fixture
-def lite(database, stage_of):
-    return stage_of()
+def scenario(database, make_scenario):
+    return make_scenario()
 
 
 def page_texts(pdf):
@@ -40,8 +40,10 @@ def page_texts(pdf):
     return [" ".join(page.split()) for page in extract_pdf_pages(pdf)]
 
 
-def render_preview(stage, house, edition="addressee", act=None):
-    result = preview.render_draft(act or stage.staff, round_id=stage.round.id, edition=edition, house=house)
+def render_preview(scenario, installation, edition="addressee", act=None):
+    result = preview.render_draft(
+        act or scenario.staff, round_id=scenario.round.id, edition=edition, house=installation
+    )
     return result.pdf
 
 
@@ -56,11 +58,11 @@ def count_rows(database):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("edition", EDITIONS)
-def test_every_preview_page_is_marked_as_a_draft_in_both_languages(lite, house, edition):
-    lite.open("2/3")
-    lite.carry(0, 1)
-    lite.countersign()
-    pages = page_texts(render_preview(lite, house, edition))
+def test_every_preview_page_is_marked_as_a_draft_in_both_languages(scenario, installation, edition):
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    pages = page_texts(render_preview(scenario, installation, edition))
     assert len(pages) > 4
     for page in pages:
         assert "草案 / DRAFT" in page
@@ -75,17 +77,17 @@ def test_every_preview_page_is_marked_as_a_draft_in_both_languages(lite, house, 
 
 
 @pytest.mark.integration
-def test_preview_matches_the_issued_letter_except_number_signature_and_watermark(lite, house):
+def test_preview_matches_the_issued_letter_except_number_signature_and_watermark(scenario, installation):
     """What officers see before they sign is what is issued afterwards, page by page."""
-    lite.open("2/3")
-    lite.carry(0, 1)
-    lite.countersign()
-    before = page_texts(render_preview(lite, house))
-    view = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
-    issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    before = page_texts(render_preview(scenario, installation))
+    view = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issuance.seal_issue(scenario.staff, issue_id=view.id, house=installation)
     with db.get_database().readers() as session:
         digest = session.scalar(sa.select(Edition.file_digest).where(Edition.edition == "addressee"))
-    after = page_texts(house.files.get(digest))
+    after = page_texts(installation.files.get(digest))
     assert len(before) == len(after)
 
     def body(page):
@@ -99,27 +101,33 @@ def test_preview_matches_the_issued_letter_except_number_signature_and_watermark
 
 
 @pytest.mark.integration
-def test_preview_reflects_the_current_answers_during_the_vote(lite, house):
-    lite.open("unanimity")
-    assert "The members that sign will be listed here." in " ".join(page_texts(render_preview(lite, house)))
-    lite.sign(0)
-    lite.sign(1, consents={**CONSENTS, "naming": "addressee"})
-    addressee, public = (" ".join(page_texts(render_preview(lite, house, edition))) for edition in EDITIONS)
+def test_preview_reflects_the_current_answers_during_the_vote(scenario, installation):
+    scenario.open("unanimity")
+    assert "The members that sign will be listed here." in " ".join(
+        page_texts(render_preview(scenario, installation))
+    )
+    scenario.sign(0)
+    scenario.sign(1, consents={**CONSENTS, "naming": "addressee"})
+    addressee, public = (
+        " ".join(page_texts(render_preview(scenario, installation, edition))) for edition in EDITIONS
+    )
     assert "Joined by the following two companies" in addressee
     assert "株式会社第1社" in addressee
     assert "Joined by the following company and by one other member" in public
     assert "株式会社第1社" not in public
-    lite.withdraw(0)
-    assert "株式会社第0社" not in " ".join(page_texts(render_preview(lite, house)))
+    scenario.withdraw(0)
+    assert "株式会社第0社" not in " ".join(page_texts(render_preview(scenario, installation)))
 
 
 @pytest.mark.integration
-def test_verifying_a_preview_reports_a_draft_and_stores_nothing(lite, house):
-    lite.open("2/3")
-    lite.carry(0, 1)
+def test_verifying_a_preview_reports_a_draft_and_stores_nothing(scenario, installation):
+    scenario.open("2/3")
+    scenario.carry(0, 1)
     before = count_rows(db.get_database())
     for edition in EDITIONS:
-        checked = verification.check_upload(render_preview(lite, house, edition), house=house)
+        checked = verification.check_upload(
+            render_preview(scenario, installation, edition), house=installation
+        )
         assert not checked.genuine
         assert checked.verdict.finding == "draft"
         assert checked.verdict.sentence.render("en").startswith("This file is marked as a draft.")
@@ -127,57 +135,59 @@ def test_verifying_a_preview_reports_a_draft_and_stores_nothing(lite, house):
     assert count_rows(db.get_database()) == before  # nothing of it is registered, numbered or logged
 
 
-def test_preview_is_rejected_for_ended_votes_unknown_editions_and_members(lite, house):
-    lite.open("2/3")
-    lite.carry(0, 1)
+def test_preview_is_rejected_for_ended_votes_unknown_editions_and_members(scenario, installation):
+    scenario.open("2/3")
+    scenario.carry(0, 1)
     db.run(
         signoffs.return_letter_to_drafting,
-        lite.officers[0],
-        round_id=lite.round.id,
+        scenario.officers[0],
+        round_id=scenario.round.id,
         reason="The second demand is too wide.",
     )
     with pytest.raises(Conflict, match="No letter will be issued from this vote"):
-        render_preview(lite, house)
-    lite.open("2/3")
+        render_preview(scenario, installation)
+    scenario.open("2/3")
     with pytest.raises(NotFound):
-        render_preview(lite, house, "secret")
+        render_preview(scenario, installation, "secret")
     with pytest.raises(Forbidden):
-        render_preview(lite, house, act=lite.signatories[lite.member_ids[0]])
-    lite.carry(0, 1)
-    lite.countersign()
-    db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
+        render_preview(scenario, installation, act=scenario.signatories[scenario.member_ids[0]])
+    scenario.carry(0, 1)
+    scenario.countersign()
+    db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
     with pytest.raises(Conflict, match="already has a reference number"):
-        render_preview(lite, house)
+        render_preview(scenario, installation)
 
 
 @pytest.mark.integration
-def test_preview_of_a_passed_vote_is_rejected_if_it_names_a_hidden_member(lite, house, monkeypatch):
+def test_preview_of_a_passed_vote_is_rejected_if_it_names_a_hidden_member(
+    scenario, installation, monkeypatch
+):
     """The member may still consent while the vote is open. Once it has passed, the letter cannot be issued."""
-    lite.open("2/3")
+    scenario.open("2/3")
     real = disclosure.find_disclosures
     mention = Disclosure(EditionKind.public, "sections", TermKind.company, "X", "X", Effect.blocks, ())
     monkeypatch.setattr(disclosure, "find_disclosures", lambda *_args, **_options: (mention,))
-    lite.sign(0)
-    render_preview(lite, house)
-    lite.sign(1)
-    lite.round = db.run(signoffs.close_round, lite.staff, round_id=lite.round.id)
+    scenario.sign(0)
+    render_preview(scenario, installation)
+    scenario.sign(1)
+    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     with pytest.raises(Conflict, match="X has not agreed to be named"):
-        render_preview(lite, house)
+        render_preview(scenario, installation)
     monkeypatch.setattr(disclosure, "find_disclosures", real)
-    render_preview(lite, house)
+    render_preview(scenario, installation)
 
 
 @pytest.mark.integration
-def test_preview_can_be_rendered_as_a_background_task(lite, house):
-    lite.open("2/3")
-    lite.carry(0, 1)
-    act = lite.staff
-    assert db.read(preview.count_listed_works, act, round_id=lite.round.id) == 6
-    task_id = db.run(preview.enqueue_draft, act, round_id=lite.round.id, edition="public")
-    assert db.run(preview.enqueue_draft, act, round_id=lite.round.id, edition="public") == task_id
-    tasks.make_run_handler({preview.DRAFT_TASK: preview.make_draft_handler(house)})(
+def test_preview_can_be_rendered_as_a_background_task(scenario, installation):
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    act = scenario.staff
+    assert db.read(preview.count_listed_works, act, round_id=scenario.round.id) == 6
+    task_id = db.run(preview.enqueue_draft, act, round_id=scenario.round.id, edition="public")
+    assert db.run(preview.enqueue_draft, act, round_id=scenario.round.id, edition="public") == task_id
+    tasks.make_run_handler({preview.DRAFT_TASK: preview.make_draft_handler(installation)})(
         act, {"errand_id": task_id}
     )
     file = db.read(tasks.get_task_file, act, errand_id=task_id)
     assert file.name == "draft.revision-1.public.pdf"
-    assert "草案 / DRAFT" in page_texts(house.passing.get(file.digest))[0]
+    assert "草案 / DRAFT" in page_texts(installation.passing.get(file.digest))[0]

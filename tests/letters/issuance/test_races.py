@@ -38,18 +38,18 @@ UNLOCKED_TIMEOUT = 60
 
 
 @pytest.fixture
-def house(tmp_path):
-    return open_test_installation(tmp_path / "house")
+def installation(tmp_path):
+    return open_test_installation(tmp_path / "installation")
 
 
 @pytest.fixture
-def carried(database, stage_of):
+def carried(database, make_scenario):
     """Return a scenario ready to issue: the required four of six members approved, and an officer countersigned."""
-    stage = stage_of(6, officers=1)
-    stage.open("2/3")
-    stage.carry(0, 1, 2, 3)
-    stage.countersign()
-    return stage
+    scenario = make_scenario(6, officers=1)
+    scenario.open("2/3")
+    scenario.carry(0, 1, 2, 3)
+    scenario.countersign()
+    return scenario
 
 
 # --- meeting --------------------------------------------------------------------------------------
@@ -177,30 +177,30 @@ def drop_constraints(database):
 # --- the last hour --------------------------------------------------------------------------------
 
 
-def make_final_actions(stage, house, rng):
+def make_final_actions(scenario, installation, rng):
     """Return forty shuffled calls, covering every action possible at the end of a vote."""
-    round_id, staff, officer = stage.round.id, stage.staff, stage.officers[0]
+    round_id, staff, officer = scenario.round.id, scenario.staff, scenario.officers[0]
 
     def sign():
-        return stage.sign(rng.randrange(6))
+        return scenario.sign(rng.randrange(6))
 
     def withdraw():
-        return stage.withdraw(rng.randrange(6))
+        return scenario.withdraw(rng.randrange(6))
 
     def close():
         return db.run(signoffs.close_round, staff, round_id=round_id)
 
     def countersign():
-        return stage.countersign()
+        return scenario.countersign()
 
     def issue():
-        return db.run(issuance.reserve_issue, staff, letter_id=stage.letter_id, house=house)
+        return db.run(issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=installation)
 
     def seal():
         with db.get_database().sessions() as session:
             waiting = session.scalars(sa.select(Issue.id)).all()
         for issue_id in waiting:
-            issuance.seal_issue(officer, issue_id=issue_id, house=house)
+            issuance.seal_issue(officer, issue_id=issue_id, house=installation)
 
     kinds = [sign] * 10 + [withdraw] * 4 + [close] * 8 + [countersign] * 8 + [issue] * 8 + [seal] * 2
     rng.shuffle(kinds)
@@ -211,24 +211,28 @@ def make_final_actions(stage, house, rng):
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40 if SOAK else 2))
 def test_forty_concurrent_vote_and_issue_actions_yield_at_most_one_valid_letter(
-    database, stage_of, house, seed
+    database, make_scenario, installation, seed
 ):
-    stage = stage_of(6, officers=1)
-    stage.open("2/3")
+    scenario = make_scenario(6, officers=1)
+    scenario.open("2/3")
     for member in range(5):
-        stage.sign(member)
+        scenario.sign(member)
     rng = random.Random(seed)
     with Meeting(THREADS, patience=0.05).held():
-        together(*make_final_actions(stage, house, rng))
+        together(*make_final_actions(scenario, installation, rng))
     # Finish the remaining steps sequentially.
     for member in range(6):
-        _try(lambda member=member: stage.sign(member))
-    _try(lambda: db.run(signoffs.close_round, stage.staff, round_id=stage.round.id))
-    _try(stage.countersign)
-    _try(lambda: db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house))
+        _try(lambda member=member: scenario.sign(member))
+    _try(lambda: db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id))
+    _try(scenario.countersign)
+    _try(
+        lambda: db.run(
+            issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
+        )
+    )
     issues, reserved, issued, editions, has_quorum = read_issue_state(database)
     with database.sessions() as session:
-        state = session.get_one(Round, stage.round.id).state
+        state = session.get_one(Round, scenario.round.id).state
         signoff_count = session.scalar(sa.select(sa.func.count()).select_from(Signoff))
         entry_count = session.scalar(
             sa.select(sa.func.count()).where(
@@ -238,7 +242,7 @@ def test_forty_concurrent_vote_and_issue_actions_yield_at_most_one_valid_letter(
     assert signoff_count == entry_count  # exactly the committed sign-offs are logged
     if state is RoundState.carried and issues:
         for issue in issues:
-            issuance.seal_issue(stage.staff, issue_id=issue.id, house=house)
+            issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
         issues, reserved, issued, editions, has_quorum = read_issue_state(database)
         assert (len(issues), reserved, issued, editions) == (1, 1, 1, 2)
         assert has_quorum
@@ -253,16 +257,20 @@ def _try(run):
 
 @pytest.mark.integration
 @pytest.mark.asvs("2.3.4")
-def test_forty_concurrent_issue_requests_yield_one_letter_number_and_log_entry(database, carried, house):
+def test_forty_concurrent_issue_requests_yield_one_letter_number_and_log_entry(
+    database, carried, installation
+):
     def issue():
-        return db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
+        return db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
 
     with Meeting(THREADS, patience=0.05).held():
         results = together(*[issue] * THREADS)
     assert len({result.id for result in results}) == 1
     assert {result.reference for result in results} == {"FCA-2026-0001"}
     with Meeting(8, patience=0.05).held():
-        together(*[lambda: issuance.seal_issue(carried.staff, issue_id=results[0].id, house=house)] * 8)
+        together(
+            *[lambda: issuance.seal_issue(carried.staff, issue_id=results[0].id, house=installation)] * 8
+        )
     issues, reserved, issued, editions, has_quorum = read_issue_state(database)
     assert (len(issues), reserved, issued, editions, has_quorum) == (1, 1, 1, 2, True)
     assert issues[0].state is IssueState.sealed
@@ -271,19 +279,21 @@ def test_forty_concurrent_issue_requests_yield_one_letter_number_and_log_entry(d
 # --- each guard removed --- ------------------------------------------------------------------------
 
 
-def withdrawal_against_issue(stage, house, *, patience=0.4):
+def withdrawal_against_issue(scenario, installation, *, patience=0.4):
     """A member withdraws, which breaks the quorum, while staff issues."""
     meeting, reserved = Meeting(2, patience), threading.Event()
 
     def issue():
         try:
-            return db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
+            return db.run(
+                issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
+            )
         finally:
             reserved.set()
 
     def withdraw():
         meeting.mine.after = reserved
-        return stage.withdraw(0)
+        return scenario.withdraw(0)
 
     with meeting.held():
         results = together(withdraw, issue)
@@ -291,18 +301,18 @@ def withdrawal_against_issue(stage, house, *, patience=0.4):
 
 
 @pytest.mark.integration
-def test_withdrawal_racing_with_issue_either_blocks_it_or_is_marked_late(database, carried, house):
-    _, (withdrawn, issued) = withdrawal_against_issue(carried, house)
+def test_withdrawal_racing_with_issue_either_blocks_it_or_is_marked_late(database, carried, installation):
+    _, (withdrawn, issued) = withdrawal_against_issue(carried, installation)
     assert withdrawn.signoff.after_number == (not isinstance(issued, PortalError))
     *_, has_quorum = read_issue_state(database)
     assert has_quorum
 
 
 def test_without_the_lock_a_racing_withdrawal_yields_a_letter_without_quorum(
-    database, carried, house, monkeypatch
+    database, carried, installation, monkeypatch
 ):
     disable_locking(monkeypatch)
-    meeting, results = withdrawal_against_issue(carried, house, patience=UNLOCKED_TIMEOUT)
+    meeting, results = withdrawal_against_issue(carried, installation, patience=UNLOCKED_TIMEOUT)
     assert meeting.met == 2
     assert not any(isinstance(result, PortalError) for result in results)
     issues, *_, has_quorum = read_issue_state(database)
@@ -310,7 +320,7 @@ def test_without_the_lock_a_racing_withdrawal_yields_a_letter_without_quorum(
     assert not has_quorum  # a letter that names a member who had withdrawn
 
 
-def race_two_issues(stage, house, database, *, sabotaged=False):
+def race_two_issues(scenario, installation, database, *, sabotaged=False):
     """Run two issue requests that both see no existing letter before either writes.
 
     The round is already frozen and the year's counter exists. Otherwise PostgreSQL would serialize the writers
@@ -318,28 +328,32 @@ def race_two_issues(stage, house, database, *, sabotaged=False):
     """
     with database.write.begin() as connection:
         connection.execute(sa.insert(LetterNumber).values(year=2026, last=7))
-        connection.execute(sa.update(Round).values(frozen_at=stage.staff.at))
+        connection.execute(sa.update(Round).values(frozen_at=scenario.staff.at))
 
     def issue():
-        return db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
+        return db.run(
+            issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
+        )
 
     with Meeting(2, UNLOCKED_TIMEOUT, before=LetterNumber).held() as meeting:
         results = together(issue, issue, sabotaged=sabotaged)
     return meeting, results
 
 
-def test_unique_constraints_prevent_a_second_letter_without_the_lock(carried, database, house, monkeypatch):
+def test_unique_constraints_prevent_a_second_letter_without_the_lock(
+    carried, database, installation, monkeypatch
+):
     disable_locking(monkeypatch)
-    meeting, results = race_two_issues(carried, house, database)
+    meeting, results = race_two_issues(carried, installation, database)
     assert meeting.met == 2
     assert len(list_issues(database)) == 1
     assert len({result.id for result in results if not isinstance(result, PortalError)}) == 1
 
 
-def test_without_lock_and_constraints_a_race_yields_two_letters(carried, database, house, monkeypatch):
+def test_without_lock_and_constraints_a_race_yields_two_letters(carried, database, installation, monkeypatch):
     disable_locking(monkeypatch)
     drop_constraints(database)
-    meeting, _ = race_two_issues(carried, house, database, sabotaged=True)
+    meeting, _ = race_two_issues(carried, installation, database, sabotaged=True)
     assert meeting.met == 2
     assert len(list_issues(database)) > 1
 
@@ -349,12 +363,12 @@ def list_issues(database):
         return session.scalars(sa.select(Issue)).all()
 
 
-def insert_withdrawal(stage):
+def insert_withdrawal(scenario):
     """Insert a withdrawal directly, as a bug or a restored database might."""
     with db.transaction() as session:
         last = session.scalars(
             sa.select(Signoff)
-            .where(Signoff.member_id == stage.member_ids[0])
+            .where(Signoff.member_id == scenario.member_ids[0])
             .order_by(Signoff.sequence.desc())
         ).first()
         values = {column.name: getattr(last, column.name) for column in Signoff.__table__.columns}
@@ -370,14 +384,16 @@ def insert_withdrawal(stage):
 
 
 @pytest.mark.asvs("2.3.1")
-def test_quorum_is_recounted_when_the_letter_is_reserved(carried, database, house):
+def test_quorum_is_recounted_when_the_letter_is_reserved(carried, database, installation):
     insert_withdrawal(carried)
     with pytest.raises(PortalError, match="quorum is no longer met"):
-        db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
+        db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
     assert not read_issue_state(database)[0]
 
 
-def test_without_the_recount_a_letter_would_go_out_without_its_quorum(carried, database, house, monkeypatch):
+def test_without_the_recount_a_letter_would_go_out_without_its_quorum(
+    carried, database, installation, monkeypatch
+):
     insert_withdrawal(carried)
     real = tally.get_verdict
 
@@ -387,27 +403,27 @@ def test_without_the_recount_a_letter_would_go_out_without_its_quorum(carried, d
         return replace(real(session, round_id, at), reached=True)
 
     monkeypatch.setattr(tally, "get_verdict", always_reached)
-    db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
+    db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
     monkeypatch.undo()
     issues, *_, has_quorum = read_issue_state(database)
     assert len(issues) == 1
     assert not has_quorum
 
 
-def test_concurrent_countersign_requests_by_one_officer_sign_once(database, stage_of):
-    stage = stage_of(3, officers=1)
-    stage.open("2/3", officers_needed=1)
-    stage.carry(0, 1)
+def test_concurrent_countersign_requests_by_one_officer_sign_once(database, make_scenario):
+    scenario = make_scenario(3, officers=1)
+    scenario.open("2/3", officers_needed=1)
+    scenario.carry(0, 1)
     with Meeting(8, patience=0.05).held():
-        together(*[stage.countersign] * 8)
+        together(*[scenario.countersign] * 8)
     with database.sessions() as session:
         assert session.scalar(sa.select(sa.func.count()).select_from(Countersignature)) == 1
 
 
 @pytest.mark.integration
-def test_sealing_a_sealed_letter_again_changes_nothing(carried, database, house):
-    view = db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
-    issuance.seal_issue(carried.staff, issue_id=view.id, house=house)
+def test_sealing_a_sealed_letter_again_changes_nothing(carried, database, installation):
+    view = db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
+    issuance.seal_issue(carried.staff, issue_id=view.id, house=installation)
     first = db.read(service.get_issue, carried.staff, view.id)
-    issuance.seal_issue(carried.staff, issue_id=view.id, house=house)
+    issuance.seal_issue(carried.staff, issue_id=view.id, house=installation)
     assert db.read(service.get_issue, carried.staff, view.id) == first

@@ -16,21 +16,21 @@ from tests.letters.world import open_test_installation
 
 
 @pytest.fixture
-def house(tmp_path):
-    house = open_test_installation(tmp_path / "house")
-    mailer.configure_mailer(delivery.create_mailer(house.settings))
-    return house
+def installation(tmp_path):
+    installation = open_test_installation(tmp_path / "installation")
+    mailer.configure_mailer(delivery.create_mailer(installation.settings))
+    return installation
 
 
 @pytest.fixture
-def reserved(database, stage_of, house):
+def reserved(database, make_scenario, installation):
     """Return a scenario whose letter is numbered but not yet sealed."""
-    stage = stage_of(3, officers=1)
-    stage.open("2/3")
-    stage.carry(0, 1)
-    stage.countersign()
-    db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
-    return stage
+    scenario = make_scenario(3, officers=1)
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    return scenario
 
 
 def get_issue_state() -> IssueState:
@@ -38,35 +38,37 @@ def get_issue_state() -> IssueState:
         return session.scalars(sa.select(Issue.state)).one()
 
 
-def list_health_problems(act, house) -> list[str]:
+def list_health_problems(act, installation) -> list[str]:
     return [
         str(line)
-        for good, line in db.read(verification.check_installation_health, act, house=house)
+        for good, line in db.read(verification.check_installation_health, act, house=installation)
         if not good
     ]
 
 
 @pytest.mark.integration
-def test_failed_sealing_is_reported_and_retried_until_it_succeeds(reserved, house, monkeypatch):
+def test_failed_sealing_is_reported_and_retried_until_it_succeeds(reserved, installation, monkeypatch):
     def broken(*_args, **_more):
         raise OSError("the disk is full")
 
-    worker, at = app.make_worker(house), reserved.staff.at
+    worker, at = app.make_worker(installation), reserved.staff.at
     with monkeypatch.context() as patch:
         patch.setattr(issuance, "render_letter_pdf", broken)
         for _ in range(queue.MAX_JOB_ATTEMPTS + 2):
             worker.run_once(at)
             at += timedelta(hours=2)
-        assert any("the disk is full" in line for line in list_health_problems(system_actor(at), house))
+        assert any(
+            "the disk is full" in line for line in list_health_problems(system_actor(at), installation)
+        )
     assert get_issue_state() is IssueState.reserved
     worker.drain(at)
     assert get_issue_state() is IssueState.sealed
-    assert list_health_problems(system_actor(at), house) == []
+    assert list_health_problems(system_actor(at), installation) == []
 
 
 @pytest.mark.integration
-def test_issuing_again_requeues_a_permanently_failed_seal_job(reserved, house):
-    worker, at = app.make_worker(house), reserved.staff.at
+def test_issuing_again_requeues_a_permanently_failed_seal_job(reserved, installation):
+    worker, at = app.make_worker(installation), reserved.staff.at
     for _ in range(queue.MAX_JOB_ATTEMPTS):  # earlier versions let seal jobs fail permanently
         taken = db.run(queue.claim_job, system_actor(at), owner="x", kinds=(issuance.SEAL_JOB,))
         db.run(queue.fail_job, system_actor(at), taken=taken, owner="x", error="the disk is full")
@@ -74,6 +76,6 @@ def test_issuing_again_requeues_a_permanently_failed_seal_job(reserved, house):
     at = reserved.staff.at + timedelta(hours=1)
     worker.drain(at)
     assert get_issue_state() is IssueState.reserved
-    db.run(issuance.reserve_issue, reserved.staff, letter_id=reserved.letter_id, house=house)
+    db.run(issuance.reserve_issue, reserved.staff, letter_id=reserved.letter_id, house=installation)
     worker.drain(at)
     assert get_issue_state() is IssueState.sealed

@@ -65,18 +65,18 @@ def test_condition_summary_includes_nested_conditions():
 
 
 @pytest.mark.integration
-def test_correction_during_the_vote_appears_in_the_record_and_certificate(database, stage_of, tmp_path):
+def test_correction_during_the_vote_appears_in_the_record_and_certificate(database, make_scenario, tmp_path):
     """Earlier approvals refer to a different digest from the letter's, so the record explains why they count."""
-    lite = stage_of()
-    lite.open("1/3")
-    lite.sign(0)
-    amendment = amend(lite)
-    later = lite.at(lite.staff, amendment.object_until)
-    lite.round = db.run(signoffs.close_round, later, round_id=lite.round.id)
-    lite.countersign()
-    house = open_test_installation(tmp_path)
-    view = db.run(issuance.reserve_issue, later, letter_id=lite.letter_id, house=house)
-    record = db.read(letters.get_full_record, lite.staff, view.id)
+    scenario = make_scenario()
+    scenario.open("1/3")
+    scenario.sign(0)
+    amendment = amend(scenario)
+    later = scenario.at(scenario.staff, amendment.object_until)
+    scenario.round = db.run(signoffs.close_round, later, round_id=scenario.round.id)
+    scenario.countersign()
+    installation = open_test_installation(tmp_path)
+    view = db.run(issuance.reserve_issue, later, letter_id=scenario.letter_id, house=installation)
+    record = db.read(letters.get_full_record, scenario.staff, view.id)
     (item,) = record["counted"]["amendments"]
     assert (item["before"], item["after"]) == (amendment.before_digest, record["revision"]["digest"])
     printed = strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
@@ -85,14 +85,16 @@ def test_correction_during_the_vote_appears_in_the_record_and_certificate(databa
 
 
 @pytest.mark.integration
-def test_vote_summary_is_in_the_record_and_certificate_but_not_the_editions(database, stage_of, tmp_path):
-    stage = stage_of()
-    stage.open()
-    stage.carry()
-    stage.countersign()
-    house = open_test_installation(tmp_path)
-    view = db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
-    record = db.read(letters.get_full_record, stage.staff, view.id)
+def test_vote_summary_is_in_the_record_and_certificate_but_not_the_editions(
+    database, make_scenario, tmp_path
+):
+    scenario = make_scenario()
+    scenario.open()
+    scenario.carry()
+    scenario.countersign()
+    installation = open_test_installation(tmp_path)
+    view = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    record = db.read(letters.get_full_record, scenario.staff, view.id)
     summary = record["counted"]
     assert summary["approvals"][-1]["standing"] == record["quorum"]["tally"]["approved"] == 3
     assert sum(row["approved"] for row in summary["categories"]) == 3
@@ -104,17 +106,22 @@ def test_vote_summary_is_in_the_record_and_certificate_but_not_the_editions(data
 
 
 @pytest.mark.integration
-def test_certificate_lists_the_answer_and_signer_of_every_member_on_the_roll(database, stage_of, tmp_path):
-    stage = stage_of(5, officers=1)
-    stage.open("1/5")
-    stage.sign(1, "decline", reason="長" * 1_990 + "以上。")
-    stage.sign(2, "abstain")
-    stage.carry(0)
-    stage.countersign()
+def test_certificate_lists_the_answer_and_signer_of_every_member_on_the_roll(
+    database, make_scenario, tmp_path
+):
+    scenario = make_scenario(5, officers=1)
+    scenario.open("1/5")
+    scenario.sign(1, "decline", reason="長" * 1_990 + "以上。")
+    scenario.sign(2, "abstain")
+    scenario.carry(0)
+    scenario.countersign()
     view = db.run(
-        issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=open_test_installation(tmp_path)
+        issuance.reserve_issue,
+        scenario.staff,
+        letter_id=scenario.letter_id,
+        house=open_test_installation(tmp_path),
     )
-    pdf = render_certificate_pdf(db.read(letters.get_full_record, stage.staff, view.id))
+    pdf = render_certificate_pdf(db.read(letters.get_full_record, scenario.staff, view.id))
     text = strip_whitespace(extract_pdf_text(pdf, "-raw"))
     for number, answer in enumerate(("Approved", "Declined", "Abstained")):
         assert f"株式会社第{number}社Answer:{answer}Answeredby:Signatory{number}Answeredat:" in text

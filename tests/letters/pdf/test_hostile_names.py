@@ -169,7 +169,7 @@ def test_pdf_keywords_in_names_do_not_break_seal_verification():
 # --- before the letter has its number -------------------------------------------------------------
 
 
-def rename_officer(stage, name):
+def rename_officer(scenario, name):
     """Set the officer's name and verified name directly, bypassing form validation."""
     with db.transaction() as session:
         for table, column, key in (
@@ -177,15 +177,15 @@ def rename_officer(stage, name):
             ("authority", "verified_name", "seat_id IN (SELECT id FROM seat WHERE person_id = :id)"),
         ):
             statement = f"UPDATE {table} SET {column} = :name WHERE {key}"
-            session.execute(sa.text(statement), {"name": name, "id": stage.officers[0].person_id})
+            session.execute(sa.text(statement), {"name": name, "id": scenario.officers[0].person_id})
 
 
 @pytest.fixture
-def carried(sqlite_database, stage_of):
-    stage = stage_of(3, officers=1)
-    stage.open("2/3", officers_needed=1)
-    stage.carry(0, 1)
-    return stage
+def carried(sqlite_database, make_scenario):
+    scenario = make_scenario(3, officers=1)
+    scenario.open("2/3", officers_needed=1)
+    scenario.carry(0, 1)
+    return scenario
 
 
 @pytest.mark.parametrize("name", ["試験 花子𠀀", "Hanako \u202enekihS"])
@@ -200,9 +200,9 @@ def test_no_number_is_reserved_for_a_letter_with_an_unprintable_officer_name(car
     rename_officer(carried, "試験 花子𠀀")
     monkeypatch.setattr("portal.signoffs.countersign._require_printable", lambda _texts: None)
     carried.countersign()
-    house = open_test_installation(tmp_path / "house")
+    installation = open_test_installation(tmp_path / "installation")
     with pytest.raises(PortalError, match=r"U\+20000.*花子𠀀"):
-        db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=house)
+        db.run(issuance.reserve_issue, carried.staff, letter_id=carried.letter_id, house=installation)
     assert (
         db.read(
             lambda session, _act: session.scalar(sa.text("SELECT count(*) FROM letter_number")), carried.staff

@@ -16,45 +16,47 @@ from tests.signoffs.views.test_voting import Site
 
 class Portal(Site):
     @property
-    def house(self):
+    def installation(self):
         return self.app.extensions["rensho-house"]
 
     def update(self, model, row_id, **values):
         """Store values that the entry checks reject, as an earlier release could have."""
         statement = sa.update(model).where(model.id == row_id).values(**values)
-        db.run(lambda session, _act: session.execute(statement), self.stage.staff)
+        db.run(lambda session, _act: session.execute(statement), self.scenario.staff)
 
     def open(self, rule="2/3"):
-        return self.stage.open(rule, deadline=self.stage.staff.at + timedelta(days=7))
+        return self.scenario.open(rule, deadline=self.scenario.staff.at + timedelta(days=7))
 
     def carry(self):
         self.open()
-        self.stage.carry(0, 1)
+        self.scenario.carry(0, 1)
 
     def check(self, act=None):
-        act = act or self.stage.staff
-        return db.read(preflight.check_round, act, round_id=self.stage.round.id, house=self.house)
+        act = act or self.scenario.staff
+        return db.read(preflight.check_round, act, round_id=self.scenario.round.id, house=self.installation)
 
     def reserve(self, act=None, **options):
-        act = act or self.stage.staff
+        act = act or self.scenario.staff
         return db.run(
-            issuance.reserve_issue, act, letter_id=self.stage.letter_id, house=self.house, **options
+            issuance.reserve_issue, act, letter_id=self.scenario.letter_id, house=self.installation, **options
         )
 
     def issue(self):
         self.carry()
-        self.stage.countersign()
+        self.scenario.countersign()
         issue = self.reserve()
-        issuance.seal_issue(self.stage.staff, issue_id=issue.id, house=self.house)
-        return db.read(letters.get_issue, self.stage.staff, issue.id)
+        issuance.seal_issue(self.scenario.staff, issue_id=issue.id, house=self.installation)
+        return db.read(letters.get_issue, self.scenario.staff, issue.id)
 
     def list_pages_before_the_vote(self):
-        paths = (f"/drafts/{self.stage.letter_id}/{page}" for page in ("readiness", "review", "rounds/new"))
-        return [self.get(self.stage.staff, path) for path in paths]
+        paths = (
+            f"/drafts/{self.scenario.letter_id}/{page}" for page in ("readiness", "review", "rounds/new")
+        )
+        return [self.get(self.scenario.staff, path) for path in paths]
 
 
 @pytest.fixture
-def portal(tmp_path, sqlite_database, stage_of):
+def portal(tmp_path, sqlite_database, make_scenario):
     app = small_app(tmp_path / "data")
     app.test_client_class = ValidatingClient
-    return Portal(app, stage_of(3, at=datetime.now(UTC).replace(microsecond=0)))
+    return Portal(app, make_scenario(3, at=datetime.now(UTC).replace(microsecond=0)))

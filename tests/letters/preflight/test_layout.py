@@ -61,10 +61,10 @@ def test_unchanged_content_is_laid_out_once(portal, monkeypatch):
     calls = []
     monkeypatch.setattr(layout, "_layout_errors", {})
     monkeypatch.setattr(layout, "check_letter_layout", lambda *arguments: calls.append(arguments))
-    portal.get(portal.stage.staff, f"/drafts/{portal.stage.letter_id}/rounds/new")
+    portal.get(portal.scenario.staff, f"/drafts/{portal.scenario.letter_id}/rounds/new")
     portal.open()
     assert len(calls) == 1
-    portal.stage.carry(0, 1)
+    portal.scenario.carry(0, 1)
     assert portal.check() == ()
     whole, shortened = (len(projection["sections"]["en"]) for projection, _schedule in calls)
     assert whole > shortened == 2
@@ -76,8 +76,8 @@ def list_rejected_fields(use_case, act, **arguments):
     return [problem.where for problem in caught.value.problems]
 
 
-def test_printed_fields_are_checked_on_entry(sqlite_database, stage_of):
-    staff, bad = stage_of().staff, {"en": "A 𠀀"}
+def test_printed_fields_are_checked_on_entry(sqlite_database, make_scenario):
+    staff, bad = make_scenario().staff, {"en": "A 𠀀"}
     row = members.MemberRow({"en": "Acme"}, category="VTuber𠀀", contact_email="legal@acme.example")
     assert list_rejected_fields(members.create_member, staff, row=row) == ["category"]
     for lines in (["𠀀"], ["Office"] * 31, ["long " * 400]):

@@ -16,22 +16,22 @@ from tests.letters.preflight.test_service import mention
 
 def choose(portal, choice):
     """Set the questionnaire's answer, and put its sentence in place of the one about publishing names."""
-    stage = portal.stage
-    brief = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).brief
-    portal.update(Letter, stage.letter_id, brief={**brief, "publication": choice})
+    scenario = portal.scenario
+    brief = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).brief
+    portal.update(Letter, scenario.letter_id, brief={**brief, "publication": choice})
     texts = {
         clause.id: clause.text
-        for clause in db.read(lambda session, _act: load_current_clauses(session), stage.staff)
+        for clause in db.read(lambda session, _act: load_current_clauses(session), scenario.staff)
     }
     old, new = texts["any-publication-names"], texts["any-publication-letter"]
-    stage.publish(
+    scenario.publish(
         change=lambda code, text: text.replace(old[code], new[code] if choice == "letter" else "Thank you.")
     )
 
 
 def test_a_letter_published_without_names_names_nobody_in_public(portal):
     choose(portal, "letter")
-    staff, issue = portal.stage.staff, portal.issue()
+    staff, issue = portal.scenario.staff, portal.issue()
     named = {edition.edition: edition.projection["signatories"]["named"] for edition in issue.editions}
     assert named["public"] == []
     assert [entry["agreed"] for entry in named["addressee"]] == ["public", "public"]
@@ -51,7 +51,7 @@ def test_a_letter_published_without_names_cannot_mention_a_member(portal):
 @pytest.mark.integration
 def test_publishing_a_letter_not_drafted_for_publication_needs_confirmation(portal):
     choose(portal, "nothing")
-    staff, issue = portal.stage.staff, portal.issue()
+    staff, issue = portal.scenario.staff, portal.issue()
     page, until = f"/issues/{issue.id}", staff.at + timedelta(days=1)
     for path in (page, f"{page}/publication"):
         assert 'name="confirm"' in portal.get(staff, path)
@@ -68,10 +68,10 @@ def test_publishing_a_letter_not_drafted_for_publication_needs_confirmation(port
 def test_publishing_names_against_the_letters_own_text_needs_confirmation(portal, monkeypatch):
     choose(portal, "letter")
     monkeypatch.setattr("portal.letters.preflight.publication.apply_publication_choice", lambda full, _: full)
-    staff, issue = portal.stage.staff, portal.issue()
+    staff, issue = portal.scenario.staff, portal.issue()
     with pytest.raises(Conflict, match="its public edition includes them"):
         db.run(letters.publish_issue, staff, issue_id=issue.id)
     until = staff.at + timedelta(days=1)
     db.run(embargo.set_embargo, staff, issue_id=issue.id, until=until, confirmed=True)
-    embargo.run_publish_job(portal.stage.at(staff, until), {"issue_id": issue.id})
+    embargo.run_publish_job(portal.scenario.at(staff, until), {"issue_id": issue.id})
     assert db.read(letters.get_issue, staff, issue.id).published_at

@@ -13,27 +13,27 @@ from portal.letters import supplements
 from portal.letters.models import Issue
 from portal.members.models import Association, Member
 from portal.signoffs.rounds.preflight import configure_preflight
-from tests.signoffs.stage import DUE
+from tests.signoffs.scenario import DUE
 
 TALL_ADDRESS = {"en": [f"Floor {n}" for n in range(90)], "ja": [f"{n}階" for n in range(90)]}
 
 
 def count_issues(portal):
     return db.read(
-        lambda session, _act: session.scalar(sa.select(sa.func.count(Issue.id))), portal.stage.staff
+        lambda session, _act: session.scalar(sa.select(sa.func.count(Issue.id))), portal.scenario.staff
     )
 
 
 def mention(portal, name):
     """Publish a revision whose English text ends with *name*."""
-    portal.stage.publish(
+    portal.scenario.publish(
         change=lambda code, text: f"{text}\n\n{name if code == 'en' else '以上の通り'} agrees.\n"
     )
 
 
 @pytest.mark.integration
 def test_an_unprintable_category_stops_the_vote_and_links_to_the_member(portal):
-    member_id = portal.stage.member_ids[2]
+    member_id = portal.scenario.member_ids[2]
     portal.update(Member, member_id, category="VTuber𠀀")
     for page in portal.list_pages_before_the_vote():
         assert "U+20000" in page
@@ -46,7 +46,7 @@ def test_an_unprintable_category_stops_the_vote_and_links_to_the_member(portal):
 
 def test_an_address_that_is_too_tall_stops_the_vote_and_links_to_the_settings(portal):
     portal.update(Association, 1, address=TALL_ADDRESS)
-    page = portal.get(portal.stage.staff, f"/drafts/{portal.stage.letter_id}/readiness")
+    page = portal.get(portal.scenario.staff, f"/drafts/{portal.scenario.letter_id}/readiness")
     assert "not fit on one page" in page
     assert "/association/edit" in page
     with pytest.raises(Conflict, match="not fit on one page"):
@@ -59,9 +59,9 @@ def test_layout_error_blocks_issuing_if_the_round_opened_without_preflight(porta
     portal.update(Association, 1, address=TALL_ADDRESS)
     portal.carry()
     for page in ("", "/countersign"):
-        path = f"/rounds/{portal.stage.round.id}{page}"
-        assert "not fit on one page" in portal.get(portal.stage.officers[0], path)
-    portal.stage.countersign()
+        path = f"/rounds/{portal.scenario.round.id}{page}"
+        assert "not fit on one page" in portal.get(portal.scenario.officers[0], path)
+    portal.scenario.countersign()
     with pytest.raises(Conflict, match="not fit on one page"):
         portal.reserve()
     assert count_issues(portal) == 0
@@ -74,19 +74,19 @@ def test_mentioned_member_is_a_warning_until_the_vote_passes_without_its_consent
         assert "mentions Company 2, Inc." in page
     portal.open()
     assert [finding.blocking for finding in portal.check()] == [False]
-    portal.stage.carry(0, 1)
+    portal.scenario.carry(0, 1)
     assert portal.check()[0].blocking
-    portal.stage.countersign()
+    portal.scenario.countersign()
     with pytest.raises(Conflict, match=r"Company 2, Inc\."):
         portal.reserve()
 
 
 def test_demand_deadline_that_passed_during_the_vote_must_be_accepted_to_issue(portal):
     portal.carry()
-    portal.stage.countersign()
+    portal.scenario.countersign()
     due = datetime.combine(date.fromisoformat(DUE), time(3), UTC)
-    assert portal.check(replace(portal.stage.staff, at=due)) == ()
-    late = portal.stage.at(portal.stage.staff, due + timedelta(days=1))
+    assert portal.check(replace(portal.scenario.staff, at=due)) == ()
+    late = portal.scenario.at(portal.scenario.staff, due + timedelta(days=1))
     with pytest.raises(Conflict, match="before the date of the letter"):
         portal.reserve(late)
     assert count_issues(portal) == 0
@@ -94,8 +94,8 @@ def test_demand_deadline_that_passed_during_the_vote_must_be_accepted_to_issue(p
 
 
 def test_demand_deadline_that_passed_before_the_vote_is_only_a_warning(portal):
-    past = str(portal.stage.staff.at.date() - timedelta(days=2))
-    portal.stage.publish(change=lambda _code, text: text.replace(DUE, past))
+    past = str(portal.scenario.staff.at.date() - timedelta(days=2))
+    portal.scenario.publish(change=lambda _code, text: text.replace(DUE, past))
     portal.carry()
     assert [(finding.code, finding.blocking) for finding in portal.check()] == [("overdue", False)]
 
@@ -103,18 +103,18 @@ def test_demand_deadline_that_passed_before_the_vote_is_only_a_warning(portal):
 @pytest.mark.integration
 @pytest.mark.parametrize("by_officer", [True, False])
 def test_the_pages_offer_to_issue_an_overdue_letter(portal, by_officer):
-    stage, now = portal.stage, portal.stage.staff.at
-    stage.publish(change=lambda _code, text: text.replace(DUE, str(now.date() - timedelta(days=2))))
-    staff, stage.staff = stage.staff, stage.at(stage.staff, now - timedelta(days=5))
+    scenario, now = portal.scenario, portal.scenario.staff.at
+    scenario.publish(change=lambda _code, text: text.replace(DUE, str(now.date() - timedelta(days=2))))
+    staff, scenario.staff = scenario.staff, scenario.at(scenario.staff, now - timedelta(days=5))
     portal.open()
-    stage.staff = staff
-    stage.carry(0, 1)
+    scenario.staff = staff
+    scenario.carry(0, 1)
     if by_officer:
-        act, path = stage.officers[0], f"/rounds/{stage.round.id}/issue"
-        page = f"/rounds/{stage.round.id}/countersign"
+        act, path = scenario.officers[0], f"/rounds/{scenario.round.id}/issue"
+        page = f"/rounds/{scenario.round.id}/countersign"
     else:
-        stage.countersign()
-        act, path = stage.staff, f"/letters/{stage.letter_id}/issue"
+        scenario.countersign()
+        act, path = scenario.staff, f"/letters/{scenario.letter_id}/issue"
         page = path
     assert 'name="accept_overdue"' in portal.get(act, page)
     portal.post(act, path, 422 if by_officer else 409, page=page)
@@ -125,15 +125,15 @@ def test_the_pages_offer_to_issue_an_overdue_letter(portal, by_officer):
 @pytest.mark.integration
 def test_no_vote_opens_on_a_supplement_to_a_withdrawn_letter(portal, monkeypatch):
     monkeypatch.setattr(letters, "_end_supplements", lambda *_: [])  # Version 0.2 left the supplement open.
-    stage, issue = portal.stage, portal.issue()
-    stage.letter_id = db.run(supplements.start_supplement, stage.staff, issue_id=issue.id)
-    assert "no longer in effect" not in portal.get(stage.staff, f"/drafts/{stage.letter_id}/rounds/new")
-    db.run(letters.withdraw_issue, stage.staff, issue_id=issue.id, reason="Settled.")
+    scenario, issue = portal.scenario, portal.issue()
+    scenario.letter_id = db.run(supplements.start_supplement, scenario.staff, issue_id=issue.id)
+    assert "no longer in effect" not in portal.get(scenario.staff, f"/drafts/{scenario.letter_id}/rounds/new")
+    db.run(letters.withdraw_issue, scenario.staff, issue_id=issue.id, reason="Settled.")
     with pytest.raises(Conflict, match="no longer in effect"):
         portal.open("1")
 
 
 def test_expired_seal_certificate_is_a_blocking_preflight_finding(portal):
     portal.carry()
-    expired = replace(portal.stage.staff, at=portal.house.sealer.not_after + timedelta(days=1))
+    expired = replace(portal.scenario.staff, at=portal.installation.sealer.not_after + timedelta(days=1))
     assert ("seal", True) in {(finding.code, finding.blocking) for finding in portal.check(expired)}

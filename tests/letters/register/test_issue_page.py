@@ -9,22 +9,22 @@ issued = test_signers_after_issue.issued  # the fixture
 
 def test_withdraw_letter_action_is_offered_to_staff_but_not_officers(issued):
     path = f"/issues/{issued.issue.id}"
-    assert f"{path}/withdraw" in client_of(issued.app, issued.stage.staff).get(path).text
-    assert f"{path}/withdraw" not in client_of(issued.app, issued.stage.officers[0]).get(path).text
+    assert f"{path}/withdraw" in client_of(issued.app, issued.scenario.staff).get(path).text
+    assert f"{path}/withdraw" not in client_of(issued.app, issued.scenario.officers[0]).get(path).text
 
 
 def test_publishing_a_withdrawn_letter_shows_its_page_with_the_reason(issued):
     issued.run(letters.withdraw_issue, reason="The dispute was settled.")
     path = f"/issues/{issued.issue.id}"
-    response = submit(client_of(issued.app, issued.stage.staff), f"{path}/publish", on=path, confirm="1")
+    response = submit(client_of(issued.app, issued.scenario.staff), f"{path}/publish", on=path, confirm="1")
     assert response.status_code == 409
     assert "no longer available" in response.text
     assert "The dispute was settled." in response.text
 
 
 def test_countersigning_again_does_not_promise_more_emails(issued):
-    officer, path = client_of(issued.app, issued.stage.officers[0]), f"/rounds/{issued.issue.round_id}"
-    digests = {"revision": issued.stage.round.revision_digest, "frame": issued.stage.round.frame_digest}
+    officer, path = client_of(issued.app, issued.scenario.officers[0]), f"/rounds/{issued.issue.round_id}"
+    digests = {"revision": issued.scenario.round.revision_digest, "frame": issued.scenario.round.frame_digest}
     page = officer.get(submit(officer, f"{path}/issue", on=path, **digests).location).text
     assert "This letter has already been issued." in page
     assert "It will be emailed" not in page

@@ -18,44 +18,44 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import verify_receipt
 from tests.application.small_app import client_of, small_app
 from tests.letters.world import open_test_installation
-from tests.signoffs.stage import CONSENTS
+from tests.signoffs.scenario import CONSENTS
 
 
 @pytest.fixture
-def house(tmp_path):
-    return open_test_installation(tmp_path / "house")
+def installation(tmp_path):
+    return open_test_installation(tmp_path / "installation")
 
 
 @pytest.fixture
-def stage(database, stage_of):
-    return stage_of(4, officers=1)
+def scenario(database, make_scenario):
+    return make_scenario(4, officers=1)
 
 
-def issue_letter(stage, house, *signers):
+def issue_letter(scenario, installation, *signers):
     """Seal a letter that *signers* approved by name, and return it with their sign-offs' IDs."""
-    stage.open("1/4")
-    receipts = [stage.sign(n, consents={**CONSENTS, "naming": "public"}).signoff.id for n in signers]
-    stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
-    stage.countersign()
-    issue = db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
-    issuance.seal_issue(stage.staff, issue_id=issue.id, house=house)
+    scenario.open("1/4")
+    receipts = [scenario.sign(n, consents={**CONSENTS, "naming": "public"}).signoff.id for n in signers]
+    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.countersign()
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
     return issue, receipts
 
 
-def merge(stage, twin, kept):
-    ids = {"twin_id": stage.member_ids[twin], "kept_id": stage.member_ids[kept]}
-    preview_digest = db.read(member_merge.preview_member_merge, stage.staff, **ids).digest
-    db.run(member_merge.merge_members, stage.staff, shown=preview_digest, **ids)
+def merge(scenario, twin, kept):
+    ids = {"twin_id": scenario.member_ids[twin], "kept_id": scenario.member_ids[kept]}
+    preview_digest = db.read(member_merge.preview_member_merge, scenario.staff, **ids).digest
+    db.run(member_merge.merge_members, scenario.staff, shown=preview_digest, **ids)
 
 
-def signatory(stage, number):
-    return stage.signatories[stage.member_ids[number]]
+def signatory(scenario, number):
+    return scenario.signatories[scenario.member_ids[number]]
 
 
-def add_outsider(stage):
+def add_outsider(scenario):
     """Add a company that is on no roll, as the last member."""
     row = members.MemberRow(names={"en": "Holdings, Inc.", "ja": "株式会社持株"}, reading="モチカブ")
-    system = system_actor(stage.staff.at)
+    system = system_actor(scenario.staff.at)
     member = db.run(members.create_member, system, row=row)
     person = db.run(identity.create_person, system, email="heir@example.example", name="Heir", language="en")
     db.run(
@@ -66,25 +66,25 @@ def add_outsider(stage):
         roles=[Role.signatory],
         authority="Director",
     )
-    stage.member_ids.append(member.id)
-    stage.signatories[member.id] = replace(
-        signatory(stage, 0), member_id=member.id, person_id=person.id, person_name=person.name
+    scenario.member_ids.append(member.id)
+    scenario.signatories[member.id] = replace(
+        signatory(scenario, 0), member_id=member.id, person_id=person.id, person_name=person.name
     )
 
 
 @pytest.mark.integration
-def test_the_survivor_of_a_chain_of_merges_keeps_the_letter(stage, house, database, tmp_path):
-    issue, (receipt, foreign) = issue_letter(stage, house, 0, 3)
-    add_outsider(stage)
-    survivor = signatory(stage, -1)
+def test_the_survivor_of_a_chain_of_merges_keeps_the_letter(scenario, installation, database, tmp_path):
+    issue, (receipt, foreign) = issue_letter(scenario, installation, 0, 3)
+    add_outsider(scenario)
+    survivor = signatory(scenario, -1)
     with pytest.raises(NotFound):
         db.read(service.get_issue, survivor, issue.id)
-    merge(stage, 0, 1)
-    merge(stage, 1, -1)
+    merge(scenario, 0, 1)
+    merge(scenario, 1, -1)
     assert [reference.issue_id for reference in db.read(service.list_issue_references, survivor)] == [
         issue.id
     ]
-    for act, signoff_id in ((survivor, foreign), (signatory(stage, 2), receipt)):
+    for act, signoff_id in ((survivor, foreign), (signatory(scenario, 2), receipt)):
         with pytest.raises(NotFound):
             db.read(signoffs.get_receipt, act, signoff_id=signoff_id)
     with small_app(tmp_path, database) as app:
@@ -94,44 +94,44 @@ def test_the_survivor_of_a_chain_of_merges_keeps_the_letter(stage, house, databa
         assert f"/issues/{issue.id}" in client.get("/", follow_redirects=True).text
         assert f"/issues/{issue.id}/name" in client.get(f"/issues/{issue.id}").text
         assert f"{vote}/withdraw" in client.get(f"{vote}/sign").text
-        document = stage.withdraw(-1).document
+        document = scenario.withdraw(-1).document
     assert verify_receipt(document)
-    assert document["act"]["member"]["id"] == stage.member_ids[0]
+    assert document["act"]["member"]["id"] == scenario.member_ids[0]
     assert document["act"]["merged_into"] == survivor.member_id
 
 
 @pytest.mark.integration
-def test_merged_company_removes_name_and_approval_for_both_entries_at_once(stage, house):
-    issue, receipts = issue_letter(stage, house, 0, 1, 2)
-    merge(stage, 0, 1)
-    survivor = signatory(stage, 1)
+def test_merged_company_removes_name_and_approval_for_both_entries_at_once(scenario, installation):
+    issue, receipts = issue_letter(scenario, installation, 0, 1, 2)
+    merge(scenario, 0, 1)
+    survivor = signatory(scenario, 1)
     ballot = db.read(signoffs.get_ballot, survivor, round_id=issue.round_id)
     assert {signoff.id for signoff in ballot.acts} == set(receipts[:2])
 
     db.run(supplements.withdraw_name, survivor, issue_id=issue.id)
-    page = db.read(service.preview_public_letter, stage.staff, issue_id=issue.id)
+    page = db.read(service.preview_public_letter, scenario.staff, issue_id=issue.id)
     assert [names["en"] for names in page.sequel.backers] == ["Company 2, Inc."]
 
-    assert stage.withdraw(1, key="the-same-form") == stage.withdraw(1, key="the-same-form")
-    assert db.read(service.preview_public_letter, stage.staff, issue_id=issue.id).sequel.total == 1
+    assert scenario.withdraw(1, key="the-same-form") == scenario.withdraw(1, key="the-same-form")
+    assert db.read(service.preview_public_letter, scenario.staff, issue_id=issue.id).sequel.total == 1
     with pytest.raises(Conflict, match="already"):
-        stage.withdraw(1)
+        scenario.withdraw(1)
 
 
 @pytest.mark.integration
-def test_only_the_survivors_users_inherit_the_addressee_edition(stage, house):
+def test_only_the_survivors_users_inherit_the_addressee_edition(scenario, installation):
     db.run(
         members.update_association_settings,
-        stage.staff,
+        scenario.staff,
         choices={"members_get_addressee_edition": True},
         shown="",
     )
-    issue, _ = issue_letter(stage, house, 0)
-    merge(stage, 0, 1)
-    survivor = signatory(stage, 1)
+    issue, _ = issue_letter(scenario, installation, 0)
+    merge(scenario, 0, 1)
+    survivor = signatory(scenario, 1)
     by_link = replace(survivor, grant=SimpleNamespace(round_id=issue.round_id))
     readers = [
         db.read(service.may_read_edition, act, issue.id, "addressee")
-        for act in (survivor, by_link, signatory(stage, 2))
+        for act in (survivor, by_link, signatory(scenario, 2))
     ]
     assert readers == [True, False, False]

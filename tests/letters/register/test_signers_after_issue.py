@@ -28,7 +28,7 @@ from tests.signoffs.requests.helpers import (
     start_code_session,
 )
 from tests.signoffs.rounds.test_progress import list_mail
-from tests.signoffs.stage import CONSENTS, SignoffScenario
+from tests.signoffs.scenario import CONSENTS, SignoffScenario
 
 SILENT = "silent@company.example"
 REASON = "The dispute was settled."
@@ -39,13 +39,13 @@ class Issued:
     """A letter that members 0 and 1 signed. ``EMAIL`` was asked for member 0, and ``SILENT`` for member 2."""
 
     app: Flask
-    stage: SignoffScenario
+    scenario: SignoffScenario
     issue: letters.IssueView
     token: str
     silent_token: str
 
     def run(self, function, **arguments):
-        return db.run(function, self.stage.staff, issue_id=self.issue.id, **arguments)
+        return db.run(function, self.scenario.staff, issue_id=self.issue.id, **arguments)
 
     def open_link(self, token, client=None):
         """Return the text of the link's page in English, by default in a new browser."""
@@ -55,33 +55,38 @@ class Issued:
         return client.get(f"/sign/{token}", follow_redirects=True).text
 
     def send_supplement(self):
-        stage = self.stage
-        stage.letter_id = self.run(supplements.start_supplement)
-        stage.open("1", deadline=stage.staff.at + timedelta(days=3))
-        return send_request(stage, SILENT, 2)
+        scenario = self.scenario
+        scenario.letter_id = self.run(supplements.start_supplement)
+        scenario.open("1", deadline=scenario.staff.at + timedelta(days=3))
+        return send_request(scenario, SILENT, 2)
 
 
-def issue_letter(app, stage, **later):
-    open_vote(stage)
-    return issue_open_vote(app, stage, **later)
+def issue_letter(app, scenario, **later):
+    open_vote(scenario)
+    return issue_open_vote(app, scenario, **later)
 
 
-def issue_open_vote(app, stage, **later):
-    tokens = send_request(stage), send_request(stage, SILENT, 2)
+def issue_open_vote(app, scenario, **later):
+    tokens = send_request(scenario), send_request(scenario, SILENT, 2)
     for member in (0, 1):
-        stage.sign(member, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
-    stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
-    stage.countersign()
-    staff, house = stage.at(stage.staff, stage.staff.at + timedelta(**later)), app.extensions["rensho-house"]
-    issue = db.run(issuance.reserve_issue, staff, letter_id=stage.letter_id, house=house, accept_overdue=True)
-    issuance.seal_issue(staff, issue_id=issue.id, house=house)
-    db.run(log.sign_checkpoint, staff, key=house.log_key)
-    return Issued(app, stage, issue, *tokens)
+        scenario.sign(member, consents={**CONSENTS, "naming": "public", "listing": "withheld"})
+    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.countersign()
+    staff, installation = (
+        scenario.at(scenario.staff, scenario.staff.at + timedelta(**later)),
+        app.extensions["rensho-house"],
+    )
+    issue = db.run(
+        issuance.reserve_issue, staff, letter_id=scenario.letter_id, house=installation, accept_overdue=True
+    )
+    issuance.seal_issue(staff, issue_id=issue.id, house=installation)
+    db.run(log.sign_checkpoint, staff, key=installation.log_key)
+    return Issued(app, scenario, issue, *tokens)
 
 
 @pytest.fixture
-def issued(app, stage_of):
-    return issue_letter(app, stage_of(at=datetime.now(UTC)))
+def issued(app, make_scenario):
+    return issue_letter(app, make_scenario(at=datetime.now(UTC)))
 
 
 def find_panel(html):
@@ -152,20 +157,20 @@ def test_issued_email_thanks_only_companies_that_signed(issued):
 
 
 @pytest.mark.integration
-def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app, stage_of):
-    stage, house = stage_of(at=datetime.now(UTC)), app.extensions["rensho-house"]
-    issue_letter(app, stage, days=90)
-    path = build_download_context(house, dict(list_mail("letters/issued"))[EMAIL])["download_path"]
-    arguments = {"token": path.removeprefix("/download/"), "house": house}
+def test_download_link_works_after_a_late_issue_until_the_signer_is_replaced(app, make_scenario):
+    scenario, installation = make_scenario(at=datetime.now(UTC)), app.extensions["rensho-house"]
+    issue_letter(app, scenario, days=90)
+    path = build_download_context(installation, dict(list_mail("letters/issued"))[EMAIL])["download_path"]
+    arguments = {"token": path.removeprefix("/download/"), "house": installation}
     assert db.read(resolve_download, anonymous_actor(days=91), **arguments)[0].endswith(".public.pdf")
-    send_request(stage, "successor@company.example")
+    send_request(scenario, "successor@company.example")
     with pytest.raises(NotFound):
         db.read(resolve_download, anonymous_actor(days=91), **arguments)
 
 
 @pytest.mark.integration
 def test_end_of_embargo_and_withdrawal_are_each_emailed_once(issued):
-    issued.run(embargo.set_embargo, until=issued.stage.staff.at + timedelta(hours=1))
+    issued.run(embargo.set_embargo, until=issued.scenario.staff.at + timedelta(hours=1))
     assert list_mail("letters/published") == []
     for _ in range(2):
         embargo.run_publish_job(system_actor(anonymous_actor(hours=2).at), {"issue_id": issued.issue.id})
@@ -184,18 +189,18 @@ def test_end_of_embargo_and_withdrawal_are_each_emailed_once(issued):
 @pytest.mark.integration
 @pytest.mark.parametrize("is_carried", [False, True])
 def test_withdrawal_ends_the_vote_on_a_supplement(issued, is_carried):
-    stage, token = issued.stage, issued.send_supplement()
+    scenario, token = issued.scenario, issued.send_supplement()
     if is_carried:
-        stage.carry(2)
+        scenario.carry(2)
     issued.run(letters.withdraw_issue, reason=REASON)
 
-    assert not stage.now().leads_to_letter
+    assert not scenario.now().leads_to_letter
     assert list_mail("signoffs/cancelled") == []
     assert [context["has_supplement"] for to, context in list_mail("letters/withdrawn") if to == SILENT] == [
         True
     ]
-    officer = client_of(issued.app, stage.officers[0])
-    for page in (issued.open_link(token), officer.get(f"/rounds/{stage.round.id}").text):
+    officer = client_of(issued.app, scenario.officers[0])
+    for page in (issued.open_link(token), officer.get(f"/rounds/{scenario.round.id}").text):
         assert "The vote on its supplement has ended" in page
         assert "newer revision" not in page
     assert "countersign" not in officer.get("/").text.lower()
@@ -203,7 +208,7 @@ def test_withdrawal_ends_the_vote_on_a_supplement(issued, is_carried):
 
 @pytest.mark.integration
 def test_supplement_asks_the_known_signer_of_a_company_that_never_answered(issued):
-    staff, issue_path = client_of(issued.app, issued.stage.staff), f"/issues/{issued.issue.id}"
+    staff, issue_path = client_of(issued.app, issued.scenario.staff), f"/issues/{issued.issue.id}"
     review = submit(staff, f"{issue_path}/joining", on=f"{issue_path}/supplements").location
     form = next(form for form in lxml.html.fromstring(staff.get(review).text).forms if "seen" in form.inputs)
     before = list_recipients("signoffs/request")
@@ -212,12 +217,12 @@ def test_supplement_asks_the_known_signer_of_a_company_that_never_answered(issue
 
 
 @pytest.mark.integration
-def test_supplement_offers_the_naming_choice_made_for_the_letter(app, stage_of):
-    stage = stage_of(at=datetime.now(UTC))
-    open_vote(stage)
-    stage.sign(2, consents={**CONSENTS, "naming": "unnamed", "listing": "withheld"})
-    stage.withdraw(2)
-    issued = issue_open_vote(app, stage)
+def test_supplement_offers_the_naming_choice_made_for_the_letter(app, make_scenario):
+    scenario = make_scenario(at=datetime.now(UTC))
+    open_vote(scenario)
+    scenario.sign(2, consents={**CONSENTS, "naming": "unnamed", "listing": "withheld"})
+    scenario.withdraw(2)
+    issued = issue_open_vote(app, scenario)
     token = issued.send_supplement()
     page = lxml.html.fromstring(issued.open_link(token, client_with(app, start_code_session(token))))
     assert page.xpath("//input[@name='naming'][@checked]/@value") == ["unnamed"]

@@ -211,16 +211,16 @@ def test_total_wait_for_a_rate_limited_timestamp_authority_is_limited(tsa, waits
 
 
 @pytest.fixture
-def run_seal_job(lite, tsa, tmp_path):
+def run_seal_job(scenario, tsa, tmp_path):
     """Reserve a letter. The function runs the worker *seconds* later, and returns what is timestamped."""
-    house = open_test_installation(tmp_path / "house", tsa_urls=(tsa.url,))
-    mailer.configure_mailer(delivery.create_mailer(house.settings))
-    lite.open("2/3")
-    lite.carry(0, 1)
-    lite.countersign()
-    act = lite.staff
-    issue = db.run(issuance.reserve_issue, act, letter_id=lite.letter_id, house=house)
-    worker = app.make_worker(house)
+    installation = open_test_installation(tmp_path / "installation", tsa_urls=(tsa.url,))
+    mailer.configure_mailer(delivery.create_mailer(installation.settings))
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    act = scenario.staff
+    issue = db.run(issuance.reserve_issue, act, letter_id=scenario.letter_id, house=installation)
+    worker = app.make_worker(installation)
 
     def run(seconds):
         worker.drain(act.at + timedelta(seconds=seconds))

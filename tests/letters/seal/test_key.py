@@ -15,7 +15,7 @@ from portal.letters.seal.signer import SealKeyError, load_sealer
 from portal.letters.verification import service as verification
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.world import open_test_installation
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 from tests.signoffs.views.test_voting import site  # noqa: F401 - the fixture
 
 
@@ -23,60 +23,60 @@ def make_installation(tmp_path, ends) -> Installation:
     """Return an installation whose seal certificate is valid until *ends*."""
     with FakeAuthorities() as authorities:
         p12 = authorities.p12(tmp_path / "seal.p12", "open", ends=ends)
-    return replace(open_test_installation(tmp_path / "house"), sealer=load_sealer(p12, "open"))
+    return replace(open_test_installation(tmp_path / "installation"), sealer=load_sealer(p12, "open"))
 
 
-def test_expired_seal_certificate_blocks_reserving_and_sealing(lite, tmp_path):
-    house = make_installation(tmp_path, AT - timedelta(days=1))
-    lite.open("2/3")
-    lite.carry(0, 1)
-    lite.countersign()
+def test_expired_seal_certificate_blocks_reserving_and_sealing(scenario, tmp_path):
+    installation = make_installation(tmp_path, AT - timedelta(days=1))
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
     with pytest.raises(Conflict, match="expired on"):
-        db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
+        db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
     with db.get_database().readers() as session:
         assert session.scalars(sa.select(LetterNumber)).all() == []
     good = open_test_installation(tmp_path / "good")
-    view = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=good)
+    view = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=good)
     with pytest.raises(SealKeyError, match="expired on"):  # the job reports this and is retried
-        issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
+        issuance.seal_issue(scenario.staff, issue_id=view.id, house=installation)
 
 
 @pytest.mark.integration
-def test_letter_records_the_seal_key_renewed_after_reservation(lite, tmp_path):
-    lite.open("2/3")
-    lite.carry(0, 1)
-    lite.countersign()
+def test_letter_records_the_seal_key_renewed_after_reservation(scenario, tmp_path):
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
     view = db.run(
         issuance.reserve_issue,
-        lite.staff,
-        letter_id=lite.letter_id,
+        scenario.staff,
+        letter_id=scenario.letter_id,
         house=open_test_installation(tmp_path / "old"),
     )
-    house = make_installation(tmp_path, None)
-    issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
+    installation = make_installation(tmp_path, None)
+    issuance.seal_issue(scenario.staff, issue_id=view.id, house=installation)
     (first, _second) = db.read(
         lambda session, _act: issuance.build_issue_view(session, session.get_one(issuance.Issue, view.id)),
-        lite.staff,
+        scenario.staff,
     ).editions
-    assert first.projection["seal"]["fingerprint"] == house.sealer.fingerprint
+    assert first.projection["seal"]["fingerprint"] == installation.sealer.fingerprint
 
 
 def test_seal_health_reports_upcoming_expiry_and_a_missing_key_file(tmp_path):
-    house = make_installation(tmp_path, datetime(2027, 3, 1, tzinfo=UTC))
+    installation = make_installation(tmp_path, datetime(2027, 3, 1, tzinfo=UTC))
     at = datetime(2027, 2, 20, tzinfo=UTC)
-    assert [(good, str(message)) for good, message in verification.check_seal_health(house, at)] == [
+    assert [(good, str(message)) for good, message in verification.check_seal_health(installation, at)] == [
         (False, "The seal certificate expires in 9 days.")
     ]
     (tmp_path / "seal.p12").unlink()
-    ((good, message),) = verification.check_seal_health(house, at)
+    ((good, message),) = verification.check_seal_health(installation, at)
     assert not good
     assert "not found" in str(message)
 
 
 def test_missing_seal_file_is_reported_before_a_vote_opens(site, tmp_path):  # noqa: F811
-    path = f"/drafts/{site.stage.letter_id}/rounds/new"
-    assert "Seal file" not in site.get(site.stage.staff, path)
+    path = f"/drafts/{site.scenario.letter_id}/rounds/new"
+    assert "Seal file" not in site.get(site.scenario.staff, path)
     (tmp_path / "data/keys/seal.p12").unlink()
-    page = site.get(site.stage.staff, path)
+    page = site.get(site.scenario.staff, path)
     assert "not found" in page
     assert "The vote cannot be opened yet." in page

@@ -152,21 +152,21 @@ def test_content_hidden_in_the_document_security_store_is_detected(ca, page, mon
     assert "Unexpected content" in str(SealedPdf(seal(page, ca.load())).differs_from(page))
 
 
-def test_a_letter_is_issued_only_while_its_seal_is_not_revoked(lite, ca, tmp_path):
+def test_a_letter_is_issued_only_while_its_seal_is_not_revoked(scenario, ca, tmp_path):
     installation = replace(open_test_installation(tmp_path / "data"), sealer=ca.load())
-    lite.open("2/3")
-    lite.carry(0, 1)
-    lite.countersign()
-    issue = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=installation)
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
     ca.revoked = {ca.seal.serial_number}
     with pytest.raises(SealKeyError, match="revoked"):
-        issuance.seal_issue(lite.staff, issue_id=issue.id, house=installation)
-    findings = db.read(verification.check_installation_health, lite.staff, house=installation)
+        issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
+    findings = db.read(verification.check_installation_health, scenario.staff, house=installation)
     assert (False, signer.REVOKED) in findings
 
     ca.revoked = set()
-    issuance.seal_issue(lite.staff, issue_id=issue.id, house=installation)
-    edition = db.read(service.get_issue, lite.staff, issue.id).editions[0]
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
+    edition = db.read(service.get_issue, scenario.staff, issue.id).editions[0]
     path = tmp_path / "letter.pdf"
     path.write_bytes(installation.files.get(edition.file_digest))
     assert contains_seal_status(path.read_bytes())

@@ -167,14 +167,14 @@ def test_a_wrong_pin_is_tried_once(token, monkeypatch):
 
 
 def test_installation_opens_with_a_token_and_detects_its_removal(token, tmp_path, monkeypatch):
-    house = open_test_installation(
-        tmp_path / "house", seal_module=token.module, seal_token="Curve", seal_passphrase=PIN
+    installation = open_test_installation(
+        tmp_path / "installation", seal_module=token.module, seal_token="Curve", seal_passphrase=PIN
     )
-    assert not house.seal_facts()["self_made"]
-    assert house.sealer.problem(AT) is None
+    assert not installation.seal_facts()["self_made"]
+    assert installation.sealer.problem(AT) is None
     real = pkcs11_signer.pkcs11.lib(str(token.module))
     monkeypatch.setattr(pkcs11_signer.pkcs11, "lib", lambda _path: Unplugged(real))
-    assert "Token “Curve” (RENSHO_SEAL_TOKEN) not found" in str(house.sealer.problem(AT))
+    assert "Token “Curve” (RENSHO_SEAL_TOKEN) not found" in str(installation.sealer.problem(AT))
 
 
 class Unplugged:

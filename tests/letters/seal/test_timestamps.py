@@ -118,20 +118,24 @@ def test_timestamp_of_another_signature_fails_verification(authorities):
 
 
 @pytest.fixture
-def issue_with_authorities(lite, tmp_path):
+def issue_with_authorities(scenario, tmp_path):
     """Return a function that issues the letter with given authorities and returns (timestamped, PDF) per edition."""
 
     def issue(*urls):
-        house = open_test_installation(tmp_path / "house", tsa_urls=urls)
-        mailer.configure_mailer(delivery.create_mailer(house.settings))
-        lite.open("2/3")
-        lite.carry(0, 1)
-        lite.countersign()
-        view = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=house)
-        issuance.seal_issue(lite.staff, issue_id=view.id, house=house)
+        installation = open_test_installation(tmp_path / "installation", tsa_urls=urls)
+        mailer.configure_mailer(delivery.create_mailer(installation.settings))
+        scenario.open("2/3")
+        scenario.carry(0, 1)
+        scenario.countersign()
+        view = db.run(
+            issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
+        )
+        issuance.seal_issue(scenario.staff, issue_id=view.id, house=installation)
         with db.get_database().readers() as session:
             rows = session.scalars(sa.select(Edition)).all()
-        return [(row.projection["seal"]["timestamped"], house.files.get(row.file_digest)) for row in rows]
+        return [
+            (row.projection["seal"]["timestamped"], installation.files.get(row.file_digest)) for row in rows
+        ]
 
     return issue
 

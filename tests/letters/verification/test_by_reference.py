@@ -9,7 +9,7 @@ from flask import Flask
 from portal import db
 from portal.identity.rate_limits import LIMITS
 from portal.letters import service
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.correspondence.conftest import (
     PROJECTION,
     SEALED,
@@ -29,7 +29,7 @@ def scenario(app: Flask, monkeypatch: pytest.MonkeyPatch) -> CorrespondenceFixtu
 
 
 def find_entry():
-    return db.read(lambda session, _act: service.find_by_reference(session, REFERENCE), make_act())
+    return db.read(lambda session, _act: service.find_by_reference(session, REFERENCE), make_actor())
 
 
 def extract_main(page: str) -> str:
@@ -76,7 +76,7 @@ def test_lookup_shows_the_withdrawal_reason_only_for_a_published_letter(
     import sqlalchemy as sa
 
     statement = "UPDATE letter_issue SET state = 'withdrawn', end_reason = 'Prompt Pictures agreed.'"
-    db.run(lambda session, _act: session.execute(sa.text(statement)), make_act())
+    db.run(lambda session, _act: session.execute(sa.text(statement)), make_actor())
     assert find_entry().end_reason is None
     page = extract_main(app.test_client().get(f"/verify/{REFERENCE}").text)
     assert "This letter is no longer in effect." in page
@@ -91,7 +91,7 @@ def test_lookup_by_file_digest_reveals_an_unpublished_letter(
     from portal.core.digest import digest_bytes
 
     digest = digest_bytes(SEALED["addressee"])
-    entry = db.read(lambda session, _act: service.find_by_digest(session, digest), make_act())
+    entry = db.read(lambda session, _act: service.find_by_digest(session, digest), make_actor())
     assert not entry.is_published
     assert entry.projection["subject"] == {"en": "Your video model", "ja": "動画生成モデルについて"}
 

@@ -20,51 +20,53 @@ from tests.letters.world import open_test_installation
 pytestmark = pytest.mark.integration
 
 
-def test_letter_verifies_if_the_log_key_is_rotated_between_reserving_and_sealing(lite, tmp_path):
-    old = replace(open_test_installation(tmp_path / "house"), sealer=get_test_sealer())
-    lite.open("2/3")
-    lite.carry(0, 1)
-    lite.countersign()
-    issued = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=old)
+def test_letter_verifies_if_the_log_key_is_rotated_between_reserving_and_sealing(scenario, tmp_path):
+    old = replace(open_test_installation(tmp_path / "installation"), sealer=get_test_sealer())
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    issued = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=old)
     seed = old.settings.keys_dir / "log.seed"
     rotate_log_key(seed, old.log_key.origin)
     seed.with_name(PREVIOUS_SEED_FILE).unlink()
     new = replace(open_installation(old.settings), sealer=get_test_sealer())
-    issuance.seal_issue(lite.staff, issue_id=issued.id, house=new)
-    db.run(log.sign_checkpoint, lite.staff, key=new.log_key)
+    issuance.seal_issue(scenario.staff, issue_id=issued.id, house=new)
+    db.run(log.sign_checkpoint, scenario.staff, key=new.log_key)
     path = tmp_path / "letter.pdf"
-    path.write_bytes(new.files.get(db.read(service.get_issue, lite.staff, issued.id).editions[0].file_digest))
+    path.write_bytes(
+        new.files.get(db.read(service.get_issue, scenario.staff, issued.id).editions[0].file_digest)
+    )
     online = verification.check_file(path, house=new)
     assert {step.outcome for step in online.verdict.steps} == {StepOutcome.passed}, list(online.lines("en"))
 
 
-def test_old_letter_verifies_online_and_offline_after_key_rotation(lite, tmp_path):
-    old = replace(open_test_installation(tmp_path / "house"), sealer=get_test_sealer())
-    lite.open("2/3")
-    lite.carry(0, 1)
-    lite.countersign()
-    issued = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=old)
-    issuance.seal_issue(lite.staff, issue_id=issued.id, house=old)
-    db.run(log.sign_checkpoint, lite.staff, key=old.log_key)
+def test_old_letter_verifies_online_and_offline_after_key_rotation(scenario, tmp_path):
+    old = replace(open_test_installation(tmp_path / "installation"), sealer=get_test_sealer())
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    issued = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=old)
+    issuance.seal_issue(scenario.staff, issue_id=issued.id, house=old)
+    db.run(log.sign_checkpoint, scenario.staff, key=old.log_key)
 
     seed = old.settings.keys_dir / "log.seed"
     rotate_log_key(seed, old.log_key.origin)
-    db.run(lambda s, a: log.append(s, a, "jobs:test:done", "x", {}), lite.staff)
-    db.run(log.sign_checkpoint, lite.staff, key=open_installation(old.settings).log_key)
+    db.run(lambda s, a: log.append(s, a, "jobs:test:done", "x", {}), scenario.staff)
+    db.run(log.sign_checkpoint, scenario.staff, key=open_installation(old.settings).log_key)
     seed.with_name(PREVIOUS_SEED_FILE).unlink()
     new = replace(open_installation(old.settings), sealer=get_test_sealer("another"))
     assert new.log_key.beside is None
     assert {new.log_key.vkey, new.sealer.fingerprint}.isdisjoint({old.log_key.vkey, old.sealer.fingerprint})
-    db.run(lambda s, a: log.append(s, a, "jobs:test:done", "y", {}), lite.staff)
-    db.run(log.sign_checkpoint, lite.staff, key=new.log_key)
+    db.run(lambda s, a: log.append(s, a, "jobs:test:done", "y", {}), scenario.staff)
+    db.run(log.sign_checkpoint, scenario.staff, key=new.log_key)
 
-    issue = db.read(service.get_issue, lite.staff, issued.id)
+    issue = db.read(service.get_issue, scenario.staff, issued.id)
     path = tmp_path / "letter.pdf"
     path.write_bytes(new.files.get(issue.editions[0].file_digest))
     online = verification.check_file(path, house=new)
     assert {step.outcome for step in online.verdict.steps} == {StepOutcome.passed}, list(online.lines("en"))
 
-    files = db.read(lambda s, _a: tasks._collect_verification_files(s, issue, new), lite.staff)
+    files = db.read(lambda s, _a: tasks._collect_verification_files(s, issue, new), scenario.staff)
     texts = {name.partition("/")[2]: read().decode() for name, read in files.items()}
     assert texts["log.vkey"].strip() == old.log_key.vkey
     verify_checkpoint(texts["checkpoint.txt"], Verifier.parse(texts["log.now.vkey"].strip()))

@@ -112,16 +112,18 @@ def test_upload_check_has_a_short_timeout_and_offline_check_a_long_one(file, mon
 
 
 @pytest.mark.integration
-def test_a_registered_file_is_retried_with_generous_limits(database, lite, tmp_path, monkeypatch):
-    house, limits = open_test_installation(tmp_path / "house"), []
-    (tmp_path / "letter").write_bytes(house.files.get(issued(lite, house, 1).editions[0].file_digest))
+def test_a_registered_file_is_retried_with_generous_limits(database, scenario, tmp_path, monkeypatch):
+    installation, limits = open_test_installation(tmp_path / "installation"), []
+    (tmp_path / "letter").write_bytes(
+        installation.files.get(issued(scenario, installation, 1).editions[0].file_digest)
+    )
     unfinished = Verdict(VerificationStatus.not_checked, ())
     monkeypatch.setattr(
         service,
         "verify_in_subprocess",
         lambda _path, **options: limits.append(options["seconds"]) or unfinished,
     )
-    assert service.check_file(tmp_path / "letter", house=house).entry is None
+    assert service.check_file(tmp_path / "letter", house=installation).entry is None
     assert limits == [20, GENEROUS_LIMITS.seconds]
 
 

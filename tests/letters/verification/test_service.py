@@ -11,12 +11,12 @@ from tests.letters.world import open_test_installation
 
 @pytest.mark.integration
 def test_verification_uses_at_most_five_queries_and_less_time_for_unknown_files(
-    database, lite, tmp_path, monkeypatch
+    database, scenario, tmp_path, monkeypatch
 ):
-    house, statements, time_limits = open_test_installation(tmp_path / "house"), [], []
-    data = house.files.get(issued(lite, house, 1).editions[0].file_digest)
+    installation, statements, time_limits = open_test_installation(tmp_path / "installation"), [], []
+    data = installation.files.get(issued(scenario, installation, 1).editions[0].file_digest)
     sa.event.listen(database.read, "before_cursor_execute", lambda *call: statements.append(call[2]))
-    assert verification.check_upload(data, house=house).genuine
+    assert verification.check_upload(data, house=installation).genuine
     assert 0 < sum(statement.startswith("SELECT") for statement in statements) <= 5
 
     monkeypatch.setattr(
@@ -27,6 +27,6 @@ def test_verification_uses_at_most_five_queries_and_less_time_for_unknown_files(
         ),
     )
     (tmp_path / "letter").write_bytes(data)
-    verification.check_file(tmp_path / "letter", house=house)
-    verification.check_upload(data + b" ", house=house)
+    verification.check_file(tmp_path / "letter", house=installation)
+    verification.check_upload(data + b" ", house=installation)
     assert time_limits == [20, 8]

@@ -17,7 +17,7 @@ from portal.drafting.docx.staging import WordUploadStore
 from portal.lib.storage.backend import FolderBackend, StorageUnavailableError
 from portal.lib.storage.store import ORPHAN_MIN_AGE, QUARANTINE_PERIOD, FileStore
 from portal.web import responses
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.letters.world import open_test_installation
 from tests.lib.storage import s3
 
@@ -177,7 +177,7 @@ def test_installation_stores_files_in_configured_bucket(bucket: str, tmp_path):
     assert not (tmp_path / "files").exists()
     word = (
         WordUploadStore(installation.passing)
-        .of(make_act(Role.manager, member_id="a" * 32))
+        .of(make_actor(Role.manager, member_id="a" * 32))
         .put(b"a Word file")
     )
     assert not installation.passing.sound(word)

@@ -10,7 +10,7 @@ from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import (
     ASSOCIATION,
     AT,
@@ -35,7 +35,7 @@ def hand_over(act, seat, email="next@mizuki.example", name="次 の人"):
 
 
 def accept(name="次 の人"):
-    anonymous = replace(make_act(at=AT), person_id=None)
+    anonymous = replace(make_actor(at=AT), person_id=None)
     accepted = db.run(
         members.accept_invitation, anonymous, token=_newest_token(), name=name, password=PASSWORD
     )

@@ -20,7 +20,7 @@ from portal.notifications import mailer
 from portal.notifications.delivery import deliver_due
 from portal.notifications.mailer import PermanentMailError
 from portal.notifications.models import Message
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.identity.pages import Browser
 from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
 from tests.members.invitations.test_service import accept, anonymous, invite, mizuki, read_invitation, staff
@@ -144,7 +144,7 @@ def test_user_with_different_email_address_cannot_accept_invitation(mizuki, inbo
     (token,) = read_invitation_tokens(inbox)
     other = make_person("other@mizuki.example", "別 人")
     with pytest.raises(Conflict, match="for a different account"):
-        db.run(members.accept_invitation, make_act(person_id=other.id, at=AT), token=token)
+        db.run(members.accept_invitation, make_actor(person_id=other.id, at=AT), token=token)
 
 
 def test_invitation_link_does_not_sign_in_to_existing_account(mizuki, inbox):
@@ -224,7 +224,7 @@ def test_first_administrator_invitation_cannot_be_reused_or_reissued(database, i
 
 
 def test_manager_cannot_invite_to_staff_role_or_another_member(mizuki, inbox):
-    act = make_act(Role.manager, member_id=mizuki.id, at=AT)
+    act = make_actor(Role.manager, member_id=mizuki.id, at=AT)
     other = make_member("b", "B", "", "")
     with pytest.raises(Conflict):
         invite(mizuki, act, roles=[Role.administrator])

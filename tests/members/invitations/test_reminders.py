@@ -19,7 +19,7 @@ from portal.members.invitations.schedule import (
     parse_reminder_days,
 )
 from portal.notifications.delivery import deliver_due
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import AT, give_seat, make_member, make_person, read_invitation_tokens
 from tests.members.invitations.test_service import accept, anonymous, invite, mizuki, read_invitation, staff
 
@@ -123,7 +123,7 @@ def test_resending_invitation_restarts_reminder_schedule(mizuki, inbox):
 
 
 def staff_at(at):
-    return make_act(Role.case_manager, Role.administrator, at=at)
+    return make_actor(Role.case_manager, Role.administrator, at=at)
 
 
 def test_invitation_reminder_days_are_configurable_and_validated(mizuki, inbox):
@@ -192,12 +192,12 @@ def test_referral_and_declined_invitation_tasks_can_be_dismissed(mizuki, inbox):
 
 def test_referral_tasks_are_hidden_from_other_members_and_auditors(mizuki, inbox):
     other = make_member("b", "B", "", "")
-    manager, other_manager = (make_act(Role.manager, member_id=m.id, at=AT) for m in (mizuki, other))
+    manager, other_manager = (make_actor(Role.manager, member_id=m.id, at=AT) for m in (mizuki, other))
     invitation = invite(mizuki)
     redirect(read_invitation_tokens(inbox)[-1])
     assert [task.id for task in db.read(members.list_invitations_needing_action, manager)] == [invitation.id]
     assert db.read(members.list_invitations_needing_action, other_manager) == ()
-    assert db.read(members.list_invitations_needing_action, make_act(Role.auditor, at=AT)) == ()
+    assert db.read(members.list_invitations_needing_action, make_actor(Role.auditor, at=AT)) == ()
     for use_case in (
         members.invite_referred_colleague,
         members.dismiss_invitation_answer,
@@ -212,7 +212,9 @@ def test_referral_tasks_are_hidden_from_other_members_and_auditors(mizuki, inbox
     with pytest.raises(NotFound):
         db.run(members.send_reminder, manager, invitation_id=invitation.id)
     with pytest.raises(Forbidden):
-        db.run(members.dismiss_invitation_answer, make_act(Role.auditor, at=AT), invitation_id=invitation.id)
+        db.run(
+            members.dismiss_invitation_answer, make_actor(Role.auditor, at=AT), invitation_id=invitation.id
+        )
 
 
 def test_staff_invitation_tasks_are_shown_only_to_administrators(mizuki, inbox):
@@ -225,8 +227,8 @@ def test_staff_invitation_tasks_are_shown_only_to_administrators(mizuki, inbox):
         member_id=None,
     )
     redirect(read_invitation_tokens(inbox)[-1])
-    assert len(db.read(members.list_invitations_needing_action, make_act(Role.administrator, at=AT))) == 1
-    assert db.read(members.list_invitations_needing_action, make_act(Role.case_manager, at=AT)) == ()
+    assert len(db.read(members.list_invitations_needing_action, make_actor(Role.administrator, at=AT))) == 1
+    assert db.read(members.list_invitations_needing_action, make_actor(Role.case_manager, at=AT)) == ()
 
 
 def test_manager_changing_invitation_address_drops_staff_verification(mizuki, inbox):
@@ -234,7 +236,7 @@ def test_manager_changing_invitation_address_drops_staff_verification(mizuki, in
     invitation = invite(mizuki, staff())
     manager = make_person("manager@mizuki.example", "管理 者")
     give_seat(manager, mizuki, Role.manager)
-    act = make_act(Role.manager, member_id=mizuki.id, person_id=manager.id, at=AT)
+    act = make_actor(Role.manager, member_id=mizuki.id, person_id=manager.id, at=AT)
     with pytest.raises(Forbidden):
         db.run(
             members.correct_invitation_email, act, invitation_id=invitation.id, email="manager@mizuki.example"

@@ -15,7 +15,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.models import INVITATION_MOVES, Invitation, InvitationState
 from portal.notifications.models import Message
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import (
     ASSOCIATION,
     AT,
@@ -40,7 +40,9 @@ def mizuki(database, inbox):
 
 
 def staff():
-    return make_act(*STAFF_ROLES, person_id=make_person(f"staff{next(_NUMBERS)}@alliance.example").id, at=AT)
+    return make_actor(
+        *STAFF_ROLES, person_id=make_person(f"staff{next(_NUMBERS)}@alliance.example").id, at=AT
+    )
 
 
 def invite(member, act=None, email="aya@mizuki.example", roles=MEMBER_ROLES, **more):
@@ -58,7 +60,7 @@ def invite(member, act=None, email="aya@mizuki.example", roles=MEMBER_ROLES, **m
 def anonymous(at=AT):
     from dataclasses import replace
 
-    return replace(make_act(at=at), person_id=None)
+    return replace(make_actor(at=at), person_id=None)
 
 
 def accept(token, at=AT, **more):
@@ -152,7 +154,9 @@ def test_resending_invitation_replaces_link_and_extends_expiry(mizuki, inbox):
     invitation = invite(mizuki)
     (first,) = read_invitation_tokens(inbox)
     later = AT + timedelta(days=20)
-    resent = db.run(members.resend_invitation, make_act(*STAFF_ROLES, at=later), invitation_id=invitation.id)
+    resent = db.run(
+        members.resend_invitation, make_actor(*STAFF_ROLES, at=later), invitation_id=invitation.id
+    )
     assert (resent.sendings, resent.expires_at) == (2, later + timedelta(days=14))
     (second,) = set(read_invitation_tokens(inbox)) - {first}
     with pytest.raises(NotFound):
@@ -161,13 +165,15 @@ def test_resending_invitation_replaces_link_and_extends_expiry(mizuki, inbox):
         accept(first, later)
     accept(second, later)
     with pytest.raises(Conflict):
-        db.run(members.resend_invitation, make_act(*STAFF_ROLES, at=later), invitation_id=invitation.id)
+        db.run(members.resend_invitation, make_actor(*STAFF_ROLES, at=later), invitation_id=invitation.id)
 
 
 def test_queued_email_with_replaced_or_revoked_link_is_not_sent(mizuki, inbox):
     first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
-    db.run(members.resend_invitation, make_act(*STAFF_ROLES, at=AT), invitation_id=first_invitation.id)
-    db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=second_invitation.id)
+    db.run(members.resend_invitation, make_actor(*STAFF_ROLES, at=AT), invitation_id=first_invitation.id)
+    db.run(
+        members.revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=second_invitation.id
+    )
     secrets = db.read(
         lambda s, a: [row.secret for row in s.scalars(select(Message).order_by(Message.id))], anonymous()
     )
@@ -179,7 +185,7 @@ def test_queued_email_with_replaced_or_revoked_link_is_not_sent(mizuki, inbox):
 def test_revoked_or_declined_invitation_cannot_be_accepted(mizuki, inbox):
     first_invitation, second_invitation = invite(mizuki), invite(mizuki, email="b@mizuki.example")
     first, second = read_invitation_tokens(inbox)
-    db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=first_invitation.id)
+    db.run(members.revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=first_invitation.id)
     db.run(members.decline_invitation, anonymous(), token=second, reason="Ask 山田 instead")
     for token in (first, second):
         with pytest.raises(Conflict, match="revoked"):
@@ -187,7 +193,9 @@ def test_revoked_or_declined_invitation_cannot_be_accepted(mizuki, inbox):
     assert read_invitation(second).reason == "Ask 山田 instead"
     with pytest.raises(Conflict):
         db.run(
-            members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=second_invitation.id
+            members.revoke_invitation,
+            make_actor(Role.case_manager, at=AT),
+            invitation_id=second_invitation.id,
         )
 
 
@@ -226,8 +234,8 @@ def test_invitation_for_existing_account_requires_owner_to_sign_in(mizuki, inbox
         accept(token)
     other = make_person("ken@x.example")
     with pytest.raises(Conflict, match="for a different account"):
-        db.run(members.accept_invitation, make_act(person_id=other.id, at=AT), token=token)
-    accepted = db.run(members.accept_invitation, make_act(person_id=owner.id, at=AT), token=token)
+        db.run(members.accept_invitation, make_actor(person_id=other.id, at=AT), token=token)
+    accepted = db.run(members.accept_invitation, make_actor(person_id=owner.id, at=AT), token=token)
     assert (accepted.person_id, accepted.entered) == (owner.id, None)
     assert identity.sign_in(anonymous(), email=owner.email, password="seven crows above the harbour")
 
@@ -239,7 +247,7 @@ def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, i
     with pytest.raises(Conflict, match="for a different account"):
         db.run(
             members.accept_invitation,
-            make_act(person_id=other.id, at=AT),
+            make_actor(person_id=other.id, at=AT),
             token=token,
             name="x",
             password=PASSWORD,
@@ -249,7 +257,7 @@ def test_signed_in_user_cannot_create_account_from_anothers_invitation(mizuki, i
 def test_signatory_invited_by_manager_is_unverified(mizuki, inbox):
     boss = make_person("boss@mizuki.example")
     give_seat(boss, mizuki, Role.manager)
-    invite(mizuki, make_act(Role.manager, member_id=mizuki.id, person_id=boss.id, at=AT))
+    invite(mizuki, make_actor(Role.manager, member_id=mizuki.id, person_id=boss.id, at=AT))
     accepted = accept(read_invitation_tokens(inbox)[0])
     seat = db.read(lambda s, a: members.load_seat(s, accepted.seat_id), anonymous())
     assert seat.unverified
@@ -258,22 +266,22 @@ def test_signatory_invited_by_manager_is_unverified(mizuki, inbox):
 
 def test_manager_cannot_invite_own_email_address(mizuki, inbox):
     boss = make_person("boss@mizuki.example")
-    act = make_act(Role.manager, member_id=mizuki.id, person_id=boss.id, at=AT)
+    act = make_actor(Role.manager, member_id=mizuki.id, person_id=boss.id, at=AT)
     with pytest.raises(Forbidden):
         invite(mizuki, act, email="BOSS@mizuki.example")
 
 
 def test_invitation_permissions_are_limited_by_role_and_member(mizuki, inbox):
     other = make_member("b", "B", "", "")
-    manager = make_act(Role.manager, member_id=mizuki.id, at=AT)
+    manager = make_actor(Role.manager, member_id=mizuki.id, at=AT)
     with pytest.raises(NotFound):
         invite(other, manager)
     with pytest.raises(NotFound):
         invite(None, manager, roles=[Role.officer])
     with pytest.raises(Forbidden):
-        invite(mizuki, make_act(Role.signatory, member_id=mizuki.id, at=AT))
+        invite(mizuki, make_actor(Role.signatory, member_id=mizuki.id, at=AT))
     with pytest.raises(Forbidden):
-        invite(None, make_act(Role.case_manager, at=AT), roles=[Role.administrator])
+        invite(None, make_actor(Role.case_manager, at=AT), roles=[Role.administrator])
     with pytest.raises(Conflict):
         invite(mizuki, roles=[Role.administrator])
     invitation = invite(other)
@@ -304,7 +312,7 @@ def test_already_invited_or_seated_address_cannot_be_invited_again(mizuki, inbox
     with pytest.raises(Conflict, match="has already been invited"):
         invite(mizuki, email="AYA@mizuki.example")
     invite(make_member("b", "B", "", ""))  # Another member can invite the same address.
-    db.run(members.revoke_invitation, make_act(Role.case_manager, at=AT), invitation_id=invitation.id)
+    db.run(members.revoke_invitation, make_actor(Role.case_manager, at=AT), invitation_id=invitation.id)
     invite(mizuki)
     accept(read_invitation_tokens(inbox)[-1])
     with pytest.raises(Conflict, match="already has access"):
@@ -313,7 +321,7 @@ def test_already_invited_or_seated_address_cannot_be_invited_again(mizuki, inbox
 
 def test_invitation_list_shows_email_delivery_state(mizuki, inbox):
     invite(mizuki)
-    act = make_act(Role.case_manager, at=AT)
+    act = make_actor(Role.case_manager, at=AT)
     assert db.read(members.list_invitations, act, member_id=mizuki.id)[0].message_state == "queued"
     read_invitation_tokens(inbox)
     assert db.read(members.list_invitations, act, member_id=mizuki.id)[0].message_state == "sent"
@@ -342,7 +350,7 @@ def test_only_newest_command_line_invitation_creates_first_administrator(databas
     with pytest.raises(NotFound):
         db.run(
             members.create_first_administrator,
-            make_act(Role.administrator, at=AT),
+            make_actor(Role.administrator, at=AT),
             email="b@alliance.example",
             name="B",
         )

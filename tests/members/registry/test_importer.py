@@ -6,11 +6,11 @@ from portal import db
 from portal.core.errors import StaleDataError, ValidationError
 from portal.core.permissions import Role
 from portal.members import service as members
-from tests.conftest import make_act
+from tests.conftest import make_actor
 
 pytestmark = pytest.mark.both_databases
 
-STAFF = make_act(Role.case_manager)
+STAFF = make_actor(Role.case_manager)
 NUMBER = "8000000000001"
 EXISTING_CSV = f"code,name,category,country,weight,corporate number\na,Aoba,film,US,3,\nb,Biwa,music,JP,1,{NUMBER}\n,@Cocoa,games,JP,1,\n"
 

@@ -9,10 +9,10 @@ from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, Va
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.members.dto import original_language
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import ASSOCIATION, AT, make_member
 
-STAFF = make_act(Role.case_manager, Role.administrator, at=AT)
+STAFF = make_actor(Role.case_manager, Role.administrator, at=AT)
 
 
 def test_member_edit_is_saved_and_logged_and_stale_edit_is_rejected(database):
@@ -32,7 +32,7 @@ def test_member_edit_is_saved_and_logged_and_stale_edit_is_rejected(database):
     assert (changed.names["ja"], changed.reading, changed.weight) == ("水城株式会社", "ミズキ", 3)
     with pytest.raises(StaleDataError):
         db.run(members.edit_member, STAFF, member_id=view.id, row=row, shown=view.digest)
-    kinds = [entry.kind for entry in db.read(log.list_log_entries, make_act(Role.auditor))]
+    kinds = [entry.kind for entry in db.read(log.list_log_entries, make_actor(Role.auditor))]
     assert kinds == ["members:member:edited", "members:member:entered"]
 
 
@@ -104,7 +104,7 @@ def test_member_import_with_invalid_row_creates_nothing(database):
 
 def test_manager_reads_only_own_member_and_auditor_cannot_create_members(database):
     mine, other = make_member(), make_member("b", "B", "", "")
-    manager = make_act(Role.manager, Role.signatory, member_id=mine.id, at=AT)
+    manager = make_actor(Role.manager, Role.signatory, member_id=mine.id, at=AT)
     assert db.read(members.get_member, manager, member_id=mine.id).id == mine.id
     with pytest.raises(NotFound):
         db.read(members.get_member, manager, member_id=other.id)
@@ -115,7 +115,7 @@ def test_manager_reads_only_own_member_and_auditor_cannot_create_members(databas
     with pytest.raises(Forbidden):
         db.run(
             members.create_member,
-            make_act(Role.auditor),
+            make_actor(Role.auditor),
             row=members.member_row({"name_en": "X", "category": "x"}),
         )
 
@@ -169,4 +169,4 @@ def test_association_update_rejects_stale_invalid_and_unauthorized_changes(datab
         )
     assert {problem.where for problem in caught.value.problems} == {"code", "contact", "names", "order_rule"}
     with pytest.raises(Forbidden):
-        db.run(members.set_association, make_act(Role.officer), **ASSOCIATION)
+        db.run(members.set_association, make_actor(Role.officer), **ASSOCIATION)

@@ -8,7 +8,7 @@ from portal.core.errors import Forbidden, ValidationError
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import (
     ASSOCIATION,
     AT,
@@ -26,12 +26,12 @@ def load_seat(seat_id):
 
 
 def rename(person, name):
-    act = make_act(person_id=person.id, at=AT)
+    act = make_actor(person_id=person.id, at=AT)
     return db.run(identity.edit_account, act, name=name, language="ja")
 
 
 def actor_for(person, *roles):
-    return make_act(*roles, person_id=person.id, at=AT)
+    return make_actor(*roles, person_id=person.id, at=AT)
 
 
 # --- the association's own seats ------------------------------------------------------------------
@@ -101,7 +101,7 @@ def test_renamed_signatory_loses_role_until_verified_again(database, inbox):
     assert (
         db.read(lambda s, _a: members.list_active_seats(s, member.id, Role.signatory), system_actor(AT)) == ()
     )
-    boss = make_act(Role.manager, member_id=member.id, person_id=make_person("b@x.example").id, at=AT)
+    boss = make_actor(Role.manager, member_id=member.id, person_id=make_person("b@x.example").id, at=AT)
     staff = actor_for(make_person("s@alliance.example", "局"), Role.case_manager)
     verified = make_verified_claim(seat, boss, staff).seat
     assert (verified.roles, verified.verified_name) == ({Role.signatory, Role.viewer}, "Somebody Else")
@@ -136,7 +136,7 @@ def test_signatory_accepting_under_different_name_is_unverified(database, inbox)
             member_id=member.id,
             authority="Director",
         )
-        anonymous = make_act(at=AT, person_id="")
+        anonymous = make_actor(at=AT, person_id="")
         from dataclasses import replace
 
         accepted = db.run(

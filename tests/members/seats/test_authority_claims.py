@@ -24,7 +24,7 @@ from portal.members import service as members
 from portal.members.authority_rules import MAX_FILES
 from portal.members.models import Authority, AuthorityFile
 from portal.notifications.models import Message
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import (
     AT,
     PDF,
@@ -44,7 +44,7 @@ LATER = AT + timedelta(days=1)
 
 
 def actor_for(person, *roles, member=None, at=AT):
-    return make_act(
+    return make_actor(
         *roles, person_id=person.id, person_name=person.name, member_id=member and member.id, at=at
     )
 
@@ -246,7 +246,7 @@ def test_claim_for_invitee_with_claimants_name_cannot_be_verified(world):
         authority="Director",
     )
     token = _newest_token()
-    anonymous = replace(make_act(at=AT), person_id=None)
+    anonymous = replace(make_actor(at=AT), person_id=None)
     accepted = db.run(members.accept_invitation, anonymous, token=token, name="社長 一郎", password=PASSWORD)
     seat = db.read(lambda s, _a: members.load_seat(s, accepted.seat_id), system_actor(AT))
     assert (seat.roles, seat.granted) == (set(), {Role.signatory})

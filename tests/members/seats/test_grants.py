@@ -16,7 +16,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.invitations.service import get_invitation_binding
 from portal.members.models import Invitation, Seat
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.identity.mfa.authenticator import SoftwareAuthenticator
 from tests.identity.pages import Browser
 from tests.members.conftest import AT, PASSWORD, give_seat, make_member, make_person, read_invitation_tokens
@@ -41,7 +41,7 @@ def manager_of(member, proof: StepUpProof | None = None):
     """Return an actor for a new manager of *member*, with only this step-up proof."""
     person = make_person(f"boss{next(_NUMBERS)}@mizuki.example", "束 長")
     give_seat(person, member, Role.manager)
-    return replace(make_act(Role.manager, person_id=person.id, member_id=member.id, at=AT), proof=proof)
+    return replace(make_actor(Role.manager, person_id=person.id, member_id=member.id, at=AT), proof=proof)
 
 
 def proof(about: str, permission: Permission = SEND, at=AT) -> StepUpProof:
@@ -105,7 +105,7 @@ def test_invitation_binding_ignores_address_case_and_role_order(mizuki):
 
 
 def test_bulk_invitation_requires_step_up_bound_to_preview(mizuki):
-    act = make_act(Role.case_manager, person_id=make_person("staff@alliance.example").id, at=AT)
+    act = make_actor(Role.case_manager, person_id=make_person("staff@alliance.example").id, at=AT)
     lines, _ = members.read_invitation_lines(f"mizuki, {AYA}, Aya\nmizuki, {NEXT}, Next")
     arguments = {"lines": lines, "roles": [Role.viewer], "language": "en"}
     plan = db.read(members.plan_invitations, act, **arguments)
@@ -250,7 +250,7 @@ def test_step_up_on_invitation_form_does_not_cover_another_address(manager):
 def enrol_passkey(browser) -> SoftwareAuthenticator:
     """Register a passkey for the user who is signed in to *browser*."""
     device, grant = SoftwareAuthenticator(), start_test_session(browser.person.id)
-    act = make_act(person_id=browser.person.id, at=datetime.now(UTC))
+    act = make_actor(person_id=browser.person.id, at=datetime.now(UTC))
     act = replace(
         act, proof=StepUpProof(Permission.factor_change, step_up_binding(browser.person.id), act.at)
     )

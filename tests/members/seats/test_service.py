@@ -15,7 +15,7 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.members.models import Seat
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import (
     AT,
     PASSWORD,
@@ -30,7 +30,7 @@ pytestmark = pytest.mark.both_databases
 
 
 def manager_of(member, person=None):
-    return make_act(Role.manager, member_id=member.id, person_id=person and person.id, at=AT)
+    return make_actor(Role.manager, member_id=member.id, person_id=person and person.id, at=AT)
 
 
 def test_seat_is_selected_automatically_only_if_user_has_exactly_one(database):
@@ -47,8 +47,8 @@ def test_seat_is_selected_automatically_only_if_user_has_exactly_one(database):
 def test_session_can_choose_only_its_own_users_seat(database):
     member, person, other = make_member(), make_person(password=PASSWORD), make_person("ken@x.example")
     mine, theirs = give_seat(person, member, Role.viewer), give_seat(other, member, Role.viewer)
-    grant = identity.sign_in(make_act(at=AT), email=person.email, password=PASSWORD)
-    act = make_act(person_id=person.id, at=AT)
+    grant = identity.sign_in(make_actor(at=AT), email=person.email, password=PASSWORD)
+    act = make_actor(person_id=person.id, at=AT)
     chosen = db.run(members.choose_seat, act, session_id=grant.session_id, seat_id=mine.id)
     assert db.read(lambda s, a: identity.load_session(s, grant.token, AT), act) is None
     with pytest.raises(NotFound):
@@ -56,7 +56,7 @@ def test_session_can_choose_only_its_own_users_seat(database):
     with pytest.raises(NotFound):  # Another user's session.
         db.run(
             members.choose_seat,
-            make_act(person_id=other.id, at=AT),
+            make_actor(person_id=other.id, at=AT),
             session_id=grant.session_id,
             seat_id=theirs.id,
         )
@@ -74,7 +74,7 @@ def test_managers_claim_takes_effect_only_after_staff_verification(database, inb
     assert claimed.seat.roles == {Role.viewer}
     with pytest.raises(Forbidden):
         verify_claim(act, claimed)
-    staff = make_act(Role.case_manager, person_id=make_person("s@alliance.example", "局").id, at=AT)
+    staff = make_actor(Role.case_manager, person_id=make_person("s@alliance.example", "局").id, at=AT)
     assert verify_claim(staff, claimed).seat.roles == {Role.viewer, Role.signatory}
     # another basis is another claim; what is verified stays in effect until that is verified too
     reworded = submit_claim(act, seat, words="Emperor")
@@ -92,7 +92,7 @@ def test_user_cannot_grant_own_role(database):
     with pytest.raises(Forbidden):
         db.run(members.add_seat, act, person_id=boss.id, member_id=member.id, roles=[Role.signatory])
     staff = make_person("s@alliance.example")
-    staff_act = make_act(Role.case_manager, Role.administrator, person_id=staff.id, at=AT)
+    staff_act = make_actor(Role.case_manager, Role.administrator, person_id=staff.id, at=AT)
     with pytest.raises(Forbidden):
         db.run(members.add_seat, staff_act, person_id=staff.id, member_id=member.id, roles=[Role.signatory])
     # giving up a role oneself is fine
@@ -112,7 +112,7 @@ def test_staff_user_added_as_signatory_cannot_verify_own_claim(database):
         authority="Director",
     )
     assert seat.unverified
-    act = make_act(Role.case_manager, person_id=person.id, at=AT)
+    act = make_actor(Role.case_manager, person_id=person.id, at=AT)
     (waiting,) = db.read(members.list_pending_claims, act)
     with pytest.raises(Forbidden):
         verify_claim(act, waiting)
@@ -146,7 +146,7 @@ def test_member_and_staff_roles_are_rejected_on_wrong_kind_of_seat(database):
     with pytest.raises(Forbidden):
         db.run(
             members.add_seat,
-            make_act(Role.case_manager, at=AT),
+            make_actor(Role.case_manager, at=AT),
             person_id=person.id,
             member_id=None,
             roles=[Role.officer],
@@ -176,16 +176,16 @@ def test_ending_seat_requires_manager_role_and_fresh_step_up(database):
     with pytest.raises(StepUpRequiredError):
         db.run(members.end_seat, stale, seat_id=seat.id)
     with pytest.raises(Forbidden):
-        db.run(members.end_seat, make_act(Role.signatory, member_id=member.id, at=AT), seat_id=seat.id)
+        db.run(members.end_seat, make_actor(Role.signatory, member_id=member.id, at=AT), seat_id=seat.id)
 
 
 def test_ending_seat_ends_its_sessions(database):
     member, person = make_member(), make_person(password=PASSWORD)
     seat = give_seat(person, member, Role.viewer)
-    grant = identity.sign_in(make_act(at=AT), email=person.email, password=PASSWORD)
+    grant = identity.sign_in(make_actor(at=AT), email=person.email, password=PASSWORD)
     grant = db.run(
         members.choose_seat,
-        make_act(person_id=person.id, at=AT),
+        make_actor(person_id=person.id, at=AT),
         session_id=grant.session_id,
         seat_id=seat.id,
     )
@@ -201,7 +201,7 @@ def test_ending_seat_ends_its_sessions(database):
 def test_last_administrator_cannot_be_removed_or_demoted(database):
     person, second = make_person(), make_person("b@x.example")
     seat = give_seat(person, None, Role.administrator)
-    act = make_act(Role.administrator, person_id=second.id, at=AT)
+    act = make_actor(Role.administrator, person_id=second.id, at=AT)
     with pytest.raises(Conflict):
         db.run(members.end_seat, act, seat_id=seat.id)
     with pytest.raises(Conflict):

@@ -12,9 +12,9 @@ from portal.letters.installation import Installation, open_installation
 from portal.letters.issuance import service as issuance
 from portal.notifications import delivery, mailer
 from tests.letters.world import _build_settings, open_test_installation
-from tests.signoffs.conftest import stage_of
+from tests.signoffs.conftest import make_scenario
 
-__all__ = ["stage_of"]
+__all__ = ["make_scenario"]
 
 
 @pytest.fixture(autouse=True)
@@ -32,22 +32,22 @@ def stamp_head_revision(database: db.Database) -> None:
 
 
 @pytest.fixture
-def house(tmp_path) -> Installation:
-    opened = open_test_installation(tmp_path / "house")
+def installation(tmp_path) -> Installation:
+    opened = open_test_installation(tmp_path / "installation")
     mailer.configure_mailer(delivery.create_mailer(opened.settings))
     return opened
 
 
-def carry_and_issue(stage, house: Installation) -> None:
+def carry_and_issue(scenario, installation: Installation) -> None:
     """Carry, countersign, issue and seal the letter of the stage's open round."""
-    for exhibit in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
-        house.files.put(str(exhibit.number).encode())  # The content that the stage's digest refers to.
-    stage.carry()
-    stage.countersign()
-    db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
-    worker = app.make_worker(house)
+    for exhibit in db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id):
+        installation.files.put(str(exhibit.number).encode())  # The content that the stage's digest refers to.
+    scenario.carry()
+    scenario.countersign()
+    db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    worker = app.make_worker(installation)
     worker._schedule = ()
-    while worker.run_once(stage.staff.at):
+    while worker.run_once(scenario.staff.at):
         pass
 
 

@@ -31,9 +31,9 @@ PASSPHRASE = "three words and some more"
 class WriteLoad:
     """Two threads that keep adding exhibits with files. ``committed`` lists the acknowledged ones."""
 
-    def __init__(self, stage, house) -> None:
+    def __init__(self, scenario, installation) -> None:
         self.committed: list[tuple[str, str]] = []
-        self._stage, self._installation, self._stop = stage, house, threading.Event()
+        self._stage, self._installation, self._stop = scenario, installation, threading.Event()
         self._threads = [threading.Thread(target=self._add, args=(n,)) for n in range(2)]
 
     def _add(self, writer: int) -> None:
@@ -66,7 +66,7 @@ class WriteLoad:
             thread.join()
 
 
-def copy_signoffs(stage, count: int) -> None:
+def copy_signoffs(scenario, count: int) -> None:
     """Insert *count* copies of a sign-off, each with its own log entry."""
     table = db.Base.metadata.tables["signoff"]
 
@@ -81,27 +81,27 @@ def copy_signoffs(stage, count: int) -> None:
             log.append(session, act, "signoffs:signoff:placed", signoff["id"], {"digest": signoff["digest"]})
 
     for start in range(0, count, 500):
-        db.run(copy, stage.staff, range(start, min(start + 500, count)))
+        db.run(copy, scenario.staff, range(start, min(start + 500, count)))
 
 
 @pytest.mark.undisturbed
 def test_backup_taken_under_load_restores_completely_into_the_other_database(
-    database, stage_of, house, create_empty_installation, tmp_path
+    database, make_scenario, installation, create_empty_installation, tmp_path
 ):
     now = datetime.now(UTC)  # The seal's certificate is valid from now.
-    stage = stage_of(3, officers=1, at=now)
-    stage.open("2/3", deadline=now + timedelta(days=14))
-    carry_and_issue(stage, house)
-    copy_signoffs(stage, SIGNOFFS)
+    scenario = make_scenario(3, officers=1, at=now)
+    scenario.open("2/3", deadline=now + timedelta(days=14))
+    carry_and_issue(scenario, installation)
+    copy_signoffs(scenario, SIGNOFFS)
     stamp_head_revision(database)
     path, started = tmp_path / "a.backup", time.monotonic()
-    with WriteLoad(stage, house) as load:
+    with WriteLoad(scenario, installation) as load:
         acknowledged = list(load.committed)  # These must be in the backup.
         act = system_actor(datetime.now(UTC))
-        summary = create.create_backup(path, act, house=house, passphrase=PASSPHRASE)
+        summary = create.create_backup(path, act, house=installation, passphrase=PASSPHRASE)
     assert summary.missing == ()
     assert summary.entries >= SIGNOFFS + len(acknowledged)
-    signed = verify_checkpoint(house.log_key.memory.read_text(), house.log_key.verifier)
+    signed = verify_checkpoint(installation.log_key.memory.read_text(), installation.log_key.verifier)
 
     target = create_empty_installation("postgres" if database.is_sqlite else "sqlite")
     restored = restore.restore_backup(path, act, house=target, passphrase=PASSPHRASE)
@@ -111,7 +111,7 @@ def test_backup_taken_under_load_restores_completely_into_the_other_database(
     secret = (target.settings.keys_dir / "secret").read_text()
     target = open_installation(replace(target.settings, secret_key=secret))
 
-    assert target.log_key.vkey == house.log_key.vkey
+    assert target.log_key.vkey == installation.log_key.vkey
     now = system_actor(datetime.now(UTC))
     assert db.read(lambda session, _act: integrity.verify_log(session, target.log_key), now).is_sound
     size, root = db.read(
@@ -122,7 +122,7 @@ def test_backup_taken_under_load_restores_completely_into_the_other_database(
         db.read(lambda session, _act: session.scalar(sa.text("SELECT count(*) FROM signoff")), now)
         == SIGNOFFS + 3
     )
-    exhibits = db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id)
+    exhibits = db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id)
     assert dict(acknowledged).items() <= {exhibit.id: exhibit.sha256 for exhibit in exhibits}.items()
     assert all(target.files.sound(digest) for _, digest in acknowledged)
     for digest in db.read(lambda session, _act: letters.list_registered_digests(session), now):

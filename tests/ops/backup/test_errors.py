@@ -36,17 +36,17 @@ def append_log_entries(count: int) -> None:
 
 
 @pytest.fixture
-def backup(sqlite_database, house, tmp_path):
+def backup(sqlite_database, installation, tmp_path):
     """Return the path of a backup that has five log entries and the keys."""
     stamp_head_revision(sqlite_database)
     append_log_entries(5)
     path = tmp_path / "a.backup"
-    create.create_backup(path, system_now(), house=house, passphrase=PASSPHRASE)
+    create.create_backup(path, system_now(), house=installation, passphrase=PASSPHRASE)
     return path
 
 
-def restore_from(path, house, **kw):
-    return restore.restore_backup(path, system_now(), house=house, **{"passphrase": PASSPHRASE, **kw})
+def restore_from(path, installation, **kw):
+    return restore.restore_backup(path, system_now(), house=installation, **{"passphrase": PASSPHRASE, **kw})
 
 
 def tamper_with_backup(path, name: str, change):
@@ -63,27 +63,27 @@ def tamper_with_backup(path, name: str, change):
 
 @pytest.mark.integration
 def test_backup_without_keys_restores_only_with_the_original_keys_and_secret(
-    backup, house, create_empty_installation
+    backup, installation, create_empty_installation
 ):
-    summary = create.create_backup(backup, system_now(), house=house)
+    summary = create.create_backup(backup, system_now(), house=installation)
     target = create_empty_installation("sqlite")
     with pytest.raises(PortalError, match="does not include the log’s keys"):
         restore_from(backup, target)
     shutil.rmtree(target.settings.keys_dir)
-    shutil.copytree(house.settings.keys_dir, target.settings.keys_dir)
+    shutil.copytree(installation.settings.keys_dir, target.settings.keys_dir)
     with pytest.raises(PortalError, match="needs the secret key that was in use"):
-        restore_from(backup, replace(house, settings=replace(target.settings, secret_key="s" * 40)))
+        restore_from(backup, replace(installation, settings=replace(target.settings, secret_key="s" * 40)))
     assert restore_from(backup, open_installation(target.settings)).entries == summary.entries
 
 
-def test_restore_into_an_installation_with_data_is_rejected(backup, house):
+def test_restore_into_an_installation_with_data_is_rejected(backup, installation):
     with pytest.raises(PortalError, match="already contains data"):
-        restore_from(backup, house)
+        restore_from(backup, installation)
     assert db.read(lambda session, _act: log.get_log_size(session), system_now()) == 5
 
 
 def test_keys_in_a_backup_are_encrypted_and_need_the_passphrase_to_restore(
-    backup, house, create_empty_installation
+    backup, installation, create_empty_installation
 ):
     target = create_empty_installation("sqlite")
     with pytest.raises(PortalError, match="--keys"):
@@ -93,7 +93,7 @@ def test_keys_in_a_backup_are_encrypted_and_need_the_passphrase_to_restore(
     with pytest.raises(PortalError, match="12 characters"):
         key_encryption.encrypt_key_files({}, "short")
     with zipfile.ZipFile(backup) as archive:
-        seed = (house.settings.keys_dir / "log.seed").read_bytes().strip()
+        seed = (installation.settings.keys_dir / "log.seed").read_bytes().strip()
         assert not any(seed in archive.read(name) for name in archive.namelist())
     assert backup.stat().st_mode & 0o077 == 0
     assert restore_from(backup, target).entries == 5
@@ -112,9 +112,11 @@ def test_damaged_backup_file_is_rejected(backup, create_empty_installation, dama
 
 
 @pytest.mark.integration
-def test_backup_older_than_a_signed_checkpoint_is_rejected(backup, house, create_empty_installation):
+def test_backup_older_than_a_signed_checkpoint_is_rejected(backup, installation, create_empty_installation):
     append_log_entries(1)
-    newest = db.run(log.sign_checkpoint, system_now(), key=house.log_key).text  # Published, but in no backup.
+    newest = db.run(
+        log.sign_checkpoint, system_now(), key=installation.log_key
+    ).text  # Published, but in no backup.
     target = create_empty_installation("sqlite")
     with pytest.raises(LogInconsistentError, match="5 log entries, but a signed checkpoint covers 6"):
         restore_from(backup, target, newest=newest)
@@ -136,10 +138,12 @@ def test_backup_with_an_altered_log_is_rejected_and_rolled_back(backup, create_e
 
 
 @pytest.mark.integration
-def test_concurrent_backups_to_one_path_do_not_corrupt_each_other(backup, house, create_empty_installation):
+def test_concurrent_backups_to_one_path_do_not_corrupt_each_other(
+    backup, installation, create_empty_installation
+):
     with create_backup_archive(backup) as (first, manifest):
         first.data("a", b"of the first")
-        summary = create.create_backup(backup, system_now(), house=house, passphrase=PASSPHRASE)
+        summary = create.create_backup(backup, system_now(), house=installation, passphrase=PASSPHRASE)
         assert restore_from(backup, create_empty_installation("sqlite")).entries == summary.entries
         first.data("b", b"of the first")
         manifest["of"] = "the first"
@@ -148,14 +152,14 @@ def test_concurrent_backups_to_one_path_do_not_corrupt_each_other(backup, house,
         assert last.data("b") == b"of the first"
 
 
-def test_temporary_backup_file_is_not_written_through_a_symlink(backup, house, tmp_path):
+def test_temporary_backup_file_is_not_written_through_a_symlink(backup, installation, tmp_path):
     (tmp_path / "other").write_bytes(b"somebody's")
     backup.with_name(f".{backup.name}.part").symlink_to(tmp_path / "other")
-    create.create_backup(backup, system_now(), house=house)
+    create.create_backup(backup, system_now(), house=installation)
     assert (tmp_path / "other").read_bytes() == b"somebody's"
 
 
-def test_failed_backup_keeps_the_previous_file_and_leaves_no_partial_file(backup, house, monkeypatch):
+def test_failed_backup_keeps_the_previous_file_and_leaves_no_partial_file(backup, installation, monkeypatch):
     before = backup.read_bytes()
 
     def raise_disk_full(*_: object):
@@ -163,6 +167,6 @@ def test_failed_backup_keeps_the_previous_file_and_leaves_no_partial_file(backup
 
     monkeypatch.setattr("portal.ops.backup.dump.dump_table", raise_disk_full)
     with pytest.raises(OSError, match="No space"):
-        create.create_backup(backup, system_now(), house=house)
+        create.create_backup(backup, system_now(), house=installation)
     assert backup.read_bytes() == before
     assert not list(backup.parent.glob(".*.part"))

@@ -28,42 +28,44 @@ def build_png() -> bytes:
 
 
 @pytest.fixture
-def exhibit(sqlite_database, stage_of, house):
+def exhibit(sqlite_database, make_scenario, installation):
     """Return an exhibit with an image, whose digest is stored only in a JSON column."""
-    stage = stage_of()
+    scenario = make_scenario()
     stamp_head_revision(sqlite_database)
-    for existing in db.read(evidence.list_exhibits, stage.staff, campaign_id=stage.campaign_id):
-        house.files.put(str(existing.number).encode())  # The content that the stage's digest refers to.
+    for existing in db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id):
+        installation.files.put(
+            str(existing.number).encode()
+        )  # The content that the stage's digest refers to.
     return db.run(
         evidence.add_exhibit,
-        stage.staff,
-        campaign_id=stage.campaign_id,
+        scenario.staff,
+        campaign_id=scenario.campaign_id,
         title={"en": "A still"},
         data=b"a film",
-        captured_at=stage.staff.at,
+        captured_at=scenario.staff.at,
         file_name="a.mp4",
         still=build_png(),
-        files=house.files,
+        files=installation.files,
     )
 
 
-def restore_from(path, house):
-    return restore.restore_backup(path, system_now(), house=house, passphrase=PASSPHRASE)
+def restore_from(path, installation):
+    return restore.restore_backup(path, system_now(), house=installation, passphrase=PASSPHRASE)
 
 
-def clean_up_files(house, **later: int) -> None:
-    (cleanup,) = [job for job in make_worker(house)._schedule if job.kind == "files.sweep"]
+def clean_up_files(installation, **later: int) -> None:
+    (cleanup,) = [job for job in make_worker(installation)._schedule if job.kind == "files.sweep"]
     cleanup.handler(system_now(**later), {})
 
 
 @pytest.mark.integration
 def test_missing_exhibit_image_is_reported_by_backup_and_restore(
-    exhibit, house, create_empty_installation, tmp_path
+    exhibit, installation, create_empty_installation, tmp_path
 ):
     path = tmp_path / "a.backup"
-    assert create.create_backup(path, system_now(), house=house, passphrase=PASSPHRASE).missing == ()
-    house.files.remove(exhibit.picture["file"])
-    summary = create.create_backup(path, system_now(), house=house, passphrase=PASSPHRASE)
+    assert create.create_backup(path, system_now(), house=installation, passphrase=PASSPHRASE).missing == ()
+    installation.files.remove(exhibit.picture["file"])
+    summary = create.create_backup(path, system_now(), house=installation, passphrase=PASSPHRASE)
     assert summary.missing == (exhibit.picture["file"],)
     restored = restore_from(path, create_empty_installation("sqlite"))
     assert restored.missing == summary.missing
@@ -72,10 +74,10 @@ def test_missing_exhibit_image_is_reported_by_backup_and_restore(
 
 @pytest.mark.integration
 def test_restore_repairs_a_damaged_file_in_the_target_store(
-    exhibit, house, create_empty_installation, tmp_path
+    exhibit, installation, create_empty_installation, tmp_path
 ):
     path = tmp_path / "a.backup"
-    create.create_backup(path, system_now(), house=house, passphrase=PASSPHRASE)
+    create.create_backup(path, system_now(), house=installation, passphrase=PASSPHRASE)
     target = create_empty_installation("sqlite")
     name = f"{exhibit.sha256[7:9]}/{exhibit.sha256[9:]}"
     target.files.place.write(name, b"A FILM")  # of the same size
@@ -85,24 +87,27 @@ def test_restore_repairs_a_damaged_file_in_the_target_store(
 
 @pytest.mark.integration
 def test_restored_copy_deletes_no_files_while_the_original_owns_the_store(
-    exhibit, house, create_empty_installation, tmp_path
+    exhibit, installation, create_empty_installation, tmp_path
 ):
     path, original = tmp_path / "a.backup", db.get_database()
-    create.create_backup(path, system_now(), house=house, passphrase=PASSPHRASE)
-    later = house.files.put(b"of a row that came after the backup")
+    create.create_backup(path, system_now(), house=installation, passphrase=PASSPHRASE)
+    later = installation.files.put(b"of a row that came after the backup")
     copy = create_empty_installation("sqlite")
     for name in ("files", "passing"):
-        (house.settings.data_dir / name).mkdir(exist_ok=True)
-        (copy.settings.data_dir / name).symlink_to(house.settings.data_dir / name)
+        (installation.settings.data_dir / name).mkdir(exist_ok=True)
+        (copy.settings.data_dir / name).symlink_to(installation.settings.data_dir / name)
     assert not restore_from(path, copy).may_sweep
     clean_up_files(copy, days=3)
-    assert f"{later[7:9]}/{later[9:]}" in {stored.name for stored in house.files.place.names()}
+    assert f"{later[7:9]}/{later[9:]}" in {stored.name for stored in installation.files.place.names()}
 
-    for store in (house.files, house.passing):  # The operator does this once the original is retired.
+    for store in (
+        installation.files,
+        installation.passing,
+    ):  # The operator does this once the original is retired.
         store.place.remove(OWNER_OBJECT_NAME)
     copied = db.get_database()
     clean_up_files(copy, days=3)
-    assert f"{later[7:9]}/{later[9:]}" not in {stored.name for stored in house.files.place.names()}
+    assert f"{later[7:9]}/{later[9:]}" not in {stored.name for stored in installation.files.place.names()}
     db.set_database(original)
-    assert not ownership.owns_file_stores(system_now(), house=house)
+    assert not ownership.owns_file_stores(system_now(), house=installation)
     db.set_database(copied)

@@ -38,7 +38,7 @@ from tests.letters.world import _build_settings
 from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
 from tests.ops.settings.test_issuance import install_seal
 from tests.signoffs.requests import helpers as requests
-from tests.signoffs.stage import create_test_campaign
+from tests.signoffs.scenario import create_test_campaign
 
 PASSPHRASE = "three words and some more"
 BASE_URL = "https://portal.association.example"
@@ -69,54 +69,57 @@ def query(sql: str) -> list:
     return db.read(lambda session, _act: list(session.scalars(sa.text(sql))), system())
 
 
-def download(stage, house: Installation, letter_id: str) -> IssuedLetter:
-    db.run(log.sign_checkpoint, system(), key=house.log_key)
-    issued = db.read(lambda session, _act: letters.find_letter_issue(session, letter_id), stage.staff)
+def download(scenario, installation: Installation, letter_id: str) -> IssuedLetter:
+    db.run(log.sign_checkpoint, system(), key=installation.log_key)
+    issued = db.read(lambda session, _act: letters.find_letter_issue(session, letter_id), scenario.staff)
     edition = issued.editions[0]
-    proof = db.read(lambda session, _act: verification.get_log_proof(session, issued.id), stage.staff)
-    pdf = house.files.get(edition.file_digest)
-    return IssuedLetter(issued.reference, pdf, proof, edition.projection["log"]["vkey"], house.sealer.pem())
-
-
-def open_next_vote(stage) -> None:
-    stage.campaign_id, stage.letter_id = db.run(
-        create_test_campaign, stage.staff, member_ids=stage.member_ids
+    proof = db.read(lambda session, _act: verification.get_log_proof(session, issued.id), scenario.staff)
+    pdf = installation.files.get(edition.file_digest)
+    return IssuedLetter(
+        issued.reference, pdf, proof, edition.projection["log"]["vkey"], installation.sealer.pem()
     )
-    for member_id in stage.member_ids:
-        arguments = {"campaign_id": stage.campaign_id, "member_id": member_id, "join": True}
+
+
+def open_next_vote(scenario) -> None:
+    scenario.campaign_id, scenario.letter_id = db.run(
+        create_test_campaign, scenario.staff, member_ids=scenario.member_ids
+    )
+    for member_id in scenario.member_ids:
+        arguments = {"campaign_id": scenario.campaign_id, "member_id": member_id, "join": True}
         db.run(campaigns.answer_invitation, system(), **arguments)
-    stage.publish("First version.")
-    stage.open(deadline=stage.staff.at + timedelta(days=2))
+    scenario.publish("First version.")
+    scenario.open(deadline=scenario.staff.at + timedelta(days=2))
 
 
-def back_up(database, house: Installation, path: Path) -> Path:
+def back_up(database, installation: Installation, path: Path) -> Path:
     stamp_head_revision(database)
-    create.create_backup(path, system(), house=house, passphrase=PASSPHRASE)
+    create.create_backup(path, system(), house=installation, passphrase=PASSPHRASE)
     return path
 
 
-def recover(path: Path, house: Installation, act=None, **arguments):
+def recover(path: Path, installation: Installation, act=None, **arguments):
     return backup_recovery.recover_from_backup(
-        path, act or system(), house=house, passphrase=PASSPHRASE, **arguments
+        path, act or system(), house=installation, passphrase=PASSPHRASE, **arguments
     )
 
 
-def assert_log_is_intact(house: Installation) -> None:
-    db.run(log.sign_checkpoint, system(), key=house.log_key)
+def assert_log_is_intact(installation: Installation) -> None:
+    db.run(log.sign_checkpoint, system(), key=installation.log_key)
     assert (
-        db.read(lambda session, _act: integrity.verify_log(session, house.log_key), system()).problems == ()
+        db.read(lambda session, _act: integrity.verify_log(session, installation.log_key), system()).problems
+        == ()
     )
 
 
-def with_keys_of(house: Installation, target: Installation) -> Installation:
+def with_keys_of(installation: Installation, target: Installation) -> Installation:
     shutil.rmtree(target.settings.keys_dir)
-    shutil.copytree(house.settings.keys_dir, target.settings.keys_dir)
+    shutil.copytree(installation.settings.keys_dir, target.settings.keys_dir)
     return open_installation(target.settings)
 
 
-def open_client(house: Installation):
-    url = f"sqlite:///{house.settings.data_dir}/rensho.db"
-    return app.create_app(replace(house.settings, database_url=url)).test_client()
+def open_client(installation: Installation):
+    url = f"sqlite:///{installation.settings.data_dir}/rensho.db"
+    return app.create_app(replace(installation.settings, database_url=url)).test_client()
 
 
 @pytest.fixture
@@ -142,9 +145,9 @@ def create_empty_installation(request, tmp_path):
 
 
 @pytest.fixture
-def stage(database, stage_of):
+def scenario(database, make_scenario):
     """Return a scenario with a vote that ends in two days."""
-    scenario = stage_of(3, officers=1, at=datetime.now(UTC))
+    scenario = make_scenario(3, officers=1, at=datetime.now(UTC))
     scenario.open(deadline=scenario.staff.at + timedelta(days=2))
     return scenario
 
@@ -152,43 +155,46 @@ def stage(database, stage_of):
 @pytest.mark.both_databases
 @pytest.mark.integration
 def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
-    database, stage, house, create_empty_installation, tmp_path
+    database, scenario, installation, create_empty_installation, tmp_path
 ):
-    carry_and_issue(stage, house)
-    first_letter_id = stage.letter_id
-    before = download(stage, house, first_letter_id)
+    carry_and_issue(scenario, installation)
+    first_letter_id = scenario.letter_id
+    before = download(scenario, installation, first_letter_id)
     issue_id = db.read(lambda session, _act: letters.find_letter_issue(session, first_letter_id).id, system())
-    db.run(embargo.set_embargo, stage.staff, issue_id=issue_id, until=system(hours=1).at, confirmed=True)
-    open_next_vote(stage)
-    backup = back_up(database, house, tmp_path / "night.zip")
-    carry_and_issue(stage, house)
-    lost = download(stage, house, stage.letter_id)
+    db.run(embargo.set_embargo, scenario.staff, issue_id=issue_id, until=system(hours=1).at, confirmed=True)
+    open_next_vote(scenario)
+    backup = back_up(database, installation, tmp_path / "night.zip")
+    carry_and_issue(scenario, installation)
+    lost = download(scenario, installation, scenario.letter_id)
     lost_signoff = query("SELECT id FROM signoff ORDER BY id DESC")[0]
     receipt = db.read(
-        signoffs.get_proof_document, stage.staff, signoff_id=str(lost_signoff), vkey=house.log_key.vkey
+        signoffs.get_proof_document,
+        scenario.staff,
+        signoff_id=str(lost_signoff),
+        vkey=installation.log_key.vkey,
     )
-    checkpoint = house.log_key.memory.read_text()
-    shutil.rmtree(house.settings.data_dir)
+    checkpoint = installation.log_key.memory.read_text()
+    shutil.rmtree(installation.settings.data_dir)
 
     result = recover(
         backup, create_empty_installation("sqlite" if database.is_sqlite else "postgres"), newest=checkpoint
     )
     new = open_installation(result.installation.settings)
-    assert new.log_key.origin != house.log_key.origin
+    assert new.log_key.origin != installation.log_key.origin
     assert result.recovery.former[0].checkpoint == checkpoint
     assert result.recovery.lost_entries > 3
     assert result.unscheduled == (before.reference,)
     assert (result.votes, len(query("SELECT id FROM signoff"))) == (1, 3)
     assert len(query("SELECT id FROM message WHERE template = 'signoffs/recovered'")) == 3
-    findings = db.read(preflight.check_round, stage.staff, round_id=stage.now().id, house=new)
+    findings = db.read(preflight.check_round, scenario.staff, round_id=scenario.now().id, house=new)
     assert "recovery" in {finding.code for finding in findings}
 
-    carry_and_issue(stage, new)
-    after = download(stage, new, stage.letter_id)
+    carry_and_issue(scenario, new)
+    after = download(scenario, new, scenario.letter_id)
     assert after.reference == lost.reference.replace("-0002", f"-{result.recovery.series}-0002")
     assert after.vkey == new.log_key.vkey
     assert all(letter.verifies_offline() for letter in (before, lost, after))
-    assert download(stage, new, first_letter_id).verifies_offline()
+    assert download(scenario, new, first_letter_id).verifies_offline()
     assert verify_logged(receipt, result.recovery.former[0].vkeys[0])
     assert_log_is_intact(new)
 
@@ -206,12 +212,12 @@ def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
 @pytest.mark.integration
 @sqlite_only
 def test_recovery_keeps_an_overdue_vote_open_and_pages_report_the_log_gap(
-    database, stage, house, create_empty_installation, tmp_path
+    database, scenario, installation, create_empty_installation, tmp_path
 ):
-    backup = back_up(database, house, tmp_path / "night.zip")
+    backup = back_up(database, installation, tmp_path / "night.zip")
     result = recover(backup, create_empty_installation("sqlite"), system(days=3))
     closing.close_due_rounds(system(days=7))
-    assert stage.now().state == "open"
+    assert scenario.now().state == "open"
     assert query("SELECT id FROM message WHERE template = 'recovered'")
 
     client = open_client(result.installation)
@@ -219,10 +225,10 @@ def test_recovery_keeps_an_overdue_vote_open_and_pages_report_the_log_gap(
         path: client.get(BASE_URL + path + "?lang=en").text for path in ("/log", "/verify/FCA-2026-0009")
     }
     assert all("were lost" in page for page in pages.values())
-    assert house.log_key.vkey in pages["/log"]
+    assert installation.log_key.vkey in pages["/log"]
     assert "No letter was issued" not in pages["/verify/FCA-2026-0009"]
     (gap,) = client.get(BASE_URL + "/api/v1/log/checkpoint").json["gaps"]
-    assert gap["former"][0]["vkeys"] == [house.log_key.vkey]
+    assert gap["former"][0]["vkeys"] == [installation.log_key.vkey]
     entry = json.loads(client.get(f"{BASE_URL}/log/entry/{gap['position']}").data)
     assert entry["payload"]["backup"]["size"] == gap["position"]
     db.get_database().dispose()
@@ -231,14 +237,18 @@ def test_recovery_keeps_an_overdue_vote_open_and_pages_report_the_log_gap(
 @pytest.mark.integration
 @sqlite_only
 def test_recovery_voids_a_reference_number_that_was_being_sealed(
-    database, stage, house, create_empty_installation, tmp_path
+    database, scenario, installation, create_empty_installation, tmp_path
 ):
     for number in range(1, 10):
-        house.files.put(str(number).encode())
-    stage.carry()
-    stage.countersign()
-    reserved = db.run(issuance.reserve_issue, stage.staff, letter_id=stage.letter_id, house=house)
-    result = recover(back_up(database, house, tmp_path / "night.zip"), create_empty_installation("sqlite"))
+        installation.files.put(str(number).encode())
+    scenario.carry()
+    scenario.countersign()
+    reserved = db.run(
+        issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation
+    )
+    result = recover(
+        back_up(database, installation, tmp_path / "night.zip"), create_empty_installation("sqlite")
+    )
     issuance.seal_issue(system(), issue_id=reserved.id, house=result.installation)
     assert result.recovery.unsealed == (reserved.reference,)
     assert query("SELECT state FROM letter_issue") == ["void"]
@@ -247,12 +257,12 @@ def test_recovery_voids_a_reference_number_that_was_being_sealed(
 @pytest.mark.integration
 @sqlite_only
 def test_recovery_is_repeatable_and_retires_the_old_key(
-    database, stage, house, create_empty_installation, tmp_path, monkeypatch
+    database, scenario, installation, create_empty_installation, tmp_path, monkeypatch
 ):
-    backup = back_up(database, house, tmp_path / "night.zip")
-    stage.sign(0)
-    last = db.run(log.sign_checkpoint, system(), key=house.log_key).text
-    with_old_keys = with_keys_of(house, create_empty_installation("sqlite"))
+    backup = back_up(database, installation, tmp_path / "night.zip")
+    scenario.sign(0)
+    last = db.run(log.sign_checkpoint, system(), key=installation.log_key).text
+    with_old_keys = with_keys_of(installation, create_empty_installation("sqlite"))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
         restore.restore_backup(backup, system(), house=with_old_keys)
     with pytest.raises(PortalError, match="does not contain a checkpoint"):
@@ -268,7 +278,7 @@ def test_recovery_is_repeatable_and_retires_the_old_key(
     first = recover(backup, with_keys_of(with_old_keys, create_empty_installation("sqlite")))
     assert [former.checkpoint for former in first.recovery.former] == [last]
     with pytest.raises(log.LogInconsistentError):
-        db.run(log.sign_checkpoint, system(), key=house.log_key)
+        db.run(log.sign_checkpoint, system(), key=installation.log_key)
 
     with_new_keys = with_keys_of(first.installation, create_empty_installation("sqlite"))
     with pytest.raises(PortalError, match="--recover"):
@@ -276,14 +286,14 @@ def test_recovery_is_repeatable_and_retires_the_old_key(
     second = recover(backup, with_new_keys)
     assert second.recovery.series != first.recovery.series
     assert [former.origin for former in second.recovery.former] == [
-        house.log_key.origin,
+        installation.log_key.origin,
         first.recovery.origin,
     ]
 
-    settings = replace(second.installation.settings, log_origin=house.log_key.origin)
+    settings = replace(second.installation.settings, log_origin=installation.log_key.origin)
     keys.rotate_log_key(settings.keys_dir / "log.seed", second.recovery.origin)
     rotated = open_installation(settings)
-    stage.sign(0)
+    scenario.sign(0)
     create.create_backup(tmp_path / "next.zip", system(), house=rotated, passphrase=PASSPHRASE)
     third = recover(tmp_path / "next.zip", create_empty_installation("sqlite"))
     assert len(db.read(recovery.list_recoveries, system())) == 2
@@ -292,16 +302,16 @@ def test_recovery_is_repeatable_and_retires_the_old_key(
 
 @sqlite_only
 def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
-    database, stage_of, house, create_empty_installation, tmp_path
+    database, make_scenario, installation, create_empty_installation, tmp_path
 ):
-    stage = requests.open_vote(stage_of(3, officers=1, at=datetime.now(UTC)))
-    token = requests.send_request(stage)
+    scenario = requests.open_vote(make_scenario(3, officers=1, at=datetime.now(UTC)))
+    token = requests.send_request(scenario)
     requests.start_code_session(token)
     requests.get_code(token, minutes=2)
     for member in range(3):
-        stage.sign(member)
-    backup = back_up(database, house, tmp_path / "night.zip")
-    (tmp_path / "checkpoint.last").write_text(house.log_key.sign(10_000, bytes(32)))
+        scenario.sign(member)
+    backup = back_up(database, installation, tmp_path / "night.zip")
+    (tmp_path / "checkpoint.last").write_text(installation.log_key.sign(10_000, bytes(32)))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
         restore.restore_backup(
             backup, system(), house=create_empty_installation("sqlite"), passphrase=PASSPHRASE
@@ -316,9 +326,9 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
         f"SELECT secret FROM message WHERE template = 'signoffs/recovered' AND recipient = '{requests.EMAIL}'"
     )
     token = mailer.get_mailer().decrypt(secret)["path"].removeprefix("/sign/")
-    assert db.read(links.open_link, requests.anonymous_actor(), token=token).round.id == stage.round.id
+    assert db.read(links.open_link, requests.anonymous_actor(), token=token).round.id == scenario.round.id
     closing.close_due_rounds(system(days=1))
-    assert stage.now().state == "open"
+    assert scenario.now().state == "open"
 
     while delivery.deliver_due(system(minutes=5).at):
         pass
@@ -328,34 +338,38 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
     db.get_database().dispose()
 
 
-def create_archival_copy(stage, house: Installation) -> tuple[bytes, str]:
+def create_archival_copy(scenario, installation: Installation) -> tuple[bytes, str]:
     """Return the first archival copy of the stage's letter, and its proof."""
-    issue_id = db.read(lambda session, _act: letters.find_letter_issue(session, stage.letter_id).id, system())
-    archive.archive_issue(system(), issue_id=issue_id, number=1, house=house)
-    db.run(log.sign_checkpoint, system(), key=house.log_key)
-    copy = db.read(letters.get_issue, stage.staff, issue_id).editions[0].copy
+    issue_id = db.read(
+        lambda session, _act: letters.find_letter_issue(session, scenario.letter_id).id, system()
+    )
+    archive.archive_issue(system(), issue_id=issue_id, number=1, house=installation)
+    db.run(log.sign_checkpoint, system(), key=installation.log_key)
+    copy = db.read(letters.get_issue, scenario.staff, issue_id).editions[0].copy
     proof = db.read(lambda session, _act: verification.get_log_proof(session, issue_id, copy=1), system())
-    return house.files.get(copy.file_digest), proof
+    return installation.files.get(copy.file_digest), proof
 
 
 @pytest.mark.integration
 @sqlite_only
 def test_former_log_confirms_an_archival_copy_and_seal_lost_in_recovery(
-    database, stage, house, create_empty_installation, tmp_path
+    database, scenario, installation, create_empty_installation, tmp_path
 ):
     with FakeAuthorities() as authorities:
         tsa_urls = (authorities.url + "tsa",)
         sealer = load_sealer(authorities.p12(tmp_path / "seal.p12", "open"), "open")
-        house = replace(house, sealer=sealer, settings=replace(house.settings, tsa_urls=tsa_urls))
-        carry_and_issue(stage, house)
-        backup = back_up(database, house, tmp_path / "night.zip")
-        lost_copy, lost_proof = create_archival_copy(stage, house)
+        installation = replace(
+            installation, sealer=sealer, settings=replace(installation.settings, tsa_urls=tsa_urls)
+        )
+        carry_and_issue(scenario, installation)
+        backup = back_up(database, installation, tmp_path / "night.zip")
+        lost_copy, lost_proof = create_archival_copy(scenario, installation)
 
         new = recover(
             backup, create_empty_installation("sqlite")
         ).installation  # It has the self-signed seal only.
         with_authority = replace(new, sealer=sealer, settings=replace(new.settings, tsa_urls=tsa_urls))
-        copy, proof = create_archival_copy(stage, with_authority)
+        copy, proof = create_archival_copy(scenario, with_authority)
     assert verify_bytes(
         copy, certificate_pem=sealer.pem(), log_vkey=new.log_key.vkey, proof_text=proof
     ).genuine
@@ -371,35 +385,37 @@ def test_former_log_confirms_an_archival_copy_and_seal_lost_in_recovery(
 @pytest.mark.integration
 @sqlite_only
 def test_log_entries_written_during_a_backup_are_provable_after_recovery(
-    database, stage, house, create_empty_installation, tmp_path, monkeypatch
+    database, scenario, installation, create_empty_installation, tmp_path, monkeypatch
 ):
     open_snapshot = create.dump.open_database_snapshot
 
     def sign_first(source):
-        stage.sign(0)
+        scenario.sign(0)
         return open_snapshot(source)
 
     monkeypatch.setattr(create.dump, "open_database_snapshot", sign_first)
-    result = recover(back_up(database, house, tmp_path / "night.zip"), create_empty_installation("sqlite"))
+    result = recover(
+        back_up(database, installation, tmp_path / "night.zip"), create_empty_installation("sqlite")
+    )
     assert result.recovery.former[0].size == result.recovery.position
     signoff_id = str(query("SELECT id FROM signoff")[0])
     receipt = db.read(
-        signoffs.get_proof_document, stage.staff, signoff_id=signoff_id, vkey=house.log_key.vkey
+        signoffs.get_proof_document, scenario.staff, signoff_id=signoff_id, vkey=installation.log_key.vkey
     )
-    assert verify_logged(receipt, house.log_key.vkey)
+    assert verify_logged(receipt, installation.log_key.vkey)
     assert_log_is_intact(result.installation)
 
 
 @pytest.mark.integration
 @sqlite_only
 def test_lost_letter_is_recognised_after_the_uploaded_seal_is_replaced(
-    database, stage, house, create_empty_installation, tmp_path
+    database, scenario, installation, create_empty_installation, tmp_path
 ):
-    house = use_stored_settings(house)
-    install_seal(house, "First")
-    backup = back_up(database, house, tmp_path / "night.zip")
-    carry_and_issue(stage, house)
-    lost = download(stage, house, stage.letter_id)
+    installation = use_stored_settings(installation)
+    install_seal(installation, "First")
+    backup = back_up(database, installation, tmp_path / "night.zip")
+    carry_and_issue(scenario, installation)
+    lost = download(scenario, installation, scenario.letter_id)
     new = use_stored_settings(recover(backup, create_empty_installation("sqlite")).installation)
     install_seal(new, "Second")
     assert verification.check_upload(lost.pdf, house=new).verdict.finding == "record_lost"

@@ -22,4 +22,4 @@ def set_migration(database: db.Database, number: str | None) -> None:
 @pytest.fixture
 def installation(database, tmp_path) -> Installation:
     set_migration(database, db.migrations._get_head_revision())
-    return open_test_installation(tmp_path / "house")
+    return open_test_installation(tmp_path / "installation")

@@ -15,7 +15,7 @@ from portal.ops.monitoring import health
 from portal.signoffs import metrics
 from tests.identity.pages import small_app
 from tests.ops.monitoring.conftest import set_migration
-from tests.signoffs.conftest import stage_of  # noqa: F401 - a fixture
+from tests.signoffs.conftest import make_scenario  # noqa: F401 - a fixture
 
 pytestmark = pytest.mark.both_databases
 
@@ -59,12 +59,12 @@ def test_files_check_fails_if_the_store_is_not_writable(installation):
     assert list_failing_checks(installation) == ["files"]
 
 
-def test_seal_check_fails_if_the_certificate_expires_before_an_open_vote_ends(installation, stage_of):  # noqa: F811
-    stage = stage_of()
-    stage.open()
-    deadline = db.read(metrics.get_last_open_deadline, stage.staff)
-    assert deadline == stage.round.deadline
-    assert db.read(metrics.count_rounds_by_state, stage.staff) == {
+def test_seal_check_fails_if_the_certificate_expires_before_an_open_vote_ends(installation, make_scenario):  # noqa: F811
+    scenario = make_scenario()
+    scenario.open()
+    deadline = db.read(metrics.get_last_open_deadline, scenario.staff)
+    assert deadline == scenario.round.deadline
+    assert db.read(metrics.count_rounds_by_state, scenario.staff) == {
         "open": 1,
         "carried": 0,
         "lapsed": 0,
@@ -80,8 +80,8 @@ def test_seal_check_fails_if_the_certificate_expires_before_an_open_vote_ends(in
 
     assert "seal" not in list_failing_checks(installation, at)
     assert "seal" in list_failing_checks(replace(installation, sealer=ExpiringSealer()), at)
-    stage.carry()
-    assert db.read(metrics.get_last_open_deadline, stage.staff) is None
+    scenario.carry()
+    assert db.read(metrics.get_last_open_deadline, scenario.staff) is None
     assert "seal" not in list_failing_checks(replace(installation, sealer=ExpiringSealer()), at)
 
 

@@ -22,7 +22,7 @@ from tests.letters.world import open_test_installation
 from tests.ops.settings.fakes import PASSPHRASE, make_certificate_file
 from tests.signoffs import conftest
 
-lite, stage_of = conftest.lite, conftest.stage_of  # the fixtures
+scenario, make_scenario = conftest.scenario, conftest.make_scenario  # the fixtures
 SYSTEM = system_actor(datetime.now(UTC))
 
 
@@ -34,11 +34,11 @@ def installation(tmp_path):
 
 
 @pytest.fixture
-def issue_id(lite, installation) -> str:
-    lite.open("2/3")
-    lite.carry(0, 1)
-    lite.countersign()
-    return db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=installation).id
+def issue_id(scenario, installation) -> str:
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    return db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation).id
 
 
 def install_seal(installation, name: str):
@@ -48,7 +48,7 @@ def install_seal(installation, name: str):
 
 
 def test_seal_replaced_during_sealing_is_used_for_both_editions_and_stays_published(
-    lite, installation, issue_id, monkeypatch
+    scenario, installation, issue_id, monkeypatch
 ):
     first, seal_pdf = install_seal(installation, "First"), issuance.seal_pdf
 
@@ -57,7 +57,7 @@ def test_seal_replaced_during_sealing_is_used_for_both_editions_and_stays_publis
         return seal_pdf(*args, **kwargs)
 
     monkeypatch.setattr(issuance, "seal_pdf", seal_during_upload)
-    issuance.seal_issue(lite.staff, issue_id=issue_id, house=installation)
+    issuance.seal_issue(scenario.staff, issue_id=issue_id, house=installation)
 
     current = build_seal_pem(SYSTEM, installation=installation)
     assert PinnedCertificate.parse(current).fingerprint == installation.current().sealer.fingerprint
@@ -76,8 +76,8 @@ def test_seal_replaced_during_sealing_is_used_for_both_editions_and_stays_publis
 
 
 @pytest.mark.parametrize("section", [Section.seal, Section.timestamps])
-def test_nothing_is_sealed_with_unreadable_settings(lite, installation, issue_id, section):
+def test_nothing_is_sealed_with_unreadable_settings(scenario, installation, issue_id, section):
     pem = installation.sealer.pem()
     db.run(lambda session, _act: store.write_section(session, section, {}, "another key", pem), SYSTEM)
     with pytest.raises(SealKeyError, match="cannot be read"):
-        issuance.seal_issue(lite.staff, issue_id=issue_id, house=installation)
+        issuance.seal_issue(scenario.staff, issue_id=issue_id, house=installation)

@@ -26,7 +26,7 @@ from portal.ops.settings import store
 from portal.ops.status import service
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import small_app, submit
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.ops.backup.conftest import stamp_head_revision
 from tests.support.sessions import client_for
 
@@ -198,7 +198,7 @@ def test_full_system_check_runs_in_the_background_and_its_results_are_shown(app,
 
 
 def test_only_administrators_can_read_system_status_or_request_a_check(installation):
-    act = make_act(Role.case_manager, Role.auditor)
+    act = make_actor(Role.case_manager, Role.auditor)
     with pytest.raises(Forbidden):
         service.get_system_status(installation, act)
     with pytest.raises(Forbidden):

@@ -23,7 +23,7 @@ from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.rounds.closing import close_round_if_due
 from portal.signoffs.rounds.frame import digest_frame
 from tests.letters.world import open_test_installation
-from tests.signoffs.stage import AT, DUE, LATER
+from tests.signoffs.scenario import AT, DUE, LATER
 from tests.signoffs.test_emails import MAIL
 from tests.signoffs.views.test_voting import SIGN, open_vote, site  # noqa: F401 - the fixture
 from tests.support.sessions import restore_step_up
@@ -31,13 +31,13 @@ from tests.support.sessions import restore_step_up
 OTHER_ADDRESSEE = "Somebody Else Entirely, Inc."
 
 
-def edit_campaign(stage):
+def edit_campaign(scenario):
     """Change the campaign's addressee and signatory order."""
-    campaign = db.read(campaigns.get_campaign, stage.staff, stage.campaign_id)
+    campaign = db.read(campaigns.get_campaign, scenario.staff, scenario.campaign_id)
     db.run(
         campaigns.update_campaign,
-        stage.staff,
-        campaign_id=stage.campaign_id,
+        scenario.staff,
+        campaign_id=scenario.campaign_id,
         title=campaign.title,
         summary=campaign.summary,
         addressee={"names": {"en": OTHER_ADDRESSEE, "ja": OTHER_ADDRESSEE}},
@@ -45,13 +45,13 @@ def edit_campaign(stage):
     )
 
 
-def add_exhibit(stage, folder, title, **details):
+def add_exhibit(scenario, folder, title, **details):
     db.run(
         evidence.add_exhibit,
-        stage.staff,
-        campaign_id=stage.campaign_id,
+        scenario.staff,
+        campaign_id=scenario.campaign_id,
         title={"en": title, "ja": title},
-        captured_at=stage.staff.at,
+        captured_at=scenario.staff.at,
         data=title.encode(),
         file_name="capture.txt",
         files=FileStore(FolderBackend(folder)),
@@ -62,21 +62,21 @@ def add_exhibit(stage, folder, title, **details):
 # --- The frame ---
 
 
-def test_issued_record_ignores_campaign_changes_made_after_vote_opened(stage, tmp_path, monkeypatch):
+def test_issued_record_ignores_campaign_changes_made_after_vote_opened(scenario, tmp_path, monkeypatch):
     monkeypatch.setattr(snapshot, "_collect_works", lambda *_: [])  # Works are stubbed.
-    add_exhibit(stage, tmp_path, "First", prompt="a witch", product="Reel 2", work="Cloud Story")
-    opened = stage.open()
-    edit_campaign(stage)
-    add_exhibit(stage, tmp_path, "Second")
-    assert stage.now().frame == opened.frame
-    stage.carry()
-    stage.countersign()
-    installation = open_test_installation(tmp_path / "house")
-    frozen = stage.freeze()
+    add_exhibit(scenario, tmp_path, "First", prompt="a witch", product="Reel 2", work="Cloud Story")
+    opened = scenario.open()
+    edit_campaign(scenario)
+    add_exhibit(scenario, tmp_path, "Second")
+    assert scenario.now().frame == opened.frame
+    scenario.carry()
+    scenario.countersign()
+    installation = open_test_installation(tmp_path / "installation")
+    frozen = scenario.freeze()
     assert frozen.frame_digest == digest_frame(frozen.frame) == opened.frame_digest
     record, _ = db.read(
         lambda session, act: snapshot.build_round_record(session, act, frozen, "FCA-2026-0001", installation),
-        stage.staff,
+        scenario.staff,
     )
     assert record["addressee"]["names"]["en"] == "Example Motion Labs, Inc."
     assert record["order"]["rule"] == "gojuon"
@@ -87,31 +87,31 @@ def test_issued_record_ignores_campaign_changes_made_after_vote_opened(stage, tm
     assert OTHER_ADDRESSEE not in str(record)
 
 
-def test_signoff_and_countersignature_record_displayed_frame_digest(lite):
-    lite.open()
-    document = lite.sign(0).document
-    assert document["act"]["shown"]["frame"] == lite.round.frame_digest
+def test_signoff_and_countersignature_record_displayed_frame_digest(scenario):
+    scenario.open()
+    document = scenario.sign(0).document
+    assert document["act"]["shown"]["frame"] == scenario.round.frame_digest
     assert verify_receipt(document)
     frame = {**document["frame"], "order": "alphabetical"}
     assert not verify_receipt({**document, "frame": frame})
-    lite.carry()
-    lite.countersign()
+    scenario.carry()
+    scenario.countersign()
     with db.get_database().readers() as session:
         (act,) = session.scalars(sa.select(db.Base.metadata.tables["countersignature"].c.act)).all()
-    assert act["shown"] == {"revision": lite.round.revision_digest, "frame": lite.round.frame_digest}
+    assert act["shown"] == {"revision": scenario.round.revision_digest, "frame": scenario.round.frame_digest}
 
 
-def test_signing_or_countersigning_with_wrong_frame_digest_is_rejected(lite):
-    lite.open()
+def test_signing_or_countersigning_with_wrong_frame_digest_is_rejected(scenario):
+    scenario.open()
     with pytest.raises(StaleDataError, match="the exhibits or the order of signatories"):
-        lite.sign(0, shown=replace(lite.shown(lite.member_ids[0]), frame="sha256:" + "0" * 64))
-    lite.carry()
+        scenario.sign(0, shown=replace(scenario.shown(scenario.member_ids[0]), frame="sha256:" + "0" * 64))
+    scenario.carry()
     with pytest.raises(StaleDataError, match="the exhibits or the order of signatories"):
         db.run(
             signoffs.countersign_letter,
-            lite.officers[0],
-            round_id=lite.round.id,
-            revision_digest=lite.round.revision_digest,
+            scenario.officers[0],
+            round_id=scenario.round.id,
+            revision_digest=scenario.round.revision_digest,
             frame_digest="sha256:" + "0" * 64,
         )
 
@@ -119,27 +119,29 @@ def test_signing_or_countersigning_with_wrong_frame_digest_is_rejected(lite):
 # --- Lost permissions ---
 
 
-def test_user_whose_seat_ended_cannot_sign_withdraw_or_countersign(stage):
-    stage.open()
-    member_id = stage.member_ids[0]
-    stage.sign(0)
-    (seat,) = db.read(lambda s, _a: members.list_active_seats(s, member_id, Role.signatory), stage.staff)
+def test_user_whose_seat_ended_cannot_sign_withdraw_or_countersign(scenario):
+    scenario.open()
+    member_id = scenario.member_ids[0]
+    scenario.sign(0)
+    (seat,) = db.read(lambda s, _a: members.list_active_seats(s, member_id, Role.signatory), scenario.staff)
     db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
     with pytest.raises(Forbidden, match="no longer have permission"):
-        stage.sign(0, "abstain")
+        scenario.sign(0, "abstain")
     with pytest.raises(Forbidden, match="no longer have permission"):
-        stage.withdraw(0)
-    stage.carry(1, 2)
-    (seat, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), stage.staff)
+        scenario.withdraw(0)
+    scenario.carry(1, 2)
+    (seat, _) = db.read(lambda s, _a: members.list_active_seats(s, None, Role.officer), scenario.staff)
     db.run(members.end_seat, system_actor(AT), seat_id=seat.id)
-    ended_index = next(n for n, officer in enumerate(stage.officers) if officer.person_id == seat.person_id)
+    ended_index = next(
+        n for n, officer in enumerate(scenario.officers) if officer.person_id == seat.person_id
+    )
     with pytest.raises(Forbidden, match="no longer have permission"):
-        stage.countersign(ended_index)
-    assert stage.countersign(1 - ended_index).state == "complete"
+        scenario.countersign(ended_index)
+    assert scenario.countersign(1 - ended_index).state == "complete"
 
 
 @pytest.mark.undisturbed
-def test_leaving_campaign_and_opening_round_lock_same_campaign_row(stage, monkeypatch):
+def test_leaving_campaign_and_opening_round_lock_same_campaign_row(scenario, monkeypatch):
     locked_ids = []
     lock_campaign = campaigns.lock_campaign
     monkeypatch.setattr(
@@ -147,25 +149,27 @@ def test_leaving_campaign_and_opening_round_lock_same_campaign_row(stage, monkey
         "lock_campaign",
         lambda s, campaign_id: (locked_ids.append(campaign_id), lock_campaign(s, campaign_id)),
     )
-    stage.open()
-    db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Done.")
-    me = replace(stage.signatories[stage.member_ids[0]], roles=frozenset({Role.signatory, Role.manager}))
-    db.run(signoffs.leave_campaign, me, campaign_id=stage.campaign_id)
-    assert locked_ids == [stage.campaign_id] * 2
+    scenario.open()
+    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Done.")
+    me = replace(
+        scenario.signatories[scenario.member_ids[0]], roles=frozenset({Role.signatory, Role.manager})
+    )
+    db.run(signoffs.leave_campaign, me, campaign_id=scenario.campaign_id)
+    assert locked_ids == [scenario.campaign_id] * 2
 
 
 # --- Reservations ---
 
 
-def test_lifting_reservation_requires_digest_of_latest_reply(stage):
-    stage.open()
-    reservation = stage.sign(
+def test_lifting_reservation_requires_digest_of_latest_reply(scenario):
+    scenario.open()
+    reservation = scenario.sign(
         0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."}
     ).signoff.reservation
-    signatory = stage.signatories[stage.member_ids[0]]
+    signatory = scenario.signatories[scenario.member_ids[0]]
 
     def answer(text):
-        return db.run(signoffs.answer_reservation, stage.staff, reservation_id=reservation.id, answer=text)
+        return db.run(signoffs.answer_reservation, scenario.staff, reservation_id=reservation.id, answer=text)
 
     first = answer("We make it softer.")
     second = answer("We leave it as it is.")
@@ -179,23 +183,23 @@ def test_lifting_reservation_requires_digest_of_latest_reply(stage):
 # --- Abandoning and cancellation reasons ---
 
 
-def test_numbered_letter_cannot_be_abandoned(stage):
-    stage.open()
-    stage.carry()
-    stage.countersign()
-    stage.freeze()
+def test_numbered_letter_cannot_be_abandoned(scenario):
+    scenario.open()
+    scenario.carry()
+    scenario.countersign()
+    scenario.freeze()
     with pytest.raises(Conflict, match="already has a reference number"):
-        db.run(signoffs.abandon_letter, stage.staff, letter_id=stage.letter_id)
-    letter = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id)
+        db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
+    letter = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id)
     assert letter.abandoned_at is None
     with pytest.raises(Forbidden):
-        db.run(signoffs.abandon_letter, stage.officers[0], letter_id=stage.letter_id)
+        db.run(signoffs.abandon_letter, scenario.officers[0], letter_id=scenario.letter_id)
 
 
-def test_abandoning_letter_cancels_open_vote(stage):
-    stage.open()
-    db.run(signoffs.abandon_letter, stage.staff, letter_id=stage.letter_id)
-    view = stage.now()
+def test_abandoning_letter_cancels_open_vote(scenario):
+    scenario.open()
+    db.run(signoffs.abandon_letter, scenario.staff, letter_id=scenario.letter_id)
+    view = scenario.now()
     assert (view.state, view.close_code, view.close_reason) == ("cancelled", "abandoned", None)
 
 
@@ -203,13 +207,13 @@ def test_abandoning_letter_cancels_open_vote(stage):
     ("close_code", "expected"),
     [("superseded", "A newer revision"), ("abandoned", "decided not to send this letter")],
 )
-def test_automatic_cancellation_records_reason_and_explains_it_in_email(lite, close_code, expected):
-    lite.open()
+def test_automatic_cancellation_records_reason_and_explains_it_in_email(scenario, close_code, expected):
+    scenario.open()
     if close_code == "superseded":
-        lite.publish(change=lambda _code, text: text.replace(DUE, LATER))
+        scenario.publish(change=lambda _code, text: text.replace(DUE, LATER))
     else:
-        db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
-    assert db.run(close_round_if_due, system_actor(AT), lite.round.id).close_code == close_code
+        db.run(drafting.mark_letter_abandoned, scenario.staff, letter_id=scenario.letter_id)
+    assert db.run(close_round_if_due, system_actor(AT), scenario.round.id).close_code == close_code
     with db.get_database().readers() as session:
         table = db.Base.metadata.tables["message"]
         query = sa.select(table.c.context).where(table.c.template == "signoffs/cancelled")
@@ -222,19 +226,19 @@ def test_automatic_cancellation_records_reason_and_explains_it_in_email(lite, cl
 # --- Names in the rule ---
 
 
-def test_rule_description_hides_other_members_names_from_member(lite):
-    ids = lite.member_ids
-    lite.open({"kind": "must_include", "members": [ids[0], ids[1]]})
-    arguments = {"round_id": lite.round.id}
+def test_rule_description_hides_other_members_names_from_member(scenario):
+    ids = scenario.member_ids
+    scenario.open({"kind": "must_include", "members": [ids[0], ids[1]]})
+    arguments = {"round_id": scenario.round.id}
     for n, expected in (
         (0, "Company 0, Inc. and a member specified"),
         (2, "2 members specified by the association"),
     ):
-        act = lite.signatories[ids[n]]
+        act = scenario.signatories[ids[n]]
         views = [
             db.read(signoffs.get_round, act, **arguments),
             db.read(signoffs.get_ballot, act, **arguments).round,
-            *db.read(signoffs.list_campaign_rounds, act, campaign_id=lite.campaign_id),
+            *db.read(signoffs.list_campaign_rounds, act, campaign_id=scenario.campaign_id),
             *db.read(lambda s, _a, own=ids[n]: signoffs.list_open_rounds(s, own), act),
         ]
         assert len(views) == 4
@@ -243,7 +247,7 @@ def test_rule_description_hides_other_members_names_from_member(lite):
             assert expected in text
             assert [m for m in range(3) if m != n and f"Company {m}" in text] == []
             assert not any(member_id in text for member_id in ids)
-    staff = str(db.read(signoffs.get_round, lite.staff, **arguments).rule_sentence)
+    staff = str(db.read(signoffs.get_round, scenario.staff, **arguments).rule_sentence)
     assert "Company 0, Inc. and Company 1, Inc." in staff
 
 
@@ -251,7 +255,7 @@ def test_rule_description_hides_other_members_names_from_member(lite):
 
 
 def test_changed_works_list_is_reported_despite_wrong_password(site):  # noqa: F811
-    from tests.signoffs.stage import make_submission
+    from tests.signoffs.scenario import make_submission
 
     round_id = open_vote(site)
     path, member = f"/rounds/{round_id}/sign", site.member(0)
@@ -261,39 +265,39 @@ def test_changed_works_list_is_reported_despite_wrong_password(site):  # noqa: F
     assert re.search(
         r'<input checked[^>]*name="naming"', redisplayed
     )  # Nothing changed, so the input is kept.
-    site.stage.submissions[member.member_id] = make_submission(9, 2)
+    site.scenario.submissions[member.member_id] = make_submission(9, 2)
     page = site.post(member, path, 422, **SIGN, submission=old, password="wrong").get_data(as_text=True)
     assert "Your works list has changed. Check it before answering." in page
     assert not db.read(
-        lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.stage.staff
+        lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.scenario.staff
     )
 
 
 @pytest.mark.integration
 def test_vote_pages_show_frozen_addressee_exhibits_and_signatory_order(site, tmp_path):  # noqa: F811
-    add_exhibit(site.stage, tmp_path, "A captured prompt", prompt="a young witch")
+    add_exhibit(site.scenario, tmp_path, "A captured prompt", prompt="a young witch")
     round_id = open_vote(site)
     path = f"/rounds/{round_id}"
-    edit_campaign(site.stage)
+    edit_campaign(site.scenario)
     for n in range(3):
         site.post(site.member(n), f"{path}/sign", **SIGN)
-    site.post(site.stage.staff, f"{path}/close", page=path)
+    site.post(site.scenario.staff, f"{path}/close", page=path)
     for act, url in (
         (site.member(0), f"{path}/sign"),
-        (site.stage.officers[0], f"{path}/countersign"),
-        (site.stage.staff, path),
+        (site.scenario.officers[0], f"{path}/countersign"),
+        (site.scenario.staff, path),
     ):
         page = site.get(act, url)
         for expected in ("Example Motion Labs, Inc.", "A captured prompt", "in Japanese kana order"):
             assert expected in page, (url, expected)
         assert "Prompt: a young witch" in page
         assert OTHER_ADDRESSEE not in page
-    site.post(site.stage.officers[0], f"{path}/countersign", 422, frame="sha256:" + "0" * 64)
-    site.post(site.stage.officers[0], f"{path}/countersign")
+    site.post(site.scenario.officers[0], f"{path}/countersign", 422, frame="sha256:" + "0" * 64)
+    site.post(site.scenario.officers[0], f"{path}/countersign")
 
 
 def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):  # noqa: F811
-    round_id, staff, member = open_vote(site), site.stage.staff, site.member(0)
+    round_id, staff, member = open_vote(site), site.scenario.staff, site.member(0)
     sign = f"/rounds/{round_id}/sign"
     choice = {**SIGN, "decision": "approve_with_reservation", "section": "law", "reservation": "Softer."}
     site.post(member, sign, **choice)
@@ -309,9 +313,9 @@ def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):  # 
 
 
 def test_abandon_button_discards_letter_with_open_vote(site):  # noqa: F811
-    stage = site.stage
-    page = f"/drafts/{stage.letter_id}"
+    scenario = site.scenario
+    page = f"/drafts/{scenario.letter_id}"
     open_vote(site)
-    assert "Editorial" not in site.get(stage.staff, f"{page}/publish")
-    site.post(stage.staff, f"{page}/abandon", page=page)
-    assert "This letter was discarded" in site.get(stage.staff, page)
+    assert "Editorial" not in site.get(scenario.staff, f"{page}/publish")
+    site.post(scenario.staff, f"{page}/abandon", page=page)
+    assert "This letter was discarded" in site.get(scenario.staff, page)

@@ -11,19 +11,19 @@ from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import make_person
-from tests.signoffs.stage import AT, CONSENTS
+from tests.signoffs.scenario import AT, CONSENTS
 
 
 @pytest.fixture
-def voting(stage):
-    stage.open()
-    return stage
+def voting(scenario):
+    scenario.open()
+    return scenario
 
 
-def set_two_person_rule(stage, enabled=True):
-    association = db.read(lambda s, _a: members.get_association(s), stage.staff)
+def set_two_person_rule(scenario, enabled=True):
+    association = db.read(lambda s, _a: members.get_association(s), scenario.staff)
     db.run(
         members.set_association,
         system_actor(AT),
@@ -35,22 +35,22 @@ def set_two_person_rule(stage, enabled=True):
     )
 
 
-def add_colleague(stage, *roles, member=0, name="Clerk"):
+def add_colleague(scenario, *roles, member=0, name="Clerk"):
     person = make_person(f"{new_id()}@example.example", name)
-    member_id = stage.member_ids[member]
+    member_id = scenario.member_ids[member]
     db.run(members.add_seat, system_actor(AT), person_id=person.id, member_id=member_id, roles=roles)
-    return make_act(*roles, person_id=person.id, person_name=name, member_id=member_id, at=AT)
+    return make_actor(*roles, person_id=person.id, person_name=name, member_id=member_id, at=AT)
 
 
-def prepare(stage, act, decision="approve", **more):
-    values = {"consents": CONSENTS, "shown": stage.shown(act.member_id), **more}
-    return db.run(signoffs.prepare_answer, act, round_id=stage.round.id, decision=decision, **values)
+def prepare(scenario, act, decision="approve", **more):
+    values = {"consents": CONSENTS, "shown": scenario.shown(act.member_id), **more}
+    return db.run(signoffs.prepare_answer, act, round_id=scenario.round.id, decision=decision, **values)
 
 
-def get_latest_prepared(stage, member=0):
+def get_latest_prepared(scenario, member=0):
     return db.read(
-        lambda s, _a: signoffs.get_latest_prepared_answer(s, stage.round.id, stage.member_ids[member]),
-        stage.staff,
+        lambda s, _a: signoffs.get_latest_prepared_answer(s, scenario.round.id, scenario.member_ids[member]),
+        scenario.staff,
     )
 
 
@@ -120,7 +120,7 @@ def test_prepared_answer_cannot_be_signed_after_works_list_changes(voting):
     set_two_person_rule(voting)
     clerk = add_colleague(voting, Role.manager)
     prepare(voting, clerk)
-    from tests.signoffs.stage import make_submission
+    from tests.signoffs.scenario import make_submission
 
     voting.submissions[voting.member_ids[0]] = make_submission(7)
     with pytest.raises(Conflict, match="A colleague must prepare"):

@@ -10,7 +10,7 @@ from portal.core.errors import Conflict, StaleDataError, ValidationError
 from portal.core.ids import new_id
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
-from tests.signoffs.stage import DEADLINE
+from tests.signoffs.scenario import DEADLINE
 
 pytestmark = pytest.mark.both_databases
 
@@ -19,17 +19,19 @@ RESERVATION = {"section_id": "law", "text": "Softer, please."}
 LATE = DEADLINE + timedelta(seconds=5)
 
 
-def reserve(stage, member, **kw):
+def reserve(scenario, member, **kw):
     """Approve with a reservation and return the reservation."""
-    return stage.sign(member, "approve_with_reservation", reservation=RESERVATION, **kw).signoff.reservation
+    return scenario.sign(
+        member, "approve_with_reservation", reservation=RESERVATION, **kw
+    ).signoff.reservation
 
 
-def reply(stage, reservation, text="It is soft already."):
-    return db.run(signoffs.answer_reservation, stage.staff, reservation_id=reservation.id, answer=text)
+def reply(scenario, reservation, text="It is soft already."):
+    return db.run(signoffs.answer_reservation, scenario.staff, reservation_id=reservation.id, answer=text)
 
 
-def lift(stage, member, reservation, at=None):
-    act = stage.at(stage.signatories[stage.member_ids[member]], at)
+def lift(scenario, member, reservation, at=None):
+    act = scenario.at(scenario.signatories[scenario.member_ids[member]], at)
     return db.run(signoffs.lift_reservation, act, reservation_id=reservation.id, shown=reservation.digest)
 
 
@@ -42,104 +44,112 @@ def count_emails(template):
 # --- Repeated submissions ---
 
 
-def test_reusing_idempotency_key_with_different_answer_is_rejected(lite):
+def test_reusing_idempotency_key_with_different_answer_is_rejected(scenario):
     """A user who stops a slow request and changes the answer must not get the first answer's receipt."""
-    lite.open()
+    scenario.open()
     key = new_id()
-    first = lite.sign(0, key=key)
-    assert lite.sign(0, key=key) == first
+    first = scenario.sign(0, key=key)
+    assert scenario.sign(0, key=key) == first
     for other, more in (
         ("decline", {"reason": "No."}),
         ("approve_with_reservation", {"reservation": RESERVATION}),
         ("approve", {"consents": {**first.signoff.consents.as_json(), "naming": "unnamed"}}),
     ):
         with pytest.raises(StaleDataError, match="already been submitted with a different answer"):
-            lite.sign(0, other, key=key, **more)
+            scenario.sign(0, other, key=key, **more)
     key = new_id()
-    reserved = lite.sign(1, "approve_with_reservation", key=key, reservation=RESERVATION)
-    assert lite.sign(1, "approve_with_reservation", key=key, reservation=RESERVATION) == reserved
+    reserved = scenario.sign(1, "approve_with_reservation", key=key, reservation=RESERVATION)
+    assert scenario.sign(1, "approve_with_reservation", key=key, reservation=RESERVATION) == reserved
 
 
-def test_each_distinct_reply_to_reservation_is_emailed(lite):
-    lite.open()
-    reservation = reserve(lite, 0)
+def test_each_distinct_reply_to_reservation_is_emailed(scenario):
+    scenario.open()
+    reservation = reserve(scenario, 0)
     for text in ("It is soft already.", "We made it softer.", "We made it softer."):
-        reply(lite, reservation, text)
-    reply(lite, reserve(lite, 0))  # The member answers again with a new reservation.
+        reply(scenario, reservation, text)
+    reply(scenario, reserve(scenario, 0))  # The member answers again with a new reservation.
     assert count_emails("signoffs/answered") == 3
 
 
 # --- Reasons ---
 
 
-def test_approval_receipt_omits_decline_reason(lite):
-    lite.open()
-    receipt = lite.sign(0, "approve", reason="Our chairman hates it.")
+def test_approval_receipt_omits_decline_reason(scenario):
+    scenario.open()
+    receipt = scenario.sign(0, "approve", reason="Our chairman hates it.")
     assert "chairman" not in str(receipt.document)
 
 
-def test_withdrawal_reason_with_bidi_override_is_rejected(lite):
-    lite.open()
-    lite.sign(0)
-    act = lite.signatories[lite.member_ids[0]]
+def test_withdrawal_reason_with_bidi_override_is_rejected(scenario):
+    scenario.open()
+    scenario.sign(0)
+    act = scenario.signatories[scenario.member_ids[0]]
     with pytest.raises(ValidationError):
-        db.run(signoffs.withdraw_signoff, act, round_id=lite.round.id, key=new_id(), reason="gpj.\u202eexe")
+        db.run(
+            signoffs.withdraw_signoff, act, round_id=scenario.round.id, key=new_id(), reason="gpj.\u202eexe"
+        )
 
 
 # --- The deadline applies even before the worker closes the round ---
 
 
-def test_reservation_cannot_be_lifted_after_deadline(lite):
-    lite.open(HOLD_RULE)
-    lite.sign(0)
-    reservation = reply(lite, reserve(lite, 1))
+def test_reservation_cannot_be_lifted_after_deadline(scenario):
+    scenario.open(HOLD_RULE)
+    scenario.sign(0)
+    reservation = reply(scenario, reserve(scenario, 1))
     with pytest.raises(Conflict, match="vote has ended"):
-        lift(lite, 1, reservation, LATE)
-    assert db.run(signoffs.close_round_if_due, lite.at(lite.staff, LATE), lite.round.id).state == "lapsed"
+        lift(scenario, 1, reservation, LATE)
+    assert (
+        db.run(signoffs.close_round_if_due, scenario.at(scenario.staff, LATE), scenario.round.id).state
+        == "lapsed"
+    )
 
 
-def test_withdrawal_after_deadline_applies_to_carried_round(lite):
-    lite.open()
-    lite.sign(0)
-    lite.sign(1)
-    lite.withdraw(1, at=LATE)
-    assert lite.now().state == "carried"
-    assert lite.round.countersigning.quorum_lost
+def test_withdrawal_after_deadline_applies_to_carried_round(scenario):
+    scenario.open()
+    scenario.sign(0)
+    scenario.sign(1)
+    scenario.withdraw(1, at=LATE)
+    assert scenario.now().state == "carried"
+    assert scenario.round.countersigning.quorum_lost
 
 
-def test_reservation_cannot_be_lifted_or_answered_after_countersigning(lite):
+def test_reservation_cannot_be_lifted_or_answered_after_countersigning(scenario):
     """Otherwise the letter could name a company that the officer never saw on it."""
-    lite.open(HOLD_RULE)
+    scenario.open(HOLD_RULE)
     for member in (0, 1):
-        lite.sign(member)
-    reservation = reply(lite, reserve(lite, 2))
-    lite.round = db.run(signoffs.close_round, lite.staff, round_id=lite.round.id)
-    assert lite.now().settles
-    lite.countersign()
-    for act in (lambda: lift(lite, 2, reservation), lambda: reply(lite, reservation, "Again.")):
+        scenario.sign(member)
+    reservation = reply(scenario, reserve(scenario, 2))
+    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    assert scenario.now().settles
+    scenario.countersign()
+    for act in (lambda: lift(scenario, 2, reservation), lambda: reply(scenario, reservation, "Again.")):
         with pytest.raises(Conflict, match="vote has ended"):
             act()
 
 
-def test_reservation_cannot_be_answered_after_vote_lapses(lite):
+def test_reservation_cannot_be_answered_after_vote_lapses(scenario):
     """Otherwise the member would be asked to lift a reservation that can no longer be lifted."""
-    lite.open()
-    reservation = reserve(lite, 0)
-    assert db.run(signoffs.close_round_if_due, lite.at(lite.staff, LATE), lite.round.id).state == "lapsed"
+    scenario.open()
+    reservation = reserve(scenario, 0)
+    assert (
+        db.run(signoffs.close_round_if_due, scenario.at(scenario.staff, LATE), scenario.round.id).state
+        == "lapsed"
+    )
     with pytest.raises(Conflict, match="vote has ended"):
-        reply(lite, reservation)
+        reply(scenario, reservation)
 
 
 # --- Signatories ---
 
 
-def test_approval_held_by_reservation_is_excluded_from_issue(lite):
-    lite.open(HOLD_RULE)
+def test_approval_held_by_reservation_is_excluded_from_issue(scenario):
+    scenario.open(HOLD_RULE)
     for member in (0, 1):
-        lite.sign(member)
-    reserve(lite, 2)
-    lite.round = db.run(signoffs.close_round, lite.staff, round_id=lite.round.id)
-    lite.countersign()
-    preview = db.read(issuance.preview_issue, lite.staff, letter_id=lite.letter_id)
+        scenario.sign(member)
+    reserve(scenario, 2)
+    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.countersign()
+    preview = db.read(issuance.preview_issue, scenario.staff, letter_id=scenario.letter_id)
     assert (preview.approved, preview.public) == (2, 2)
-    assert len(lite.freeze().signoffs) == 2
+    assert len(scenario.freeze().signoffs) == 2

@@ -19,8 +19,8 @@ from portal.signoffs.corrections import objections
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.models import Amendment
 from portal.signoffs.rounds import reminders
-from tests.conftest import make_act
-from tests.signoffs.stage import AT, CONSENTS, DEADLINE
+from tests.conftest import make_actor
+from tests.signoffs.scenario import AT, CONSENTS, DEADLINE
 from tests.signoffs.test_races import run_concurrently
 
 pytestmark = pytest.mark.both_databases
@@ -31,7 +31,7 @@ WINDOW_END = AT + WINDOW
 TICK = timedelta(microseconds=1)
 
 
-def add_second_staff_user(stage, at=AT, name="Second"):
+def add_second_staff_user(scenario, at=AT, name="Second"):
     """Create a second staff user and return their actor."""
 
     def make(session, act):
@@ -40,15 +40,16 @@ def add_second_staff_user(stage, at=AT, name="Second"):
 
         person = identity.create_person(session, act, email="second@fca.example", name=name, language="ja")
         members.add_seat(session, act, person_id=person.id, member_id=None, roles=[Role.case_manager])
-        return make_act(Role.case_manager, person_id=person.id, at=at, person_name=name)
+        return make_actor(Role.case_manager, person_id=person.id, at=at, person_name=name)
 
-    return db.run(make, stage.staff)
+    return db.run(make, scenario.staff)
 
 
-def texts(stage, change):
+def texts(scenario, change):
     """Return the round's text in each language, with *change* applied."""
     sources = db.read(
-        lambda session, _act: drafts.load_revision_sources(session, stage.round.revision_id), stage.staff
+        lambda session, _act: drafts.load_revision_sources(session, scenario.round.revision_id),
+        scenario.staff,
     )
     return {code: change(code, text) for code, text in sources.items()}
 
@@ -58,23 +59,23 @@ def add_comma(_code, text):
     return text.replace("Yet in response", "Yet, in response", 1)
 
 
-def propose(stage, change=add_comma, act=None, reason="A comma was missing."):
+def propose(scenario, change=add_comma, act=None, reason="A comma was missing."):
     return db.run(
         corrections.propose_correction,
-        act or stage.staff,
-        round_id=stage.round.id,
-        shown=stage.round.revision_digest,
-        texts=texts(stage, change),
+        act or scenario.staff,
+        round_id=scenario.round.id,
+        shown=scenario.round.revision_digest,
+        texts=texts(scenario, change),
         reason=reason,
     )
 
 
-def confirm(stage, correction, act, *, accepted=None, window=WINDOW):
+def confirm(scenario, correction, act, *, accepted=None, window=WINDOW):
     keys = [finding.key for finding in correction.findings] if accepted is None else accepted
     return db.run(
         corrections.confirm_correction,
         act,
-        round_id=stage.round.id,
+        round_id=scenario.round.id,
         correction_id=correction.id,
         shown=correction.digest,
         accepted=keys,
@@ -82,45 +83,48 @@ def confirm(stage, correction, act, *, accepted=None, window=WINDOW):
     )
 
 
-def amend(stage, change=add_comma, act=None):
+def amend(scenario, change=add_comma, act=None):
     """Propose and confirm a correction, then reload the scenario's round."""
-    amendment = confirm(stage, propose(stage, change), act or add_second_staff_user(stage))
-    stage.now()
+    amendment = confirm(scenario, propose(scenario, change), act or add_second_staff_user(scenario))
+    scenario.now()
     return amendment
 
 
-def submit_objection(stage, member, at=None, shown=None):
-    act = stage.at(stage.signatories[stage.member_ids[member]], at)
+def submit_objection(scenario, member, at=None, shown=None):
+    act = scenario.at(scenario.signatories[scenario.member_ids[member]], at)
     return db.run(
         objections.object_to_amendments,
         act,
-        round_id=stage.round.id,
-        shown=shown or stage.round.revision_digest,
+        round_id=scenario.round.id,
+        shown=shown or scenario.round.revision_digest,
         reason="No.",
     )
 
 
-def count_approvals(stage, at):
+def count_approvals(scenario, at):
     return db.read(
-        lambda session, _act: signoffs.get_tally(session, stage.round.id, at), stage.staff
+        lambda session, _act: signoffs.get_tally(session, scenario.round.id, at), scenario.staff
     ).approved
 
 
-def get_answer_status(stage, member, at=AT):
-    act = stage.at(stage.signatories[stage.member_ids[member]], at)
+def get_answer_status(scenario, member, at=AT):
+    act = scenario.at(scenario.signatories[scenario.member_ids[member]], at)
     return db.read(
-        objections.get_amended_answer_status, act, round_id=stage.round.id, member_id=stage.member_ids[member]
+        objections.get_amended_answer_status,
+        act,
+        round_id=scenario.round.id,
+        member_id=scenario.member_ids[member],
     )
 
 
 @pytest.fixture
-def corrected(lite):
+def corrected(scenario):
     """Add a comma after member 0 has allowed corrections and member 1 has not. Member 2 has not answered."""
-    lite.open("1/3")
-    lite.before = lite.round
-    lite.receipts = [lite.sign(0), lite.sign(1, consents={**CONSENTS, "corrections": False})]
-    lite.amendment = amend(lite)
-    return lite
+    scenario.open("1/3")
+    scenario.before = scenario.round
+    scenario.receipts = [scenario.sign(0), scenario.sign(1, consents={**CONSENTS, "corrections": False})]
+    scenario.amendment = amend(scenario)
+    return scenario
 
 
 def test_approval_allowing_corrections_counts_after_objection_period(corrected):
@@ -222,15 +226,15 @@ def test_cached_board_count_changes_when_objection_period_ends(corrected):
     ]
 
 
-def test_correction_must_be_confirmed_by_second_person_with_step_up(lite):
-    lite.open()
-    correction, colleague = propose(lite), add_second_staff_user(lite)
+def test_correction_must_be_confirmed_by_second_person_with_step_up(scenario):
+    scenario.open()
+    correction, colleague = propose(scenario), add_second_staff_user(scenario)
     with pytest.raises(Forbidden, match="a colleague must confirm"):
-        confirm(lite, correction, lite.staff)
+        confirm(scenario, correction, scenario.staff)
     with pytest.raises(StepUpRequiredError):
-        confirm(lite, correction, replace(colleague, proof=None))
-    amendment = confirm(lite, correction, colleague)
-    assert confirm(lite, correction, colleague) == amendment  # Idempotent.
+        confirm(scenario, correction, replace(colleague, proof=None))
+    amendment = confirm(scenario, correction, colleague)
+    assert confirm(scenario, correction, colleague) == amendment  # Idempotent.
     with db.get_database().readers() as session:
         row = dict(session.execute(sa.select(Amendment.__table__)).mappings().one())
     row |= {"proposed_by": colleague.person_id, "id": "0" * 32, "number": 2}
@@ -238,70 +242,70 @@ def test_correction_must_be_confirmed_by_second_person_with_step_up(lite):
         session.execute(sa.insert(Amendment).values(row))
 
 
-def test_correction_cannot_be_confirmed_by_account_with_proposers_name(lite):
-    lite.open()
+def test_correction_cannot_be_confirmed_by_account_with_proposers_name(scenario):
+    scenario.open()
     with pytest.raises(Forbidden, match="a colleague must confirm"):
-        confirm(lite, propose(lite), add_second_staff_user(lite, name="事務　局子"))
+        confirm(scenario, propose(scenario), add_second_staff_user(scenario, name="事務　局子"))
 
 
-def test_correction_rejects_meaning_changes_and_requires_review_of_wording(lite):
-    lite.open()
+def test_correction_rejects_meaning_changes_and_requires_review_of_wording(scenario):
+    scenario.open()
     for change in (
         lambda _code, text: text.replace("2026", "2025"),
         lambda _code, text: text.replace("repeatedly generated", "never generated"),
         lambda code, text: text + ("\n\nMore.\n" if code == "en" else "\n\n追加。\n"),
     ):
         with pytest.raises(ValidationError, match="Only spelling, punctuation and layout"):
-            propose(lite, change)
+            propose(scenario, change)
     with pytest.raises(Conflict, match="have not changed the text"):
-        propose(lite, lambda _code, text: text)
+        propose(scenario, lambda _code, text: text)
     correction = propose(
-        lite, lambda _code, text: text.replace("repeatedly generated", "repeatedly produced")
+        scenario, lambda _code, text: text.replace("repeatedly generated", "repeatedly produced")
     )
     assert [finding.carries for finding in correction.findings] == ["wording"]
     with pytest.raises(Conflict, match="Another correction is awaiting"):
-        propose(lite)
-    colleague = add_second_staff_user(lite)
+        propose(scenario)
+    colleague = add_second_staff_user(scenario)
     with pytest.raises(ValidationError, match="fixes a typo and nothing more"):
-        confirm(lite, correction, colleague, accepted=())
+        confirm(scenario, correction, colleague, accepted=())
     db.run(
         corrections.discard_correction,
         colleague,
-        round_id=lite.round.id,
+        round_id=scenario.round.id,
         correction_id=correction.id,
         reason="It is no slip.",
     )
     with pytest.raises(StaleDataError):
-        confirm(lite, correction, colleague)
-    assert lite.now().amendments == ()
+        confirm(scenario, correction, colleague)
+    assert scenario.now().amendments == ()
 
 
-def test_confirming_correction_needs_open_vote_that_outlasts_objection_period(lite):
-    lite.open()
-    correction, colleague = propose(lite), add_second_staff_user(lite)
+def test_confirming_correction_needs_open_vote_that_outlasts_objection_period(scenario):
+    scenario.open()
+    correction, colleague = propose(scenario), add_second_staff_user(scenario)
     with pytest.raises(Conflict, match="Extend the deadline"):
-        confirm(lite, correction, colleague, window=DEADLINE - AT + TICK)
-    db.run(signoffs.cancel_round, lite.staff, round_id=lite.round.id, reason="A mistake.")
+        confirm(scenario, correction, colleague, window=DEADLINE - AT + TICK)
+    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A mistake.")
     with pytest.raises(Conflict, match="vote has ended"):
-        confirm(lite, correction, colleague)
+        confirm(scenario, correction, colleague)
 
 
-def test_correction_updates_working_copy_only_if_unedited(lite):
-    lite.open()
-    colleague = add_second_staff_user(lite)
-    amend(lite, act=colleague)
-    copy = db.read(drafting.get_working_copy, lite.staff, letter_id=lite.letter_id)
+def test_correction_updates_working_copy_only_if_unedited(scenario):
+    scenario.open()
+    colleague = add_second_staff_user(scenario)
+    amend(scenario, act=colleague)
+    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert "Yet, in response" in copy["en"].text
     changed = copy["en"].text + "\n\nSomething new.\n"
     db.run(
         drafting.save_texts,
-        lite.staff,
-        letter_id=lite.letter_id,
+        scenario.staff,
+        letter_id=scenario.letter_id,
         texts={"en": changed},
         versions={"en": copy["en"].version},
     )
-    amend(lite, lambda _code, text: text.replace("Yet, in", "Yet in"), colleague)
-    after = db.read(drafting.get_working_copy, lite.staff, letter_id=lite.letter_id)
+    amend(scenario, lambda _code, text: text.replace("Yet, in", "Yet in"), colleague)
+    after = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert after["en"].text.strip() == changed.strip()
 
 
@@ -322,33 +326,38 @@ def test_correction_emails_give_each_member_its_answer_status(corrected):
 # --- Concurrency, on both databases ---
 
 
-def test_concurrent_objection_and_close_cannot_both_succeed(stage):
+def test_concurrent_objection_and_close_cannot_both_succeed(scenario):
     """In either order, a member that objected in time is not counted."""
-    stage.open("1/3")
-    stage.sign(0)
-    amend(stage)
-    later = stage.at(stage.staff, WINDOW_END)
+    scenario.open("1/3")
+    scenario.sign(0)
+    amend(scenario)
+    later = scenario.at(scenario.staff, WINDOW_END)
     results = run_concurrently(
-        lambda: submit_objection(stage, 0, WINDOW_END - TICK),
-        lambda: db.run(signoffs.close_round, later, round_id=stage.round.id),
+        lambda: submit_objection(scenario, 0, WINDOW_END - TICK),
+        lambda: db.run(signoffs.close_round, later, round_id=scenario.round.id),
     )
     objected = not isinstance(results[0], Exception)
-    assert objected != (stage.now().state == "carried")
-    assert count_approvals(stage, DEADLINE) == (0 if objected else 1)
+    assert objected != (scenario.now().state == "carried")
+    assert count_approvals(scenario, DEADLINE) == (0 if objected else 1)
 
 
-def test_concurrent_confirmations_and_signoffs_apply_correction_once(stage):
+def test_concurrent_confirmations_and_signoffs_apply_correction_once(scenario):
     """Each answer is either bound to the earlier text or rejected as stale."""
-    stage.open("1/3")
-    correction, colleague, shown = propose(stage), add_second_staff_user(stage), stage.round.revision_digest
+    scenario.open("1/3")
+    correction, colleague, shown = (
+        propose(scenario),
+        add_second_staff_user(scenario),
+        scenario.round.revision_digest,
+    )
     results = run_concurrently(
-        *[lambda: confirm(stage, correction, colleague)] * 2, *(lambda n=n: stage.sign(n) for n in range(3))
+        *[lambda: confirm(scenario, correction, colleague)] * 2,
+        *(lambda n=n: scenario.sign(n) for n in range(3)),
     )
     assert results[0] == results[1]
-    (amendment,) = stage.now().amendments
+    (amendment,) = scenario.now().amendments
     for answer in results[2:]:
         assert isinstance(answer, StaleDataError) or answer.signoff.text == shown
     assert amendment.before_digest == shown
-    assert count_approvals(stage, WINDOW_END) == sum(
+    assert count_approvals(scenario, WINDOW_END) == sum(
         not isinstance(answer, Exception) for answer in results[2:]
     )

@@ -51,62 +51,64 @@ def test_long_works_list_is_searched_through_title_index(campaign, monkeypatch):
     campaign.add_sentence("We found copies of “Autumn Song”.")
     campaign.add_exhibit("Clip resembling “Starfall Odyssey”")
     campaign.open()
-    stage, member_id = campaign.stage, campaign.stage.member_ids[0]
-    ballot = db.read(signoffs.get_ballot, stage.signatories[member_id], round_id=stage.round.id)
-    submission_id = stage.submissions[member_id].id
+    scenario, member_id = campaign.scenario, campaign.scenario.member_ids[0]
+    ballot = db.read(signoffs.get_ballot, scenario.signatories[member_id], round_id=scenario.round.id)
+    submission_id = scenario.submissions[member_id].id
 
     def search(session, _act):
         candidates = title_index.load_candidate_titles(session, submission_id, lambda: ["autumnso", "none"])
         return candidates, get_mention_notice(session, ballot.round, ballot.line, submission_id)
 
-    candidates, notice = db.read(search, stage.staff)
+    candidates, notice = db.read(search, scenario.staff)
     assert candidates == ["Autumn Song"]
     assert {mention.term for mention in notice.in_text} == {"Autumn Song"}
     assert {mention.term for mention in notice.in_exhibits} == {"Starfall Odyssey"}
 
     db.run(
-        lambda session, _act: session.execute(sa.delete(TitleIndex)), stage.staff
+        lambda session, _act: session.execute(sa.delete(TitleIndex)), scenario.staff
     )  # As older code leaves it.
-    candidates, unindexed = db.read(search, stage.staff)
+    candidates, unindexed = db.read(search, scenario.staff)
     assert (len(candidates), unindexed) == (22, notice)
 
 
 @pytest.mark.parametrize(("named", "required"), [([], []), ([1], [1]), ([0, 2], [0, 2]), ([0, 1, 2], [])])
-def test_member_is_notified_if_rule_requires_its_approval_specifically(stage, named, required):
-    stage.open("2")
+def test_member_is_notified_if_rule_requires_its_approval_specifically(scenario, named, required):
+    scenario.open("2")
     conditions = [{"kind": "share", "by": "weight", "of": "roll", "at_least": "1/2"}]
     if named:
-        conditions.append({"kind": "must_include", "members": [stage.member_ids[n] for n in named]})
-    view = replace(stage.round, rule={**stage.round.rule, "condition": {"kind": "all", "of": conditions}})
+        conditions.append({"kind": "must_include", "members": [scenario.member_ids[n] for n in named]})
+    view = replace(
+        scenario.round, rule={**scenario.round.rule, "condition": {"kind": "all", "of": conditions}}
+    )
 
     def list_required(session, _act):
         lines = {line.member_id: line for line in signoffs.get_roll(session, view.id)}
-        notices = (get_mention_notice(session, view, lines[member_id]) for member_id in stage.member_ids)
+        notices = (get_mention_notice(session, view, lines[member_id]) for member_id in scenario.member_ids)
         return [n for n, notice in enumerate(notices) if notice.is_required]
 
-    assert db.read(list_required, stage.staff) == required
+    assert db.read(list_required, scenario.staff) == required
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("visibility", ["nothing", "counts"])
 def test_member_page_queries_do_not_grow_with_number_of_answers(campaign, visibility):
-    stage = campaign.stage
-    stage.open(
+    scenario = campaign.scenario
+    scenario.open(
         "2", deadline=campaign.staff.at + timedelta(days=7), visibility=signoffs.Visibility(visibility)
     )
-    client = client_of(campaign.app, stage.signatories[stage.member_ids[2]])
+    client = client_of(campaign.app, scenario.signatories[scenario.member_ids[2]])
 
     def count_page_queries():
         with count_queries() as counted:
-            for path in (f"/campaigns/{stage.campaign_id}/steps", f"/rounds/{stage.round.id}/sign"):
+            for path in (f"/campaigns/{scenario.campaign_id}/steps", f"/rounds/{scenario.round.id}/sign"):
                 assert client.get(path).status_code == 200
         return counted
 
-    stage.sign(0)
+    scenario.sign(0)
     count_page_queries()
     before = count_page_queries()
-    stage.sign(0)
-    stage.sign(1)
+    scenario.sign(0)
+    scenario.sign(1)
     after = count_page_queries()
     assert after.statements == before.statements
     assert after.rows <= before.rows

@@ -29,8 +29,8 @@ from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.works import service as works
-from tests.conftest import make_act
-from tests.signoffs.stage import AT, CATEGORIES, STAFF, build_scenario, create_test_campaign
+from tests.conftest import make_actor
+from tests.signoffs.scenario import AT, CATEGORIES, STAFF, build_scenario, create_test_campaign
 from tests.support.db_snapshots import fill_or_restore
 
 COMPANIES, OFFICERS, ROWS = 4, 3, 2
@@ -83,7 +83,7 @@ def make_world() -> HistoryWorld:
 
 
 def _build_world() -> HistoryWorld:
-    stage = build_scenario(COMPANIES, OFFICERS)
+    scenario = build_scenario(COMPANIES, OFFICERS)
 
     def colleague(session: Session, act: Actor, member_id: str) -> Actor:
         person = identity.create_person(
@@ -97,27 +97,33 @@ def _build_world() -> HistoryWorld:
             roles=[Role.signatory],
             authority="Director",
         )
-        return make_act(Role.signatory, member_id=member_id, person_id=person.id, person_name=person.name)
+        return make_actor(Role.signatory, member_id=member_id, person_id=person.id, person_name=person.name)
 
     def secretary(session: Session, act: Actor) -> Actor:
         person = identity.create_person(
             session, act, email=f"{new_id()}@example.example", name="事務 次郎", language="ja"
         )
         members.add_seat(session, act, person_id=person.id, member_id=None, roles=STAFF)
-        return make_act(*STAFF, person_id=person.id, person_name=person.name)
+        return make_actor(*STAFF, person_id=person.id, person_name=person.name)
 
     people = tuple(
-        (stage.signatories[member_id], db.run(colleague, stage.staff, member_id))
-        for member_id in stage.member_ids
+        (scenario.signatories[member_id], db.run(colleague, scenario.staff, member_id))
+        for member_id in scenario.member_ids
     )
     first_day, midway = (
-        _build_starting_campaign(stage.staff, people, joined) for joined in (0, COMPANIES - 1)
+        _build_starting_campaign(scenario.staff, people, joined) for joined in (0, COMPANIES - 1)
     )
-    copy = db.read(drafting.get_working_copy, stage.staff, letter_id=midway.letter_id)
+    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=midway.letter_id)
     texts = {language: draft.text for language, draft in copy.items()}
-    db.run(publish_texts, stage.staff, letter_id=midway.letter_id, texts=reword_texts(texts, "A"))
+    db.run(publish_texts, scenario.staff, letter_id=midway.letter_id, texts=reword_texts(texts, "A"))
     return HistoryWorld(
-        stage.staff, db.run(secretary, stage.staff), tuple(stage.officers), people, first_day, midway, texts
+        scenario.staff,
+        db.run(secretary, scenario.staff),
+        tuple(scenario.officers),
+        people,
+        first_day,
+        midway,
+        texts,
     )
 
 

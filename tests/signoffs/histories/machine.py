@@ -266,7 +266,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         """Reserve the letter's number. Repeating this must return the same letter."""
         expected_errors, letter_id = self.model.errors_for_issuing(), self.letter_ids[-1]
         result = self.attempt(
-            expected_errors, issuance.reserve_issue, self.staff, letter_id=letter_id, house=self.house
+            expected_errors, issuance.reserve_issue, self.staff, letter_id=letter_id, house=self.installation
         )
         if result:
             self.model.issue()
@@ -279,7 +279,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         """Seal the letter, possibly repeatedly, or publish or withdraw it."""
         letter, issue_id = self.model.letter, self.issues[self.letter_ids[-1]]
         if step == "sealed":
-            issuance.seal_issue(self.staff, issue_id=issue_id, house=self.house)
+            issuance.seal_issue(self.staff, issue_id=issue_id, house=self.installation)
             letter.issue = step if letter.issue == "reserved" else letter.issue
             self.check_editions(issue_id)
             return

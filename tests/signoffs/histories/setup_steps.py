@@ -41,7 +41,7 @@ from tests.signoffs.histories.expected import CampaignModel, ExpectedLetter, Exp
 from tests.signoffs.histories.invariants import InvariantChecks
 from tests.signoffs.histories.strategies import MEMBER_INDEX
 from tests.signoffs.histories.vote import AnswerContent, DisplayedState
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 
 STEPS = 50
 """The number of steps in a complete history."""
@@ -56,10 +56,10 @@ NEXT_LIST_STEP = {
 
 
 class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
-    """A campaign up to its first round. The test sets ``world``, ``house`` and ``database``."""
+    """A campaign up to its first round. The test sets ``world``, ``installation`` and ``database``."""
 
     world: HistoryWorld
-    house: Any
+    installation: Any
     database: db.Database
     seen: Counter[str]
     """Counts of the actions across all histories in a run, to show that they were not trivial."""

@@ -32,7 +32,7 @@ HISTORIES_PER_SEED = 9
 
 
 @pytest.fixture
-def house(tmp_path, monkeypatch):
+def installation(tmp_path, monkeypatch):
     """Stub PDF rendering, sealing and readiness checks, which other tests cover, to keep each step fast."""
     monkeypatch.setattr(
         issuance,
@@ -43,15 +43,15 @@ def house(tmp_path, monkeypatch):
     monkeypatch.setattr(readiness, "check_letter_readiness", lambda *_, **__: ())
     before = gc.get_threshold()
     gc.set_threshold(50_000, 20, 50)
-    yield open_test_installation(tmp_path / "house")
+    yield open_test_installation(tmp_path / "installation")
     gc.set_threshold(*before)
 
 
-def make_machine_class(test_database, installation):
+def make_machine_class(test_database, test_installation):
     """Return a state machine class that uses this database and installation."""
 
     class ConfiguredMachine(CampaignStateMachine):
-        database, world, house, seen = test_database, make_world(), installation, Counter()
+        database, world, installation, seen = test_database, make_world(), test_installation, Counter()
 
     return ConfiguredMachine
 
@@ -59,8 +59,8 @@ def make_machine_class(test_database, installation):
 @pytest.mark.integration
 @pytest.mark.slow
 @pytest.mark.parametrize("batch", range(soak.BATCH_COUNT if SOAK else 1))
-def test_random_campaign_histories_match_reference_model(database, house, batch):
-    machine_class = make_machine_class(database, house)
+def test_random_campaign_histories_match_reference_model(database, installation, batch):
+    machine_class = make_machine_class(database, installation)
 
     def run(number, histories=HISTORIES_PER_SEED):
         machine_class.seen.clear()
@@ -113,8 +113,10 @@ def replay(machine_class, steps):
     ],
     ids=["too late", "another screen", "quorum lost", "after the deadline", "one person", "no officer"],
 )  # fmt: skip
-def test_reference_model_detects_removed_guard(sqlite_database, house, monkeypatch, module, guard, steps):
-    machine_class = make_machine_class(sqlite_database, house)
+def test_reference_model_detects_removed_guard(
+    sqlite_database, installation, monkeypatch, module, guard, steps
+):
+    machine_class = make_machine_class(sqlite_database, installation)
     replay(machine_class, steps)
     monkeypatch.setattr(module, guard, lambda *_, **__: None)
     with pytest.raises(AssertionError):
@@ -122,16 +124,16 @@ def test_reference_model_detects_removed_guard(sqlite_database, house, monkeypat
 
 
 @pytest.mark.integration
-def test_objection_to_correction_matches_reference_model(database, house):
+def test_objection_to_correction_matches_reference_model(database, installation):
     replay(
-        make_machine_class(database, house),
+        make_machine_class(database, installation),
         [*OPEN, ("answer", 0, 0, FULL_APPROVAL), ("correct", 12), ("object_to_correction", 0)],
     )
 
 
-def test_accepting_unsubmitted_works_list_matches_reference_model(sqlite_database, house):
+def test_accepting_unsubmitted_works_list_matches_reference_model(sqlite_database, installation):
     replay(
-        make_machine_class(sqlite_database, house),
+        make_machine_class(sqlite_database, installation),
         [
             ("start", False, False),
             ("take_part", 2, "joined"),
@@ -142,8 +144,8 @@ def test_accepting_unsubmitted_works_list_matches_reference_model(sqlite_databas
     )
 
 
-def test_resubmitting_form_after_offline_answer_matches_reference_model(sqlite_database, house):
+def test_resubmitting_form_after_offline_answer_matches_reference_model(sqlite_database, installation):
     replay(
-        make_machine_class(sqlite_database, house),
+        make_machine_class(sqlite_database, installation),
         [*OPEN, ("record_and_confirm", 0, AnswerContent("abstain")), ("resubmit_form", 0)],
     )

@@ -26,10 +26,10 @@ from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.labels import summarize_receipt
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.members.conftest import make_person
 from tests.signoffs.offline.test_validation import PDF
-from tests.signoffs.stage import AT, CONSENTS, make_submission
+from tests.signoffs.scenario import AT, CONSENTS, make_submission
 from tests.signoffs.test_races import run_concurrently
 
 LATER = AT + timedelta(hours=2)
@@ -47,49 +47,51 @@ class MemoryFileStore(dict):
 
 
 @pytest.fixture
-def voting(stage):
-    stage.open()
-    stage.files = MemoryFileStore()
-    stage.second = add_user("Second")
-    return stage
+def voting(scenario):
+    scenario.open()
+    scenario.files = MemoryFileStore()
+    scenario.second = add_user("Second")
+    return scenario
 
 
 def add_user(name, member_id=None, roles=(Role.case_manager,), person_id=None):
     person_id = person_id or make_person(f"{new_id()}@example.example", name).id
     db.run(members.add_seat, system_actor(AT), person_id=person_id, member_id=member_id, roles=roles)
-    return make_act(*roles, person_id=person_id, person_name=name, member_id=member_id, at=LATER)
+    return make_actor(*roles, person_id=person_id, person_name=name, member_id=member_id, at=LATER)
 
 
-def record_answer(stage, member=0, decision="approve", *, act=None, **more):
-    member_id = stage.member_ids[member]
+def record_answer(scenario, member=0, decision="approve", *, act=None, **more):
+    member_id = scenario.member_ids[member]
     values = {
         "heard": OfflineAnswerSource(
             "Hanako Yamada", "Head of Legal", Channel.telephone, AT + timedelta(hours=1)
         ),
-        "shown": stage.shown(member_id),
+        "shown": scenario.shown(member_id),
         "uploads": [members.EvidenceUpload("note.pdf", PDF)],
-        "files": stage.files,
+        "files": scenario.files,
         "key": new_id(),
         "consents": {"text": True, "mandate": True},
         **more,
     }
-    act = act or replace(stage.staff, at=LATER, person_name="First")
+    act = act or replace(scenario.staff, at=LATER, person_name="First")
     return db.run(
         offline.record_offline_answer,
         act,
-        round_id=stage.round.id,
+        round_id=scenario.round.id,
         member_id=member_id,
         decision=decision,
         **values,
     )
 
 
-def confirm(stage, entry, act=None):
-    return db.run(offline.confirm_offline_answer, act or stage.second, heard_id=entry.id, shown=entry.digest)
+def confirm(scenario, entry, act=None):
+    return db.run(
+        offline.confirm_offline_answer, act or scenario.second, heard_id=entry.id, shown=entry.digest
+    )
 
 
-def get_current_signoffs(stage):
-    return db.read(lambda s, _a: signoffs.current_signoffs(s, stage.round.id, LATER), stage.staff)
+def get_current_signoffs(scenario):
+    return db.read(lambda s, _a: signoffs.current_signoffs(s, scenario.round.id, LATER), scenario.staff)
 
 
 def list_emails(template):
@@ -270,9 +272,9 @@ def test_returned_offline_answer_cannot_be_confirmed_and_does_not_count(voting):
     assert confirm(voting, record_answer(voting))
 
 
-def send_back(stage, entry, reason="It is another company."):
+def send_back(scenario, entry, reason="It is another company."):
     return db.run(
-        offline.reject_offline_answer, stage.second, heard_id=entry.id, shown=entry.digest, reason=reason
+        offline.reject_offline_answer, scenario.second, heard_id=entry.id, shown=entry.digest, reason=reason
     )
 
 

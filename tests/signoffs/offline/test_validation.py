@@ -14,7 +14,7 @@ from portal.signoffs.offline.validation import (
     validate_answer_source,
     validate_evidence_files,
 )
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 
 PDF = b"%PDF-1.7\n1 0 obj\n<<>>\nendobj\n%%EOF\n"
 MAIL = "From: 山田 <yamada@kaze.example>\r\nSubject: 承認\r\n\r\n承認します。\r\n"

@@ -28,8 +28,8 @@ pytestmark = pytest.mark.both_databases
 __all__ = ["site", "voting"]
 
 
-def record_withdrawal(stage, member=0, **more):
-    return record_answer(stage, member, "withdraw", **more)
+def record_withdrawal(scenario, member=0, **more):
+    return record_answer(scenario, member, "withdraw", **more)
 
 
 def test_offline_withdrawal_after_closing_blocks_issue_until_confirmed(voting):
@@ -108,13 +108,13 @@ def test_offline_withdrawal_needs_approval_and_evidence(voting):
 
 @pytest.mark.integration
 def test_offline_withdrawal_is_recorded_and_confirmed_from_status_page(site):
-    stage, second = site.stage, add_user("Second")
-    stage.open(deadline=stage.staff.at + timedelta(days=14))
-    stage.carry()
-    status = f"/rounds/{stage.round.id}"
-    path = f"{status}/heard/{stage.member_ids[0]}/withdrawal"
-    assert path in site.get(stage.staff, status)
-    assert "the quorum will no longer be met" not in site.get(stage.staff, path)
+    scenario, second = site.scenario, add_user("Second")
+    scenario.open(deadline=scenario.staff.at + timedelta(days=14))
+    scenario.carry()
+    status = f"/rounds/{scenario.round.id}"
+    path = f"{status}/heard/{scenario.member_ids[0]}/withdrawal"
+    assert path in site.get(scenario.staff, status)
+    assert "the quorum will no longer be met" not in site.get(scenario.staff, path)
     with site.app.test_request_context():
         now = datetime.now(UTC).astimezone(get_user_timezone())
     fields = {
@@ -123,13 +123,13 @@ def test_offline_withdrawal_is_recorded_and_confirmed_from_status_page(site):
         "channel": "telephone",
         "at": f"{now:%Y-%m-%dT%H:%M}",
     }
-    site.post(stage.staff, path, 422, **fields)
+    site.post(scenario.staff, path, 422, **fields)
     entered = site.post(
-        stage.staff, path, **fields, files=(io.BytesIO(b"They withdraw."), "note.txt")
+        scenario.staff, path, **fields, files=(io.BytesIO(b"They withdraw."), "note.txt")
     ).location
-    assert "cannot be issued until" in site.get(stage.officers[0], f"{status}/countersign")
-    assert "Awaiting confirmation" in site.get(stage.staff, f"{status}/heard")
+    assert "cannot be issued until" in site.get(scenario.officers[0], f"{status}/countersign")
+    assert "Awaiting confirmation" in site.get(scenario.staff, f"{status}/heard")
     receipt = site.post(second, f"{entered}/confirm", page=entered).location
     assert "Staff recorded this answer" in site.get(site.member(0), receipt)
-    assert stage.member_ids[0] not in get_current_signoffs(stage)
-    assert "no approval to withdraw" in site.get(stage.staff, path)
+    assert scenario.member_ids[0] not in get_current_signoffs(scenario)
+    assert "no approval to withdraw" in site.get(scenario.staff, path)

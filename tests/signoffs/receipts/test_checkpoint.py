@@ -11,16 +11,17 @@ from portal.signoffs.receipts.document import SIGNOFF_LOG_KIND
 from tests.application.small_app import small_app
 
 
-def test_emailed_receipt_includes_checkpoint_covering_signoff(tmp_path, database, stage_of):
+def test_emailed_receipt_includes_checkpoint_covering_signoff(tmp_path, database, make_scenario):
     with small_app(tmp_path, database) as app:
-        key, stage = app.extensions["rensho-log-key"], stage_of()
-        stage.open()
-        db.run(log.sign_checkpoint, stage.staff, key=key)  # too early for the sign-off
-        signoff = stage.sign(0).signoff
-        while delivery.deliver_due(stage.staff.at):
+        key, scenario = app.extensions["rensho-log-key"], make_scenario()
+        scenario.open()
+        db.run(log.sign_checkpoint, scenario.staff, key=key)  # too early for the sign-off
+        signoff = scenario.sign(0).signoff
+        while delivery.deliver_due(scenario.staff.at):
             pass
         position = db.read(
-            lambda session, _act: log.find_entry_position(session, SIGNOFF_LOG_KIND, signoff.id), stage.staff
+            lambda session, _act: log.find_entry_position(session, SIGNOFF_LOG_KIND, signoff.id),
+            scenario.staff,
         )
     sent = (
         email.message_from_bytes(path.read_bytes(), policy=email.policy.default)

@@ -81,20 +81,22 @@ def key(tmp_path):
 
 
 @pytest.fixture
-def receipts(lite, key):
+def receipts(scenario, key):
     """Return proof documents for an approval with a reservation, a decline, an approval and a withdrawal."""
-    lite.open()
+    scenario.open()
     placed = [
-        lite.sign(0, "approve_with_reservation", reservation=RESERVED),
-        lite.sign(1, "decline", reason="理由"),
-        lite.sign(2),
-        lite.withdraw(2),
+        scenario.sign(0, "approve_with_reservation", reservation=RESERVED),
+        scenario.sign(1, "decline", reason="理由"),
+        scenario.sign(2),
+        scenario.withdraw(2),
     ]
-    db.run(log.sign_checkpoint, system_actor(lite.staff.at), key=key)
+    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=key)
     return [
         json.loads(
             json.dumps(
-                db.read(service.get_proof_document, lite.staff, signoff_id=receipt.signoff.id, vkey=key.vkey)
+                db.read(
+                    service.get_proof_document, scenario.staff, signoff_id=receipt.signoff.id, vkey=key.vkey
+                )
             )
         )
         for receipt in placed
@@ -172,17 +174,17 @@ def test_both_verifiers_reject_mix_of_two_receipts(go_verify, receipts, key):
     assert "ok" not in go_verify(key.vkey, mixed)
 
 
-def test_go_verifier_accepts_issued_letter_and_rejects_tampering(verifier_path, lite, tmp_path):
+def test_go_verifier_accepts_issued_letter_and_rejects_tampering(verifier_path, scenario, tmp_path):
     """Check both editions as issued, with the proof that accompanies them."""
-    installation = open_test_installation(tmp_path / "house")
-    lite.open("2/3", officers_needed=1)
-    lite.carry(0, 1)
-    lite.countersign()
-    issue = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=installation)
-    issuance.seal_issue(lite.staff, issue_id=issue.id, house=installation)
-    db.run(log.sign_checkpoint, lite.staff, key=installation.log_key)
-    proof = db.read(lambda session, _act: get_log_proof(session, issue.id), lite.staff)
-    editions = db.read(letters.get_issue, lite.staff, issue.id).editions
+    installation = open_test_installation(tmp_path / "installation")
+    scenario.open("2/3", officers_needed=1)
+    scenario.carry(0, 1)
+    scenario.countersign()
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
+    db.run(log.sign_checkpoint, scenario.staff, key=installation.log_key)
+    proof = db.read(lambda session, _act: get_log_proof(session, issue.id), scenario.staff)
+    editions = db.read(letters.get_issue, scenario.staff, issue.id).editions
     assert len(editions) == 2
     mutated = list(islice(generate_tampered_proofs(proof, proof, Random(8)), 400))
     for edition in editions:

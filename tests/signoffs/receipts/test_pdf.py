@@ -30,11 +30,11 @@ def key(tmp_path):
 
 
 @pytest.fixture
-def proof(lite, key):
+def proof(scenario, key):
     """Return the proof document of an approval with a reservation, after two other members have answered."""
-    lite.open()
-    lite.sign(1, "decline", reason="Canary reason.")
-    lite.sign(
+    scenario.open()
+    scenario.sign(1, "decline", reason="Canary reason.")
+    scenario.sign(
         2,
         consents={
             "text": True,
@@ -44,9 +44,11 @@ def proof(lite, key):
             "corrections": False,
         },
     )
-    placed = lite.sign(0, "approve_with_reservation", reservation=RESERVED)
-    db.run(log.sign_checkpoint, system_actor(lite.staff.at), key=key)
-    document = db.read(service.get_proof_document, lite.staff, signoff_id=placed.signoff.id, vkey=key.vkey)
+    placed = scenario.sign(0, "approve_with_reservation", reservation=RESERVED)
+    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=key)
+    document = db.read(
+        service.get_proof_document, scenario.staff, signoff_id=placed.signoff.id, vkey=key.vkey
+    )
     return json.loads(json.dumps(document))
 
 
@@ -74,13 +76,13 @@ def test_receipt_pdf_is_deterministic_and_prints_letter_consents_and_digests(pro
 
 
 @pytest.mark.integration
-def test_receipt_pdf_reveals_nothing_about_other_companies(lite, proof):
+def test_receipt_pdf_reveals_nothing_about_other_companies(scenario, proof):
     """Search the pages and the embedded proof for their names, ids, users, reasons and digests."""
     content = json.dumps(proof, ensure_ascii=False) + "".join(
         extract_pdf_pages(render_receipt_pdf(proof, "en"), "-raw")
     )
-    others = db.read(lambda s, act: service.current_signoffs(s, lite.round.id, act.at), lite.staff)
-    for member_id in lite.member_ids[1:]:
+    others = db.read(lambda s, act: service.current_signoffs(s, scenario.round.id, act.at), scenario.staff)
+    for member_id in scenario.member_ids[1:]:
         act = others[member_id]
         canaries = (
             *act.act["member"]["names"].values(),

@@ -22,43 +22,45 @@ def key(tmp_path):
     return load_or_make_signer(tmp_path / "keys" / "log.key", "log.association.example")
 
 
-def get_proof(lite, act, signoff_id, key):
+def get_proof(scenario, act, signoff_id, key):
     return db.read(service.get_proof_document, act, signoff_id=signoff_id, vkey=key.vkey)
 
 
 @pytest.fixture
-def logged_signoff(lite, key):
-    lite.open()
-    signatory = lite.signatories[lite.member_ids[1]]
-    receipt = lite.sign(1, "decline", reason="Secret.")
-    lite.sign(2)
-    assert get_proof(lite, signatory, receipt.signoff.id, key) is None  # No checkpoint yet.
+def logged_signoff(scenario, key):
+    scenario.open()
+    signatory = scenario.signatories[scenario.member_ids[1]]
+    receipt = scenario.sign(1, "decline", reason="Secret.")
+    scenario.sign(2)
+    assert get_proof(scenario, signatory, receipt.signoff.id, key) is None  # No checkpoint yet.
     db.run(log.sign_checkpoint, system_actor(signatory.at), key=key)
     return signatory, receipt
 
 
-def test_receipt_proof_verifies_offline_and_log_entry_reveals_nothing(lite, key, logged_signoff):
+def test_receipt_proof_verifies_offline_and_log_entry_reveals_nothing(scenario, key, logged_signoff):
     signatory, receipt = logged_signoff
-    proof = json.loads(json.dumps(get_proof(lite, signatory, receipt.signoff.id, key)))
+    proof = json.loads(json.dumps(get_proof(scenario, signatory, receipt.signoff.id, key)))
     assert verify_logged(proof, key.vkey)
     assert proof["receipt"] == receipt.document
     assert proof["opening"]["content"]["payload"]["act"] == receipt.digest
     entry = TlogProof.parse(proof["proof"]).extra
-    for secret in (receipt.digest, receipt.signoff.id, lite.member_ids[1], "signoffs", "decline"):
+    for secret in (receipt.digest, receipt.signoff.id, scenario.member_ids[1], "signoffs", "decline"):
         assert secret not in entry.decode()
 
 
-def test_receipt_proof_is_not_available_to_another_member(lite, key, logged_signoff):
+def test_receipt_proof_is_not_available_to_another_member(scenario, key, logged_signoff):
     _me, receipt = logged_signoff
     with pytest.raises(NotFound):
-        get_proof(lite, lite.signatories[lite.member_ids[2]], receipt.signoff.id, key)
-    assert get_proof(lite, lite.staff, receipt.signoff.id, key)
+        get_proof(scenario, scenario.signatories[scenario.member_ids[2]], receipt.signoff.id, key)
+    assert get_proof(scenario, scenario.staff, receipt.signoff.id, key)
 
 
-def test_tampered_or_malformed_receipt_proof_fails_verification(lite, key, logged_signoff, tmp_path):
+def test_tampered_or_malformed_receipt_proof_fails_verification(scenario, key, logged_signoff, tmp_path):
     signatory, receipt = logged_signoff
-    good = get_proof(lite, signatory, receipt.signoff.id, key)
-    other = get_proof(lite, lite.signatories[lite.member_ids[2]], get_latest_signoff_id(lite, 2), key)
+    good = get_proof(scenario, signatory, receipt.signoff.id, key)
+    other = get_proof(
+        scenario, scenario.signatories[scenario.member_ids[2]], get_latest_signoff_id(scenario, 2), key
+    )
     assert verify_logged(other, key.vkey)
     changed = deepcopy(good)
     changed["receipt"]["act"]["decision"] = "approve"
@@ -88,9 +90,9 @@ def test_tampered_or_malformed_receipt_proof_fails_verification(lite, key, logge
     assert verify_logged(good, key.vkey)
 
 
-def get_latest_signoff_id(lite, index):
+def get_latest_signoff_id(scenario, index):
     with db.get_database().readers() as session:
-        return service.list_signoff_history(session, lite.round.id, lite.member_ids[index])[-1].id
+        return service.list_signoff_history(session, scenario.round.id, scenario.member_ids[index])[-1].id
 
 
 # --- On the command line ---
@@ -101,9 +103,9 @@ def run_verify_command(app, *args):
     return result.exit_code, result.output
 
 
-def test_verify_receipt_command_reports_valid_and_invalid_proofs(lite, key, logged_signoff, tmp_path):
+def test_verify_receipt_command_reports_valid_and_invalid_proofs(scenario, key, logged_signoff, tmp_path):
     signatory, receipt = logged_signoff
-    good = get_proof(lite, signatory, receipt.signoff.id, key)
+    good = get_proof(scenario, signatory, receipt.signoff.id, key)
     app = Flask("portal")
     app.extensions["rensho-house"] = SimpleNamespace(log_key=key)
     file, vkey = tmp_path / "receipt.proof.json", tmp_path / "log.vkey"

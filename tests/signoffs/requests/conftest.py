@@ -11,9 +11,9 @@ _STARTED = datetime.now(UTC)
 
 
 @pytest.fixture
-def draft(app, stage_of):
+def draft(app, make_scenario):
     restore_step_up(app)
-    return stage_of(at=_STARTED)
+    return make_scenario(at=_STARTED)
 
 
 @pytest.fixture

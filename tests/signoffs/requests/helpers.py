@@ -13,7 +13,7 @@ from portal.notifications import mailer
 from portal.notifications.models import Message
 from portal.signoffs.requests import codes
 from portal.signoffs.requests import service as requests
-from tests.signoffs.stage import CONSENTS
+from tests.signoffs.scenario import CONSENTS
 
 EMAIL = "counsel@company.example"
 PASSWORD = "kite harbour violin 57 maple"
@@ -32,11 +32,11 @@ def configure(**settings):
     db.run(store, anonymous_actor())
 
 
-def open_vote(stage, assurance="standard"):
+def open_vote(scenario, assurance="standard"):
     configure(assurance=assurance)
-    stage.staff = stage.at(stage.staff, datetime.now(UTC))
-    stage.open(deadline=datetime.now(UTC) + timedelta(days=3))
-    return stage
+    scenario.staff = scenario.at(scenario.staff, datetime.now(UTC))
+    scenario.open(deadline=datetime.now(UTC) + timedelta(days=3))
+    return scenario
 
 
 def read_secret(template):
@@ -51,15 +51,15 @@ def latest_token():
     return read_secret("signoffs/request")["path"].removeprefix("/sign/")
 
 
-def send_request(stage, email=EMAIL, member=0, *, act=None, use_case=requests.request_signature):
+def send_request(scenario, email=EMAIL, member=0, *, act=None, use_case=requests.request_signature):
     """Send a request and return its token."""
-    target = {"round_id": stage.round.id, "member_id": stage.member_ids[member]}
-    db.run(use_case, act or stage.staff, **target, name="Kana Mori", email=email)
+    target = {"round_id": scenario.round.id, "member_id": scenario.member_ids[member]}
+    db.run(use_case, act or scenario.staff, **target, name="Kana Mori", email=email)
     return latest_token()
 
 
-def manage(stage, use_case):
-    return db.run(use_case, stage.staff, round_id=stage.round.id, member_id=stage.member_ids[0])
+def manage(scenario, use_case):
+    return db.run(use_case, scenario.staff, round_id=scenario.round.id, member_id=scenario.member_ids[0])
 
 
 def get_code(token, **later):
@@ -90,12 +90,12 @@ def create_account(email=EMAIL):
     )
 
 
-def answer(stage, member=0, round_id=None):
+def answer(scenario, member=0, round_id=None):
     """Return the arguments of `submit_signoff` for an approval."""
     return {
-        "round_id": round_id or stage.round.id,
+        "round_id": round_id or scenario.round.id,
         "decision": "approve",
-        "shown": stage.shown(stage.member_ids[member]),
+        "shown": scenario.shown(scenario.member_ids[member]),
         "key": "a-form-key",
         "consents": CONSENTS,
     }

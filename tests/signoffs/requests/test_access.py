@@ -40,7 +40,7 @@ from tests.signoffs.requests.helpers import (
     send_request,
     start_code_session,
 )
-from tests.signoffs.stage import create_test_campaign
+from tests.signoffs.scenario import create_test_campaign
 from tests.support.sessions import ensure_authenticator, start_test_session
 
 

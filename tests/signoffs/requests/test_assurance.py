@@ -33,10 +33,10 @@ from tests.signoffs.requests.helpers import (
 from tests.support.sessions import ensure_authenticator, start_test_session
 
 
-def find_proof(app, stage, permission=Permission.signoff_place, minutes=1, path=None):
+def find_proof(app, scenario, permission=Permission.signoff_place, minutes=1, path=None):
     """Return the proof that a session has this many minutes after signing in."""
-    token = start_test_session(stage.staff.person_id).token
-    with app.test_request_context(path or f"/rounds/{stage.round.id}/sign"):
+    token = start_test_session(scenario.staff.person_id).token
+    with app.test_request_context(path or f"/rounds/{scenario.round.id}/sign"):
         return hooks.find_recent_step_up(token, permission, "about", anonymous_actor(minutes=minutes))
 
 

@@ -14,17 +14,17 @@ def render_for_signer(template):
     return [delivery.render_email(template, "en", context, mailer.get_mailer())[1] for context in contexts]
 
 
-def test_receipt_email_without_link_refers_signer_to_request_email(lite):
-    open_vote(lite)
-    send_request(lite)
-    lite.carry(0, 1, 2)
+def test_receipt_email_without_link_refers_signer_to_request_email(scenario):
+    open_vote(scenario)
+    send_request(scenario)
+    scenario.carry(0, 1, 2)
     (receipt,) = render_for_signer("signoffs/receipt")
     assert "use the personal link" in receipt
     assert "/signoffs/" not in receipt
 
 
-def test_at_strict_only_enrolled_users_get_the_receipt(lite):
-    open_vote(lite, "strict")
-    send_request(lite)
-    lite.sign(0)
+def test_at_strict_only_enrolled_users_get_the_receipt(scenario):
+    open_vote(scenario, "strict")
+    send_request(scenario)
+    scenario.sign(0)
     assert render_for_signer("signoffs/receipt") == []

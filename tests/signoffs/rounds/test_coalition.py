@@ -13,7 +13,7 @@ from portal.signoffs.rounds.coalition import (
     render_coalition_paragraph,
     resolve_coalition,
 )
-from tests.signoffs.stage import CONSENTS
+from tests.signoffs.scenario import CONSENTS
 
 NAMES = {
     "m1": {"ja": "株式会社あおば動画", "en": "Aoba Animation Co., Ltd."},
@@ -125,7 +125,7 @@ def test_coalition_paragraph_omits_unlistable_work():
 
 
 @pytest.fixture
-def voting(lite, monkeypatch):
+def voting(scenario, monkeypatch):
     """Make members 0 and 1 the brief's examples, each with one work, and add an unknown name."""
     from types import SimpleNamespace
 
@@ -133,13 +133,15 @@ def voting(lite, monkeypatch):
     from portal.works import service as works
 
     rows = {
-        lite.submissions[member].id: [SimpleNamespace(title=f"Work {n}", title_ja=f"作品{n}", title_en="")]
-        for n, member in enumerate(lite.member_ids[:2])
+        scenario.submissions[member].id: [
+            SimpleNamespace(title=f"Work {n}", title_ja=f"作品{n}", title_en="")
+        ]
+        for n, member in enumerate(scenario.member_ids[:2])
     }
     monkeypatch.setattr(works, "load_submission_rows", lambda _session, submission: rows.get(submission, ()))
     names = [
         line.names["en"]
-        for line in db.read(lambda session, act: list_roll_members(session, lite), lite.staff)
+        for line in db.read(lambda session, act: list_roll_members(session, scenario), scenario.staff)
     ]
     wanted = [{"member": names[n], "works": [f"作品{n}"]} for n in (0, 1)] + [
         {"member": "Nobody Films", "works": []}
@@ -153,23 +155,23 @@ def voting(lite, monkeypatch):
         return replace(view, brief={**view.brief, "coalition": {"categories": True, "flagships": wanted}})
 
     monkeypatch.setattr(drafting, "_to_letter_view", with_coalition)
-    lite.names = names
-    return lite
+    scenario.names = names
+    return scenario
 
 
-def list_roll_members(session, stage):
+def list_roll_members(session, scenario):
     from portal.members import service as members
 
-    return members.roll_members(session, stage.member_ids)
+    return members.roll_members(session, scenario.member_ids)
 
 
-def preview_paragraph(stage, act, language="en"):
-    return db.read(preview_coalition_paragraph, act, view=stage.now(), languages=("en", "ja"))[language]
+def preview_paragraph(scenario, act, language="en"):
+    return db.read(preview_coalition_paragraph, act, view=scenario.now(), languages=("en", "ja"))[language]
 
 
 def test_round_freezes_coalition_examples_and_preview_warns_of_unknown_ones(voting):
     from portal.signoffs import service as signoffs
-    from tests.signoffs.stage import DEADLINE
+    from tests.signoffs.scenario import DEADLINE
 
     terms = signoffs.RoundTerms(DEADLINE)
     preview = db.read(

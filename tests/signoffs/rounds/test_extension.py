@@ -15,35 +15,35 @@ from portal.core.permissions import Role
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import DeadlineChange
 from portal.signoffs.rounds import closing, extension
-from tests.signoffs.stage import AT, DEADLINE, DUE
-from tests.signoffs.stage import LATER as DUE_LATER
+from tests.signoffs.scenario import AT, DEADLINE, DUE
+from tests.signoffs.scenario import LATER as DUE_LATER
 from tests.signoffs.test_races import _postgres_database, run_concurrently
 
 LATER = DEADLINE + timedelta(days=7)
 
 
-def extend(stage, deadline=LATER, *, at=AT, reason="Two boards meet next week.", shown=None):
-    act = replace(stage.staff, at=at)
+def extend(scenario, deadline=LATER, *, at=AT, reason="Two boards meet next week.", shown=None):
+    act = replace(scenario.staff, at=at)
     return db.run(
         signoffs.extend_round,
         act,
-        round_id=stage.round.id,
+        round_id=scenario.round.id,
         deadline=deadline,
         reason=reason,
-        shown=shown or stage.now().deadline,
+        shown=shown or scenario.now().deadline,
     )
 
 
-def publish_new_revision(stage):
+def publish_new_revision(scenario):
     """Publish a new revision, which supersedes the open vote."""
-    stage.publish(change=lambda _code, text: text.replace(DUE, DUE_LATER))
+    scenario.publish(change=lambda _code, text: text.replace(DUE, DUE_LATER))
 
 
-def list_extensions(stage):
+def list_extensions(scenario):
     extensions = db.read(
-        lambda session, _act: signoffs.get_deadline_extensions(session, [stage.round.id]), stage.staff
+        lambda session, _act: signoffs.get_deadline_extensions(session, [scenario.round.id]), scenario.staff
     )
-    return extensions.get(stage.round.id, ())
+    return extensions.get(scenario.round.id, ())
 
 
 def column(sql):
@@ -51,34 +51,36 @@ def column(sql):
         return list(session.scalars(sa.text(sql)))
 
 
-def test_extending_deadline_is_logged_and_emailed_to_whole_roll(stage):
-    stage.open()
-    stage.sign(0)
-    assert extend(stage).deadline == LATER
-    assert extend(stage, LATER + timedelta(days=1), reason="Once more.").deadline == LATER + timedelta(days=1)
-    first, second = list_extensions(stage)
+def test_extending_deadline_is_logged_and_emailed_to_whole_roll(scenario):
+    scenario.open()
+    scenario.sign(0)
+    assert extend(scenario).deadline == LATER
+    assert extend(scenario, LATER + timedelta(days=1), reason="Once more.").deadline == LATER + timedelta(
+        days=1
+    )
+    first, second = list_extensions(scenario)
     assert (first.earlier, first.later, first.reason) == (DEADLINE, LATER, "Two boards meet next week.")
-    assert (second.earlier, second.later) == (LATER, stage.now().deadline)
+    assert (second.earlier, second.later) == (LATER, scenario.now().deadline)
     recipients = column("SELECT recipient FROM message WHERE template = 'signoffs/extended' ORDER BY id")
     assert len(recipients) == 6  # One per member and change, even if the member has answered.
     assert len(set(recipients)) == 3
     assert len(column("SELECT kind FROM log_entry WHERE kind = 'signoffs:round:extended'")) == 2
-    stage.sign(1, at=DEADLINE + timedelta(days=1))  # After the original deadline.
+    scenario.sign(1, at=DEADLINE + timedelta(days=1))  # After the original deadline.
 
 
 @pytest.mark.parametrize("offset", [timedelta(), timedelta(minutes=1), timedelta(days=3)])
-def test_deadline_cannot_be_moved_earlier_or_left_unchanged(lite, offset):
-    lite.open()
+def test_deadline_cannot_be_moved_earlier_or_left_unchanged(scenario, offset):
+    scenario.open()
     with pytest.raises(ValidationError):
-        extend(lite, DEADLINE - offset)
-    assert lite.now().deadline == DEADLINE
-    assert list_extensions(lite) == ()
+        extend(scenario, DEADLINE - offset)
+    assert scenario.now().deadline == DEADLINE
+    assert list_extensions(scenario) == ()
 
 
-def test_database_constraint_rejects_earlier_deadline(stage):
-    stage.open()
+def test_database_constraint_rejects_earlier_deadline(scenario):
+    scenario.open()
     row = DeadlineChange(
-        round_id=stage.round.id,
+        round_id=scenario.round.id,
         number=1,
         earlier=DEADLINE,
         later=DEADLINE - timedelta(days=1),
@@ -86,68 +88,68 @@ def test_database_constraint_rejects_earlier_deadline(stage):
         at=AT,
     )
     with pytest.raises(sa.exc.IntegrityError, match="forward"):
-        db.run(lambda session, _act: (session.add(row), session.flush()), stage.staff)
+        db.run(lambda session, _act: (session.add(row), session.flush()), scenario.staff)
 
 
-def test_extending_deadline_needs_reason_and_case_manager_role(lite):
-    lite.open()
+def test_extending_deadline_needs_reason_and_case_manager_role(scenario):
+    scenario.open()
     for reason in ("", "  \n", "x" * 2_001):
         with pytest.raises(ValidationError):
-            extend(lite, reason=reason)
-    lite.staff = replace(lite.staff, roles=frozenset({Role.auditor}))
+            extend(scenario, reason=reason)
+    scenario.staff = replace(scenario.staff, roles=frozenset({Role.auditor}))
     with pytest.raises(Forbidden):
-        extend(lite)
+        extend(scenario)
 
 
-def test_extending_from_stale_deadline_is_rejected(lite):
-    lite.open()
-    extend(lite)
+def test_extending_from_stale_deadline_is_rejected(scenario):
+    scenario.open()
+    extend(scenario)
     with pytest.raises(StaleDataError):
-        extend(lite, LATER + timedelta(days=9), shown=DEADLINE)
-    assert len(list_extensions(lite)) == 1
+        extend(scenario, LATER + timedelta(days=9), shown=DEADLINE)
+    assert len(list_extensions(scenario)) == 1
 
 
-def test_expired_vote_cannot_be_extended(lite):
-    lite.open()
+def test_expired_vote_cannot_be_extended(scenario):
+    scenario.open()
     with pytest.raises(Conflict):
-        extend(lite, at=DEADLINE)  # Overdue, but not closed yet.
-    signoffs.close_due_rounds(lite.at(lite.staff, DEADLINE))
-    assert lite.now().state == "lapsed"
+        extend(scenario, at=DEADLINE)  # Overdue, but not closed yet.
+    signoffs.close_due_rounds(scenario.at(scenario.staff, DEADLINE))
+    assert scenario.now().state == "lapsed"
     with pytest.raises(Conflict):
-        extend(lite)
+        extend(scenario)
 
 
-def test_vote_on_superseded_revision_cannot_be_extended(lite):
-    lite.open()
-    publish_new_revision(lite)
+def test_vote_on_superseded_revision_cannot_be_extended(scenario):
+    scenario.open()
+    publish_new_revision(scenario)
     with pytest.raises(Conflict):
-        extend(lite)
+        extend(scenario)
 
 
-def test_concurrent_close_and_extension_have_one_consistent_outcome(stage):
+def test_concurrent_close_and_extension_have_one_consistent_outcome(scenario):
     for _ in range(4):
-        stage.open()
+        scenario.open()
         results = run_concurrently(
-            *[lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), stage.round.id)] * 2,
-            *[lambda: extend(stage, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE)] * 2,
+            *[lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), scenario.round.id)] * 2,
+            *[lambda: extend(scenario, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE)] * 2,
         )
-        view, extensions = stage.now(), list_extensions(stage)
+        view, extensions = scenario.now(), list_extensions(scenario)
         extended = [result for result in results[2:] if not isinstance(result, PortalError)]
         if view.state == "open":
             assert (view.deadline, len(extensions), len(extended)) == (LATER, 1, 1)
-            db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Again.")
+            db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Again.")
         else:
             assert (view.state, view.deadline, extensions, extended) == ("lapsed", DEADLINE, (), [])
 
 
 @pytest.mark.postgres
-def test_round_both_lapses_and_is_extended_if_lock_is_removed(stage_of, request, monkeypatch):
+def test_round_both_lapses_and_is_extended_if_lock_is_removed(make_scenario, request, monkeypatch):
     """Show that the lock is needed: without it, members are emailed an extension of a lapsed vote."""
     request.getfixturevalue("postgres_cluster")
     database = _postgres_database(request)
     try:
-        stage = stage_of(3)
-        stage.open()
+        scenario = make_scenario(3)
+        scenario.open()
         barrier = threading.Barrier(2)
 
         def unlocked(session, model, key):
@@ -158,11 +160,11 @@ def test_round_both_lapses_and_is_extended_if_lock_is_removed(stage_of, request,
         monkeypatch.setattr(closing.db, "lock_row", unlocked)
         monkeypatch.setattr(closing.drafting, "lock_letter", lambda *_a: None)
         run_concurrently(
-            lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), stage.round.id),
-            lambda: extend(stage, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE),
+            lambda: db.run(signoffs.close_round_if_due, system_actor(DEADLINE), scenario.round.id),
+            lambda: extend(scenario, at=DEADLINE - timedelta(seconds=1), shown=DEADLINE),
         )
-        assert stage.now().state == "lapsed"
-        assert len(list_extensions(stage)) == 1
+        assert scenario.now().state == "lapsed"
+        assert len(list_extensions(scenario)) == 1
     finally:
         db.set_database(None)
         database.dispose()
@@ -175,48 +177,54 @@ VISIBILITY_LEVELS = ("names", "counts", "nothing")
 
 @pytest.mark.integration
 @pytest.mark.parametrize(("current", "requested"), itertools.product(VISIBILITY_LEVELS, VISIBILITY_LEVELS))
-def test_vote_visibility_can_be_restricted_but_not_widened(lite, current, requested):
-    lite.open(visibility=signoffs.Visibility(current))
-    lite.sign(0)
-    change = {"round_id": lite.round.id, "visibility": signoffs.Visibility(requested)}
+def test_vote_visibility_can_be_restricted_but_not_widened(scenario, current, requested):
+    scenario.open(visibility=signoffs.Visibility(current))
+    scenario.sign(0)
+    change = {"round_id": scenario.round.id, "visibility": signoffs.Visibility(requested)}
     if VISIBILITY_LEVELS.index(requested) < VISIBILITY_LEVELS.index(current):
         with pytest.raises(Conflict):
-            db.run(signoffs.restrict_visibility, lite.staff, **change)
+            db.run(signoffs.restrict_visibility, scenario.staff, **change)
         requested = current
     else:
-        assert db.run(signoffs.restrict_visibility, lite.staff, **change).visibility == requested
+        assert db.run(signoffs.restrict_visibility, scenario.staff, **change).visibility == requested
     logged = column("SELECT kind FROM log_entry WHERE kind = 'signoffs:round:tightened'")
     assert len(logged) == (requested != current)
-    ballot = db.read(signoffs.get_ballot, lite.signatories[lite.member_ids[1]], round_id=lite.round.id)
+    ballot = db.read(
+        signoffs.get_ballot, scenario.signatories[scenario.member_ids[1]], round_id=scenario.round.id
+    )
     assert (ballot.tally is not None, len(ballot.names)) == (
         requested != "nothing",
         int(requested == "names"),
     )
 
 
-def test_concurrent_visibility_changes_end_at_most_restrictive(stage):
-    stage.open(visibility=signoffs.Visibility.names)
+def test_concurrent_visibility_changes_end_at_most_restrictive(scenario):
+    scenario.open(visibility=signoffs.Visibility.names)
     run_concurrently(
         *(
             lambda level=level: db.run(
                 signoffs.restrict_visibility,
-                stage.staff,
-                round_id=stage.round.id,
+                scenario.staff,
+                round_id=scenario.round.id,
                 visibility=signoffs.Visibility(level),
             )
             for level in ("counts", "nothing") * 3
         )
     )
-    assert stage.now().visibility == "nothing"
+    assert scenario.now().visibility == "nothing"
 
 
-def test_demands_due_by_date_are_found_inclusively(lite):
-    lite.open()
-    due = db.read(extension.find_demands_due_by, lite.staff, round_id=lite.round.id, until=DEADLINE.date())
+def test_demands_due_by_date_are_found_inclusively(scenario):
+    scenario.open()
+    due = db.read(
+        extension.find_demands_due_by, scenario.staff, round_id=scenario.round.id, until=DEADLINE.date()
+    )
     assert due == {}
     far = DEADLINE.date() + timedelta(days=900)
-    demands = db.read(extension.find_demands_due_by, lite.staff, round_id=lite.round.id, until=far)
+    demands = db.read(extension.find_demands_due_by, scenario.staff, round_id=scenario.round.id, until=far)
     assert demands
     first = min(demands.values())
-    on_the_day = db.read(extension.find_demands_due_by, lite.staff, round_id=lite.round.id, until=first)
+    on_the_day = db.read(
+        extension.find_demands_due_by, scenario.staff, round_id=scenario.round.id, until=first
+    )
     assert first in on_the_day.values()

@@ -16,29 +16,29 @@ site = test_voting.site  # the fixture
 
 
 def test_round_cannot_close_while_share_of_answers_is_only_provisional(site):
-    stage = site.stage
-    stage.open(MAJORITY_OF_ANSWERS, deadline=stage.staff.at + timedelta(days=14))
-    stage.sign(0)
+    scenario = site.scenario
+    scenario.open(MAJORITY_OF_ANSWERS, deadline=scenario.staff.at + timedelta(days=14))
+    scenario.sign(0)
     with pytest.raises(Conflict, match="could change the result"):
-        db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
-    assert run_worker(stage) == "open"
+        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    assert run_worker(scenario) == "open"
     assert not list_mail("signoffs/quorum_reached")
-    for path in (f"/rounds/{stage.round.id}", f"/campaigns/{stage.campaign_id}/board"):
-        assert "Quorum provisionally met" in site.get(stage.staff, path)
-    assert stage.carry(1).state == "carried"
+    for path in (f"/rounds/{scenario.round.id}", f"/campaigns/{scenario.campaign_id}/board"):
+        assert "Quorum provisionally met" in site.get(scenario.staff, path)
+    assert scenario.carry(1).state == "carried"
 
 
 @pytest.mark.parametrize("decision", ["abstain", "decline"])
 def test_only_an_approval_can_be_withdrawn_from_a_carried_round(site, decision):
-    stage = site.stage
+    scenario = site.scenario
     condition = {"kind": "share", "at_least": "1/2", "of": "roll", "by": "members"}
-    stage.open(
-        {"abstentions": "ignored", "condition": condition}, deadline=stage.staff.at + timedelta(days=14)
+    scenario.open(
+        {"abstentions": "ignored", "condition": condition}, deadline=scenario.staff.at + timedelta(days=14)
     )
-    stage.sign(1, decision, reason="No.")
-    stage.carry(*((0,) if decision == "abstain" else (0, 2)))
-    stage.countersign()
+    scenario.sign(1, decision, reason="No.")
+    scenario.carry(*((0,) if decision == "abstain" else (0, 2)))
+    scenario.countersign()
     with pytest.raises(Conflict, match="Only approvals can be withdrawn"):
-        stage.withdraw(1)
-    assert stage.now().countersigning.state == "complete"
-    assert "/withdraw" not in site.get(site.member(1), f"/rounds/{stage.round.id}/sign")
+        scenario.withdraw(1)
+    assert scenario.now().countersigning.state == "complete"
+    assert "/withdraw" not in site.get(site.member(1), f"/rounds/{scenario.round.id}/sign")

@@ -14,41 +14,41 @@ from tests.signoffs.views.test_voting import SIGN, open_vote
 site = test_voting.site  # the fixture
 
 
-def leave(stage, member=0):
-    act = stage.signatories[stage.member_ids[member]]
-    return db.run(signoffs.leave_campaign, act, campaign_id=stage.campaign_id).state
+def leave(scenario, member=0):
+    act = scenario.signatories[scenario.member_ids[member]]
+    return db.run(signoffs.leave_campaign, act, campaign_id=scenario.campaign_id).state
 
 
-def test_member_cannot_leave_while_its_approval_backs_unnumbered_letter(stage):
-    stage.open("1/3")
-    stage.sign(1, "decline", reason="No.")
-    stage.carry(0, 2)
+def test_member_cannot_leave_while_its_approval_backs_unnumbered_letter(scenario):
+    scenario.open("1/3")
+    scenario.sign(1, "decline", reason="No.")
+    scenario.carry(0, 2)
     with pytest.raises(Conflict, match="Withdraw your approval before leaving"):
-        leave(stage)
-    assert leave(stage, 1) == "left"  # It declined.
-    stage.countersign()
+        leave(scenario)
+    assert leave(scenario, 1) == "left"  # It declined.
+    scenario.countersign()
     with pytest.raises(Conflict):
-        leave(stage)
-    stage.withdraw(0)
-    assert leave(stage) == "left"
-    assert [signoff.member_id for signoff in stage.freeze().signoffs] == [stage.member_ids[2]]
-    assert leave(stage, 2) == "left"  # The numbered letter no longer changes.
+        leave(scenario)
+    scenario.withdraw(0)
+    assert leave(scenario) == "left"
+    assert [signoff.member_id for signoff in scenario.freeze().signoffs] == [scenario.member_ids[2]]
+    assert leave(scenario, 2) == "left"  # The numbered letter no longer changes.
 
 
 @pytest.mark.parametrize("outcome", ["refused", "superseded"])
-def test_member_can_leave_after_letter_is_returned_or_superseded(lite, outcome):
-    lite.open()
-    lite.carry()
+def test_member_can_leave_after_letter_is_returned_or_superseded(scenario, outcome):
+    scenario.open()
+    scenario.carry()
     if outcome == "refused":
         db.run(
             signoffs.return_letter_to_drafting,
-            lite.officers[0],
-            round_id=lite.round.id,
+            scenario.officers[0],
+            round_id=scenario.round.id,
             reason="A wrong name.",
         )
     else:
-        lite.publish(change=lambda _code, text: text.replace("Service", "Newcomer"))
-    assert leave(lite) == "left"
+        scenario.publish(change=lambda _code, text: text.replace("Service", "Newcomer"))
+    assert leave(scenario) == "left"
 
 
 def assert_links_work(site, signatory, *pages):
@@ -60,13 +60,13 @@ def assert_links_work(site, signatory, *pages):
 
 @pytest.mark.integration
 def test_campaign_page_directs_leaving_member_to_withdraw_first(site):
-    round_id, signatory, home = open_vote(site), site.member(0), f"/campaigns/{site.stage.campaign_id}"
+    round_id, signatory, home = open_vote(site), site.member(0), f"/campaigns/{site.scenario.campaign_id}"
     page = site.get(signatory, home)
     assert "To leave the campaign, answer “Decline” and wait for the vote to end." in page
     assert f'href="/rounds/{round_id}/sign"' in page
     for n in range(3):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
-    site.post(site.stage.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
+    site.post(site.scenario.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     page = site.get(signatory, home)
     assert "Withdraw your approval before leaving" in page
     assert f'href="/rounds/{round_id}/withdraw"' in page
@@ -79,12 +79,12 @@ def test_campaign_page_directs_leaving_member_to_withdraw_first(site):
 
 @pytest.mark.integration
 def test_departed_member_keeps_text_answer_and_receipt_and_can_withdraw(site):
-    stage, round_id, signatory = site.stage, open_vote(site), site.member(0)
-    round_path, home = f"/rounds/{round_id}", f"/campaigns/{stage.campaign_id}"
+    scenario, round_id, signatory = site.scenario, open_vote(site), site.member(0)
+    round_path, home = f"/rounds/{round_id}", f"/campaigns/{scenario.campaign_id}"
     receipt_path, *_ = [site.post(site.member(n), f"{round_path}/sign", **SIGN).location for n in range(3)]
-    stage.round = db.run(signoffs.close_round, stage.staff, round_id=round_id)
-    stage.countersign()
-    stage.freeze()
+    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=round_id)
+    scenario.countersign()
+    scenario.freeze()
     site.post(signatory, f"{home}/leave", page=home)
     page = site.get(signatory, f"{round_path}/sign")
     assert "Example Motion Labs" in page

@@ -22,33 +22,33 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.models import Countersigning, RoundState
 from portal.signoffs.quorum.evaluation import VoteChoice
 from portal.signoffs.receipts.document import verify_receipt
-from tests.conftest import make_act
-from tests.signoffs.stage import AT, DEADLINE, DUE, LATER, make_submission
+from tests.conftest import make_actor
+from tests.signoffs.scenario import AT, DEADLINE, DUE, LATER, make_submission
 
 
-def missing(stage):
+def missing(scenario):
     return db.read(
-        lambda session, act: signoffs.get_verdict(session, stage.round.id, act.at), stage.staff
+        lambda session, act: signoffs.get_verdict(session, scenario.round.id, act.at), scenario.staff
     ).missing
 
 
-def test_round_is_opened_signed_closed_countersigned_and_frozen(stage):
-    stage.open("2/3", officers_needed=2)
-    assert stage.round.state is RoundState.open
-    stage.sign(0)
+def test_round_is_opened_signed_closed_countersigned_and_frozen(scenario):
+    scenario.open("2/3", officers_needed=2)
+    assert scenario.round.state is RoundState.open
+    scenario.sign(0)
     with pytest.raises(Conflict, match="1 more approval"):
-        db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
-    stage.sign(1)
-    stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
-    assert stage.round.state is RoundState.carried
+        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.sign(1)
+    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    assert scenario.round.state is RoundState.carried
     with pytest.raises(Conflict, match="not yet have all the required countersignatures"):
-        stage.freeze()
-    assert stage.countersign(0).state == "open"
-    assert stage.countersign(0).signatures == stage.countersign(0).signatures  # Idempotent.
-    done = stage.countersign(1)
+        scenario.freeze()
+    assert scenario.countersign(0).state == "open"
+    assert scenario.countersign(0).signatures == scenario.countersign(0).signatures  # Idempotent.
+    done = scenario.countersign(1)
     assert done.state == "complete"
     assert done.signatures[0].title == {"en": "President", "ja": "代表理事"}
-    frozen = stage.freeze()
+    frozen = scenario.freeze()
     assert frozen.tally.as_json() == {
         "roll": 3,
         "approved": 2,
@@ -56,248 +56,260 @@ def test_round_is_opened_signed_closed_countersigned_and_frozen(stage):
         "abstained": 0,
         "unanswered": 1,
     }
-    assert {signoff.member_id for signoff in frozen.signoffs} == set(stage.member_ids[:2])
-    assert frozen.document.digest == frozen.revision_digest == stage.round.revision_digest
+    assert {signoff.member_id for signoff in frozen.signoffs} == set(scenario.member_ids[:2])
+    assert frozen.document.digest == frozen.revision_digest == scenario.round.revision_digest
     assert len(frozen.countersignatures) == 2
     assert set(frozen.mandate["text"]) == {"en", "ja"}
-    assert stage.freeze() == frozen  # Idempotent.
+    assert scenario.freeze() == frozen  # Idempotent.
 
 
-def test_only_latest_answer_of_company_counts(stage):
-    stage.open("unanimity")
-    stage.sign(0, "decline", reason="No.")
-    stage.sign(0, "abstain")
-    receipt = stage.sign(0)
+def test_only_latest_answer_of_company_counts(scenario):
+    scenario.open("unanimity")
+    scenario.sign(0, "decline", reason="No.")
+    scenario.sign(0, "abstain")
+    receipt = scenario.sign(0)
     current = db.read(
-        lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
+        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
     assert {member: signoff.id for member, signoff in current.items()} == {
-        stage.member_ids[0]: receipt.signoff.id
+        scenario.member_ids[0]: receipt.signoff.id
     }
     history = db.read(
-        lambda session, _act: signoffs.list_signoff_history(session, stage.round.id, stage.member_ids[0]),
-        stage.staff,
+        lambda session, _act: signoffs.list_signoff_history(
+            session, scenario.round.id, scenario.member_ids[0]
+        ),
+        scenario.staff,
     )
     assert [signoff.decision for signoff in history] == ["decline", "abstain", "approve"]
     assert [signoff.sequence for signoff in history] == [1, 2, 3]
 
 
-def test_resubmitted_signoff_returns_same_receipt(stage):
-    stage.open()
-    first = stage.sign(0, key="the-very-same-form")
-    again = stage.sign(0, key="the-very-same-form")
+def test_resubmitted_signoff_returns_same_receipt(scenario):
+    scenario.open()
+    first = scenario.sign(0, key="the-very-same-form")
+    again = scenario.sign(0, key="the-very-same-form")
     assert again == first
-    stage.sign(1)
-    stage.round = db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
-    assert stage.sign(0, key="the-very-same-form") == first  # even when the vote is over
+    scenario.sign(1)
+    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    assert scenario.sign(0, key="the-very-same-form") == first  # even when the vote is over
 
 
 @pytest.mark.parametrize("field", ["revision", "submission", "consents"])
-def test_signoff_with_stale_digest_is_rejected(lite, field):
-    lite.open()
-    shown = lite.shown(lite.member_ids[0])
+def test_signoff_with_stale_digest_is_rejected(scenario, field):
+    scenario.open()
+    shown = scenario.shown(scenario.member_ids[0])
     with pytest.raises(StaleDataError):
-        lite.sign(0, shown=replace(shown, **{field: "sha256:" + "0" * 64}))
+        scenario.sign(0, shown=replace(shown, **{field: "sha256:" + "0" * 64}))
     with pytest.raises(StaleDataError):
-        lite.sign(0, shown=replace(shown, submission=None))
+        scenario.sign(0, shown=replace(shown, submission=None))
 
 
-def test_signoff_is_rejected_if_works_list_changed_since_display(lite):
-    lite.open()
-    shown = lite.shown(lite.member_ids[0])
-    lite.submissions[lite.member_ids[0]] = make_submission(7, 2)
+def test_signoff_is_rejected_if_works_list_changed_since_display(scenario):
+    scenario.open()
+    shown = scenario.shown(scenario.member_ids[0])
+    scenario.submissions[scenario.member_ids[0]] = make_submission(7, 2)
     with pytest.raises(StaleDataError, match="works list"):
-        lite.sign(0, shown=shown)
-    receipt = lite.sign(0)
+        scenario.sign(0, shown=shown)
+    receipt = scenario.sign(0)
     assert receipt.signoff.works == 7
 
 
-def test_returned_works_list_is_not_bound_to_signoff(lite):
-    lite.submissions[lite.member_ids[0]] = make_submission(state="returned")
-    lite.open()
-    assert lite.sign(0).signoff.submission_digest is None
+def test_returned_works_list_is_not_bound_to_signoff(scenario):
+    scenario.submissions[scenario.member_ids[0]] = make_submission(state="returned")
+    scenario.open()
+    assert scenario.sign(0).signoff.submission_digest is None
 
 
-def test_new_revision_cancels_open_vote(stage):
-    stage.open()
-    stage.sign(0)
-    stage.publish(change=lambda code, text: text.replace(DUE, LATER))
+def test_new_revision_cancels_open_vote(scenario):
+    scenario.open()
+    scenario.sign(0)
+    scenario.publish(change=lambda code, text: text.replace(DUE, LATER))
     with pytest.raises(StaleDataError, match="newer revision"):
-        stage.sign(1)
-    assert stage.now().superseded
-    assert signoffs.close_due_rounds(stage.staff) == 1
-    assert stage.now().state is RoundState.cancelled
-    stage.open("1/3")
-    assert stage.round.number == 2
+        scenario.sign(1)
+    assert scenario.now().superseded
+    assert signoffs.close_due_rounds(scenario.staff) == 1
+    assert scenario.now().state is RoundState.cancelled
+    scenario.open("1/3")
+    assert scenario.round.number == 2
     assert not db.read(
-        lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
+        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
-    ballot = db.read(signoffs.get_ballot, stage.signatories[stage.member_ids[0]], round_id=stage.round.id)
+    ballot = db.read(
+        signoffs.get_ballot, scenario.signatories[scenario.member_ids[0]], round_id=scenario.round.id
+    )
     assert ballot.signed_before is not None  # the page shows what changed since then
 
 
-def test_new_revision_after_countersigning_blocks_issue(stage):
-    stage.open()
-    stage.carry()
-    stage.countersign()
-    stage.publish(change=lambda code, text: text.replace(DUE, LATER))
+def test_new_revision_after_countersigning_blocks_issue(scenario):
+    scenario.open()
+    scenario.carry()
+    scenario.countersign()
+    scenario.publish(change=lambda code, text: text.replace(DUE, LATER))
     with pytest.raises(Conflict, match="newer revision"):
-        stage.freeze()
+        scenario.freeze()
     assert (
-        db.read(lambda session, _act: signoffs.find_carried_round(session, stage.letter_id), stage.staff)
+        db.read(
+            lambda session, _act: signoffs.find_carried_round(session, scenario.letter_id), scenario.staff
+        )
         is None
     )
-    stage.open()  # the letter is in drafting, and can be voted on again
+    scenario.open()  # the letter is in drafting, and can be voted on again
 
 
-def test_vote_cannot_open_while_another_is_open_or_carried(stage):
-    stage.open()
+def test_vote_cannot_open_while_another_is_open_or_carried(scenario):
+    scenario.open()
     with pytest.raises(Conflict, match="already open"):
-        stage.open()
-    stage.carry()
+        scenario.open()
+    scenario.carry()
     with pytest.raises(Conflict, match="already been approved"):
-        stage.open()
+        scenario.open()
 
 
-def test_round_carries_or_lapses_at_deadline_according_to_quorum(stage):
-    stage.open("2/3")
-    stage.sign(0)
-    late = stage.at(stage.staff, DEADLINE)
-    assert signoffs.close_due_rounds(stage.staff) == 0
+def test_round_carries_or_lapses_at_deadline_according_to_quorum(scenario):
+    scenario.open("2/3")
+    scenario.sign(0)
+    late = scenario.at(scenario.staff, DEADLINE)
+    assert signoffs.close_due_rounds(scenario.staff) == 0
     assert signoffs.close_due_rounds(late) == 1
-    assert stage.now().state is RoundState.lapsed
+    assert scenario.now().state is RoundState.lapsed
     with pytest.raises(Conflict):
-        stage.sign(1)
-    stage.round = db.run(
-        signoffs.open_round, stage.staff, letter_id=stage.letter_id, rule="2/3", deadline=DEADLINE
+        scenario.sign(1)
+    scenario.round = db.run(
+        signoffs.open_round, scenario.staff, letter_id=scenario.letter_id, rule="2/3", deadline=DEADLINE
     )
-    stage.sign(0)
-    stage.sign(1)
+    scenario.sign(0)
+    scenario.sign(1)
     assert signoffs.close_due_rounds(late) == 1
-    assert stage.now().state is RoundState.carried
+    assert scenario.now().state is RoundState.carried
 
 
 @pytest.mark.asvs("2.3.1", "2.3.2")
-def test_signoff_at_or_after_deadline_is_rejected(lite):
-    lite.open()
-    lite.sign(0, at=DEADLINE - timedelta(microseconds=1))
+def test_signoff_at_or_after_deadline_is_rejected(scenario):
+    scenario.open()
+    scenario.sign(0, at=DEADLINE - timedelta(microseconds=1))
     with pytest.raises(Conflict):
-        lite.sign(1, at=DEADLINE)
+        scenario.sign(1, at=DEADLINE)
     with pytest.raises(Conflict):
-        lite.sign(1, at=DEADLINE + timedelta(days=1))
+        scenario.sign(1, at=DEADLINE + timedelta(days=1))
 
 
-def test_manual_close_after_deadline_lapses_round_without_quorum(lite):
-    lite.open("2/3")
-    lite.sign(0)
-    view = db.run(signoffs.close_round, lite.at(lite.staff, DEADLINE), round_id=lite.round.id)
+def test_manual_close_after_deadline_lapses_round_without_quorum(scenario):
+    scenario.open("2/3")
+    scenario.sign(0)
+    view = db.run(signoffs.close_round, scenario.at(scenario.staff, DEADLINE), round_id=scenario.round.id)
     assert view.state is RoundState.lapsed
 
 
-def test_cancelling_vote_needs_reason_and_blocks_further_actions(stage):
-    stage.open()
-    stage.sign(0)
+def test_cancelling_vote_needs_reason_and_blocks_further_actions(scenario):
+    scenario.open()
+    scenario.sign(0)
     with pytest.raises(ValidationError):
-        db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason=" ")
-    view = db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="A mistake.")
+        db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason=" ")
+    view = db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A mistake.")
     assert view.state is RoundState.cancelled
     with pytest.raises(Conflict):
-        db.run(signoffs.cancel_round, stage.staff, round_id=stage.round.id, reason="Twice.")
+        db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Twice.")
     with pytest.raises(Conflict):
-        stage.sign(1)
+        scenario.sign(1)
     with pytest.raises(Conflict):
-        stage.withdraw(0)
+        scenario.withdraw(0)
 
 
 # --- Withdrawal ---
 
 
-def test_answer_can_be_withdrawn_and_given_again_while_vote_is_open(stage):
-    stage.open("2/3")
-    stage.sign(0)
-    receipt = stage.withdraw(0, key="withdraw-me")
-    assert stage.withdraw(0, key="withdraw-me") == receipt
+def test_answer_can_be_withdrawn_and_given_again_while_vote_is_open(scenario):
+    scenario.open("2/3")
+    scenario.sign(0)
+    receipt = scenario.withdraw(0, key="withdraw-me")
+    assert scenario.withdraw(0, key="withdraw-me") == receipt
     assert not db.read(
-        lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
+        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
     with pytest.raises(Conflict, match="no answer"):
-        stage.withdraw(0)
-    stage.sign(0)
+        scenario.withdraw(0)
+    scenario.sign(0)
 
 
 @pytest.mark.parametrize("countersigned", [False, True])
-def test_withdrawal_that_breaks_quorum_returns_letter_to_drafting(stage, countersigned):
-    stage.open("2/3")
-    stage.carry(0, 1)
+def test_withdrawal_that_breaks_quorum_returns_letter_to_drafting(scenario, countersigned):
+    scenario.open("2/3")
+    scenario.carry(0, 1)
     if countersigned:
-        stage.countersign()
-    stage.withdraw(0)
-    countersigning = stage.now().countersigning
+        scenario.countersign()
+    scenario.withdraw(0)
+    countersigning = scenario.now().countersigning
     assert countersigning.state == "refused"
     assert countersigning.quorum_lost
     with pytest.raises(Conflict):
-        stage.countersign(1)
+        scenario.countersign(1)
     with pytest.raises(Conflict):
-        stage.freeze()
-    stage.open("1/3")
+        scenario.freeze()
+    scenario.open("1/3")
 
 
-def test_withdrawal_that_keeps_quorum_preserves_countersignatures(stage):
-    stage.open("1/3")
-    stage.carry(0, 1)
-    stage.countersign()
-    stage.withdraw(0)
-    assert stage.now().countersigning.state == "complete"
-    assert stage.freeze().tally.approved == 1
+def test_withdrawal_that_keeps_quorum_preserves_countersignatures(scenario):
+    scenario.open("1/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
+    scenario.withdraw(0)
+    assert scenario.now().countersigning.state == "complete"
+    assert scenario.freeze().tally.approved == 1
 
 
-def test_withdrawal_after_numbering_does_not_change_frozen_tally(stage):
+def test_withdrawal_after_numbering_does_not_change_frozen_tally(scenario):
     """The register records such a withdrawal instead (tests/letters/register/test_withdrawals.py)."""
-    stage.open()
-    stage.carry()
-    stage.countersign()
-    frozen = stage.freeze()
-    stage.withdraw(0)
-    assert stage.freeze() == frozen
-    assert stage.now().countersigning.state == "complete"
+    scenario.open()
+    scenario.carry()
+    scenario.countersign()
+    frozen = scenario.freeze()
+    scenario.withdraw(0)
+    assert scenario.freeze() == frozen
+    assert scenario.now().countersigning.state == "complete"
     with pytest.raises(Conflict):
         db.run(
-            signoffs.return_letter_to_drafting, stage.officers[1], round_id=stage.round.id, reason="Too late."
+            signoffs.return_letter_to_drafting,
+            scenario.officers[1],
+            round_id=scenario.round.id,
+            reason="Too late.",
         )
 
 
-def test_freezing_letter_rechecks_quorum(stage, monkeypatch):
-    stage.open("2/3")
-    stage.carry(0, 1)
-    stage.countersign()
+def test_freezing_letter_rechecks_quorum(scenario, monkeypatch):
+    scenario.open("2/3")
+    scenario.carry(0, 1)
+    scenario.countersign()
     # Disable the quorum check on withdrawal, so that only the one in the freeze remains.
     monkeypatch.setattr("portal.signoffs.answers.service.return_if_quorum_lost", lambda *_, **__: None)
-    stage.withdraw(0)
+    scenario.withdraw(0)
     with pytest.raises(Conflict, match="quorum is no longer met"):
-        stage.freeze()
+        scenario.freeze()
 
 
 # --- Reservations ---
 
 
-def test_held_reservation_blocks_closing_until_lifted(stage):
-    stage.open({"condition": {"kind": "share", "at_least": "1"}, "reservations": "hold"})
-    stage.sign(0)
-    stage.sign(1)
-    receipt = stage.sign(
+def test_held_reservation_blocks_closing_until_lifted(scenario):
+    scenario.open({"condition": {"kind": "share", "at_least": "1"}, "reservations": "hold"})
+    scenario.sign(0)
+    scenario.sign(1)
+    receipt = scenario.sign(
         2, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer, please."}
     )
     with pytest.raises(Conflict):
-        db.run(signoffs.close_round, stage.staff, round_id=stage.round.id)
+        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     reservation = receipt.signoff.reservation
     answered = db.run(
-        signoffs.answer_reservation, stage.staff, reservation_id=reservation.id, answer="It is soft already."
+        signoffs.answer_reservation,
+        scenario.staff,
+        reservation_id=reservation.id,
+        answer="It is soft already.",
     )
     assert answered.state == "answered"
-    other = stage.signatories[stage.member_ids[0]]
+    other = scenario.signatories[scenario.member_ids[0]]
     with pytest.raises(NotFound):
         db.run(signoffs.lift_reservation, other, reservation_id=reservation.id, shown=answered.digest)
-    signatory = stage.signatories[stage.member_ids[2]]
+    signatory = scenario.signatories[scenario.member_ids[2]]
     assert (
         db.run(
             signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=answered.digest
@@ -305,19 +317,23 @@ def test_held_reservation_blocks_closing_until_lifted(stage):
         == "lifted"
     )
     with pytest.raises(Conflict):
-        db.run(signoffs.answer_reservation, stage.staff, reservation_id=reservation.id, answer="Again.")
-    assert db.run(signoffs.close_round, stage.staff, round_id=stage.round.id).state is RoundState.carried
-    current = db.read(
-        lambda session, act: signoffs.current_signoffs(session, stage.round.id, act.at), stage.staff
+        db.run(signoffs.answer_reservation, scenario.staff, reservation_id=reservation.id, answer="Again.")
+    assert (
+        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id).state is RoundState.carried
     )
-    assert current[stage.member_ids[2]].voice is VoteChoice.approve
+    current = db.read(
+        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
+    )
+    assert current[scenario.member_ids[2]].voice is VoteChoice.approve
 
 
-def test_superseded_reservation_cannot_be_lifted(lite):
-    lite.open()
-    receipt = lite.sign(2, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
-    lite.sign(2)
-    signatory = lite.signatories[lite.member_ids[2]]
+def test_superseded_reservation_cannot_be_lifted(scenario):
+    scenario.open()
+    receipt = scenario.sign(
+        2, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."}
+    )
+    scenario.sign(2)
+    signatory = scenario.signatories[scenario.member_ids[2]]
     reservation = receipt.signoff.reservation
     with pytest.raises(Conflict, match="superseded by your company’s later answer"):
         db.run(signoffs.lift_reservation, signatory, reservation_id=reservation.id, shown=reservation.digest)
@@ -353,20 +369,20 @@ def test_superseded_reservation_cannot_be_lifted(lite):
     ],
 )
 @pytest.mark.asvs("2.2.3")
-def test_incomplete_answer_is_rejected_and_not_stored(lite, decision, kw, where):
-    lite.open()
+def test_incomplete_answer_is_rejected_and_not_stored(scenario, decision, kw, where):
+    scenario.open()
     with pytest.raises(ValidationError) as caught:
-        lite.sign(0, decision, **kw)
+        scenario.sign(0, decision, **kw)
     assert where in [problem.where for problem in caught.value.problems]
     assert not db.read(
-        lambda session, act: signoffs.current_signoffs(session, lite.round.id, act.at), lite.staff
+        lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
 
 
-def test_signing_needs_signatory_on_roll_with_recent_step_up(lite):
-    lite.open()
-    member = lite.member_ids[0]
-    signatory = lite.signatories[member]
+def test_signing_needs_signatory_on_roll_with_recent_step_up(scenario):
+    scenario.open()
+    member = scenario.member_ids[0]
+    signatory = scenario.signatories[member]
     for act, error in [
         (replace(signatory, roles=frozenset({Role.manager})), Forbidden),
         (
@@ -374,16 +390,16 @@ def test_signing_needs_signatory_on_roll_with_recent_step_up(lite):
             StepUpRequiredError,
         ),
         (replace(signatory, proof=None), StepUpRequiredError),
-        (make_act(Role.signatory, member_id="f" * 32, at=AT), NotFound),
-        (lite.staff, Forbidden),
+        (make_actor(Role.signatory, member_id="f" * 32, at=AT), NotFound),
+        (scenario.staff, Forbidden),
     ]:
         with pytest.raises(error):
             db.run(
                 signoffs.submit_signoff,
                 act,
-                round_id=lite.round.id,
+                round_id=scenario.round.id,
                 decision="abstain",
-                shown=lite.shown(member),
+                shown=scenario.shown(member),
                 key="12345678",
             )
     with pytest.raises(NotFound):
@@ -392,27 +408,27 @@ def test_signing_needs_signatory_on_roll_with_recent_step_up(lite):
             signatory,
             round_id="0" * 32,
             decision="abstain",
-            shown=lite.shown(member),
+            shown=scenario.shown(member),
             key="12345678",
         )
 
 
 @pytest.mark.asvs("8.2.3", "15.3.1")
-def test_member_sees_only_own_answers_by_default(lite):
-    lite.open()
-    lite.sign(0)
-    receipt = lite.sign(1, "decline", reason="Our secret.")
-    signatory = lite.signatories[lite.member_ids[0]]
-    ballot = db.read(signoffs.get_ballot, signatory, round_id=lite.round.id)
+def test_member_sees_only_own_answers_by_default(scenario):
+    scenario.open()
+    scenario.sign(0)
+    receipt = scenario.sign(1, "decline", reason="Our secret.")
+    signatory = scenario.signatories[scenario.member_ids[0]]
+    ballot = db.read(signoffs.get_ballot, signatory, round_id=scenario.round.id)
     assert ballot.tally is None
     assert ballot.names == ()
-    assert [signoff.member_id for signoff in ballot.acts] == [lite.member_ids[0]]
+    assert [signoff.member_id for signoff in ballot.acts] == [scenario.member_ids[0]]
     with pytest.raises(NotFound):
         db.read(signoffs.get_receipt, signatory, signoff_id=receipt.signoff.id)
-    outsider = make_act(Role.signatory, member_id="f" * 32, at=AT)
+    outsider = make_actor(Role.signatory, member_id="f" * 32, at=AT)
     for query, kw in [
-        (signoffs.get_round, {"round_id": lite.round.id}),
-        (signoffs.get_ballot, {"round_id": lite.round.id}),
+        (signoffs.get_round, {"round_id": scenario.round.id}),
+        (signoffs.get_ballot, {"round_id": scenario.round.id}),
     ]:
         with pytest.raises(NotFound):
             db.read(query, outsider, **kw)
@@ -420,11 +436,13 @@ def test_member_sees_only_own_answers_by_default(lite):
 
 @pytest.mark.parametrize(("visibility", "tally", "names"), [("counts", True, 0), ("names", True, 1)])
 @pytest.mark.asvs("8.2.3")
-def test_ballot_shows_tally_and_names_according_to_visibility(lite, visibility, tally, names):
-    lite.open(visibility=signoffs.Visibility(visibility))
-    lite.sign(0)
-    lite.sign(1, "decline", reason="No.")
-    ballot = db.read(signoffs.get_ballot, lite.signatories[lite.member_ids[2]], round_id=lite.round.id)
+def test_ballot_shows_tally_and_names_according_to_visibility(scenario, visibility, tally, names):
+    scenario.open(visibility=signoffs.Visibility(visibility))
+    scenario.sign(0)
+    scenario.sign(1, "decline", reason="No.")
+    ballot = db.read(
+        signoffs.get_ballot, scenario.signatories[scenario.member_ids[2]], round_id=scenario.round.id
+    )
     assert (ballot.tally is not None) is tally
     assert len(ballot.names) == names
 
@@ -433,40 +451,40 @@ def test_ballot_shows_tally_and_names_according_to_visibility(lite, visibility, 
 
 
 @pytest.mark.asvs("2.3.1")
-def test_round_cannot_open_with_invalid_terms_or_discarded_letter(lite):
+def test_round_cannot_open_with_invalid_terms_or_discarded_letter(scenario):
     for kw, word in [
         ({"deadline": AT + timedelta(minutes=5)}, "at least one hour"),
         ({"rule": "17"}, "cannot be met"),
     ]:
         with pytest.raises(Conflict, match=word):
-            lite.open(**kw)
+            scenario.open(**kw)
     with pytest.raises(ValidationError):
-        lite.open({"kind": "must_include", "members": ["nobody"]})
+        scenario.open({"kind": "must_include", "members": ["nobody"]})
     with pytest.raises(ValidationError):
-        lite.open("most")
+        scenario.open("most")
     with pytest.raises(ValidationError):
-        lite.open(officers_needed=0)
-    db.run(drafting.mark_letter_abandoned, lite.staff, letter_id=lite.letter_id)
+        scenario.open(officers_needed=0)
+    db.run(drafting.mark_letter_abandoned, scenario.staff, letter_id=scenario.letter_id)
     with pytest.raises(Conflict, match="was discarded"):
-        lite.open()
+        scenario.open()
 
 
-def test_member_cannot_open_close_cancel_countersign_or_return_round(lite):
-    lite.open()
-    signatory = lite.signatories[lite.member_ids[0]]
+def test_member_cannot_open_close_cancel_countersign_or_return_round(scenario):
+    scenario.open()
+    signatory = scenario.signatories[scenario.member_ids[0]]
     for use_case, kw in [
-        (signoffs.open_round, {"letter_id": lite.letter_id, "rule": "1", "deadline": DEADLINE}),
-        (signoffs.close_round, {"round_id": lite.round.id}),
-        (signoffs.cancel_round, {"round_id": lite.round.id, "reason": "x"}),
+        (signoffs.open_round, {"letter_id": scenario.letter_id, "rule": "1", "deadline": DEADLINE}),
+        (signoffs.close_round, {"round_id": scenario.round.id}),
+        (signoffs.cancel_round, {"round_id": scenario.round.id, "reason": "x"}),
         (
             signoffs.countersign_letter,
             {
-                "round_id": lite.round.id,
-                "revision_digest": lite.round.revision_digest,
-                "frame_digest": lite.round.frame_digest,
+                "round_id": scenario.round.id,
+                "revision_digest": scenario.round.revision_digest,
+                "frame_digest": scenario.round.frame_digest,
             },
         ),
-        (signoffs.return_letter_to_drafting, {"round_id": lite.round.id, "reason": "x"}),
+        (signoffs.return_letter_to_drafting, {"round_id": scenario.round.id, "reason": "x"}),
     ]:
         with pytest.raises(Forbidden):
             db.run(use_case, signatory, **kw)
@@ -475,49 +493,53 @@ def test_member_cannot_open_close_cancel_countersign_or_return_round(lite):
 # --- Officers ---
 
 
-def test_officer_returns_letter_to_drafting_with_reason(stage):
-    stage.open()
-    stage.carry()
+def test_officer_returns_letter_to_drafting_with_reason(scenario):
+    scenario.open()
+    scenario.carry()
     with pytest.raises(ValidationError):
-        db.run(signoffs.return_letter_to_drafting, stage.officers[0], round_id=stage.round.id, reason="")
+        db.run(
+            signoffs.return_letter_to_drafting, scenario.officers[0], round_id=scenario.round.id, reason=""
+        )
     view = db.run(
         signoffs.return_letter_to_drafting,
-        stage.officers[0],
-        round_id=stage.round.id,
+        scenario.officers[0],
+        round_id=scenario.round.id,
         reason="A name is wrong.",
     )
     assert view.state == "refused"
     assert view.reason == "A name is wrong."
     with pytest.raises(Conflict):
-        stage.countersign(1)
-    stage.open()
+        scenario.countersign(1)
+    scenario.open()
 
 
-def test_countersigning_needs_carried_round_current_digest_and_missing_signature(lite):
-    lite.open()
+def test_countersigning_needs_carried_round_current_digest_and_missing_signature(scenario):
+    scenario.open()
     with pytest.raises(Conflict, match="has not been approved"):
-        lite.countersign()
-    lite.carry()
+        scenario.countersign()
+    scenario.carry()
     with pytest.raises(StaleDataError):
         db.run(
             signoffs.countersign_letter,
-            lite.officers[0],
-            round_id=lite.round.id,
+            scenario.officers[0],
+            round_id=scenario.round.id,
             revision_digest="sha256:" + "0" * 64,
-            frame_digest=lite.round.frame_digest,
+            frame_digest=scenario.round.frame_digest,
         )
-    lite.countersign()
+    scenario.countersign()
     with pytest.raises(Conflict, match="already has all required countersignatures"):
-        lite.countersign(1)
+        scenario.countersign(1)
 
 
-def test_member_cannot_leave_campaign_during_open_vote(lite):
-    lite.open()
-    signatory = replace(lite.signatories[lite.member_ids[0]], roles=frozenset({Role.signatory, Role.manager}))
+def test_member_cannot_leave_campaign_during_open_vote(scenario):
+    scenario.open()
+    signatory = replace(
+        scenario.signatories[scenario.member_ids[0]], roles=frozenset({Role.signatory, Role.manager})
+    )
     with pytest.raises(Conflict, match="open vote"):
-        db.run(signoffs.leave_campaign, signatory, campaign_id=lite.campaign_id)
-    db.run(signoffs.cancel_round, lite.staff, round_id=lite.round.id, reason="Done.")
-    assert db.run(signoffs.leave_campaign, signatory, campaign_id=lite.campaign_id).state == "left"
+        db.run(signoffs.leave_campaign, signatory, campaign_id=scenario.campaign_id)
+    db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Done.")
+    assert db.run(signoffs.leave_campaign, signatory, campaign_id=scenario.campaign_id).state == "left"
 
 
 # --- Database constraints ---
@@ -525,37 +547,37 @@ def test_member_cannot_leave_campaign_during_open_vote(lite):
 
 @pytest.mark.parametrize("table", ["signoff", "roll_entry", "revision"])
 @pytest.mark.parametrize("verb", ["UPDATE {} SET {} = {}", "DELETE FROM {}"])
-def test_signoffs_roll_entries_and_revisions_are_append_only(stage, table, verb):
-    stage.open()
-    stage.sign(0)
+def test_signoffs_roll_entries_and_revisions_are_append_only(scenario, table, verb):
+    scenario.open()
+    scenario.sign(0)
     column = "member_id" if table != "revision" else "note"
     with pytest.raises(sa.exc.DBAPIError, match="append-only"), db.transaction() as session:
         session.execute(sa.text(verb.format(table, column, column)))
 
 
-def test_countersignatures_cannot_be_deleted(stage):
-    stage.open()
-    stage.carry()
-    stage.countersign()
+def test_countersignatures_cannot_be_deleted(scenario):
+    scenario.open()
+    scenario.carry()
+    scenario.countersign()
     with pytest.raises(sa.exc.DBAPIError, match="append-only"), db.transaction() as session:
         session.execute(sa.text("DELETE FROM countersignature"))
     with db.get_database().readers() as session:
-        assert session.get(Countersigning, stage.round.id).closed_at == AT
+        assert session.get(Countersigning, scenario.round.id).closed_at == AT
 
 
 # --- Receipts ---
 
 
 @pytest.mark.asvs("15.3.1")
-def test_receipt_verifies_records_evidence_and_omits_other_members(lite):
-    lite.open()
-    lite.sign(1)
-    receipt = lite.sign(0)
+def test_receipt_verifies_records_evidence_and_omits_other_members(scenario):
+    scenario.open()
+    scenario.sign(1)
+    receipt = scenario.sign(0)
     document = receipt.document
     assert verify_receipt(document)
     assert document["digest"] == receipt.digest
     text = str(document)
-    for other in lite.member_ids[1:]:
+    for other in scenario.member_ids[1:]:
         assert other not in text
     assert "第1社" not in text
     tampered = {**document, "act": {**document["act"], "decision": "decline"}}
@@ -569,32 +591,32 @@ def test_receipt_verifies_records_evidence_and_omits_other_members(lite):
     assert evidence["address"] == "192.0.2.7"
     assert evidence["proof"]["at"]
     assert evidence["read_at"] is None
-    signatory = lite.signatories[lite.member_ids[2]]
-    db.run(drafting.confirm_read, signatory, revision_id=lite.round.revision_id)
-    assert lite.sign(2).document["act"]["evidence"]["read_at"] == "2026-11-21T09:00:00.000000Z"
+    signatory = scenario.signatories[scenario.member_ids[2]]
+    db.run(drafting.confirm_read, signatory, revision_id=scenario.round.revision_id)
+    assert scenario.sign(2).document["act"]["evidence"]["read_at"] == "2026-11-21T09:00:00.000000Z"
 
 
-def test_signoff_log_entry_omits_member_and_decision(lite):
+def test_signoff_log_entry_omits_member_and_decision(scenario):
     from portal.audit import log
 
-    lite.open()
-    receipt = lite.sign(1, "decline", reason="Secret.")
+    scenario.open()
+    receipt = scenario.sign(1, "decline", reason="Secret.")
     (entry,) = [
         candidate
-        for candidate in db.read(log.list_log_entries, lite.staff, kind="signoffs:signoff:placed")
+        for candidate in db.read(log.list_log_entries, scenario.staff, kind="signoffs:signoff:placed")
         if candidate.subject == receipt.signoff.id
     ]
-    assert entry.content["payload"] == {"round": lite.round.id, "act": receipt.digest}
+    assert entry.content["payload"] == {"round": scenario.round.id, "act": receipt.digest}
     for logged in (entry.data.decode(), str(entry.content)):
-        assert lite.member_ids[1] not in logged
+        assert scenario.member_ids[1] not in logged
         assert "decline" not in logged
 
 
-def test_each_round_event_queues_expected_emails(lite):
-    lite.open()
-    lite.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
-    lite.carry(1, 2)
-    lite.countersign()
+def test_each_round_event_queues_expected_emails(scenario):
+    scenario.open()
+    scenario.sign(0, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
+    scenario.carry(1, 2)
+    scenario.countersign()
     with db.get_database().readers() as session:
         rows = session.execute(sa.text("SELECT template FROM message")).scalars().all()
     for template, count in [

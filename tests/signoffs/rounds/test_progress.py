@@ -12,31 +12,31 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import progress, reminders
-from tests.signoffs.stage import AT
+from tests.signoffs.scenario import AT
 
 MAJORITY_OF_ANSWERS = {"kind": "share", "more_than": "1/2", "of": "answered", "by": "members"}
 OUTSIDER = "counsel@company-2.example"
 
 
-def send_for_signature(stage, rule="2/3"):
+def send_for_signature(scenario, rule="2/3"):
     """Open a round at Standard assurance, and ask a person without an account to sign for member 2."""
-    db.run(members.update_association_settings, stage.staff, choices={"assurance": "standard"}, shown="")
-    stage.open(rule, deadline=stage.staff.at + timedelta(days=14))
+    db.run(members.update_association_settings, scenario.staff, choices={"assurance": "standard"}, shown="")
+    scenario.open(rule, deadline=scenario.staff.at + timedelta(days=14))
     db.run(
         requests.request_signature,
-        stage.staff,
-        round_id=stage.round.id,
-        member_id=stage.member_ids[2],
+        scenario.staff,
+        round_id=scenario.round.id,
+        member_id=scenario.member_ids[2],
         name="Outside Counsel",
         email=OUTSIDER,
     )
 
 
-def run_worker(stage):
+def run_worker(scenario):
     act = system_actor(AT)
     progress.report_milestones(act)
     signoffs.close_due_rounds(act)
-    return stage.now().state
+    return scenario.now().state
 
 
 def list_mail(template):
@@ -47,55 +47,57 @@ def list_mail(template):
         return session.execute(query).all()
 
 
-def test_round_auto_closes_when_all_have_answered_even_with_decline(stage):
-    send_for_signature(stage)
-    stage.sign(0)
-    stage.sign(1)
-    assert run_worker(stage) == run_worker(stage) == "open"
+def test_round_auto_closes_when_all_have_answered_even_with_decline(scenario):
+    send_for_signature(scenario)
+    scenario.sign(0)
+    scenario.sign(1)
+    assert run_worker(scenario) == run_worker(scenario) == "open"
     assert len(list_mail("signoffs/quorum_reached")) == 1
-    stage.sign(2, "decline", reason="No.")
-    assert run_worker(stage) == "carried"
+    scenario.sign(2, "decline", reason="No.")
+    assert run_worker(scenario) == "carried"
     assert len(list_mail("signoffs/countersign")) == 2
 
 
-def test_fully_answered_round_without_quorum_stays_open(lite):
-    send_for_signature(lite, "unanimity")
-    lite.sign(0)
-    lite.sign(1)
-    lite.sign(2, "abstain")
-    assert run_worker(lite) == run_worker(lite) == "open"
+def test_fully_answered_round_without_quorum_stays_open(scenario):
+    send_for_signature(scenario, "unanimity")
+    scenario.sign(0)
+    scenario.sign(1)
+    scenario.sign(2, "abstain")
+    assert run_worker(scenario) == run_worker(scenario) == "open"
     assert len(list_mail("signoffs/quorum_missed")) == 1
-    lite.sign(2)
-    assert run_worker(lite) == "carried"
+    scenario.sign(2)
+    assert run_worker(scenario) == "carried"
 
 
-def test_round_does_not_auto_close_while_reservation_holds_approval(lite):
+def test_round_does_not_auto_close_while_reservation_holds_approval(scenario):
     condition = {"kind": "count", "at_least": 2}
-    send_for_signature(lite, {"format": "rensho/quorum/1", "reservations": "hold", "condition": condition})
-    lite.sign(0)
-    lite.sign(1)
-    lite.sign(2, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
-    assert run_worker(lite) == "open"
+    send_for_signature(
+        scenario, {"format": "rensho/quorum/1", "reservations": "hold", "condition": condition}
+    )
+    scenario.sign(0)
+    scenario.sign(1)
+    scenario.sign(2, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
+    assert run_worker(scenario) == "open"
 
 
-def test_round_without_signature_requests_does_not_auto_close(lite):
-    lite.open("2/3")
+def test_round_without_signature_requests_does_not_auto_close(scenario):
+    scenario.open("2/3")
     for member in range(3):
-        lite.sign(member)
-    assert run_worker(lite) == "open"
-    assert db.run(signoffs.close_round, lite.staff, round_id=lite.round.id).state == "carried"
+        scenario.sign(member)
+    assert run_worker(scenario) == "open"
+    assert db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id).state == "carried"
 
 
-def test_round_cannot_close_while_missing_answers_could_defeat_quorum(lite):
-    send_for_signature(lite, MAJORITY_OF_ANSWERS)
+def test_round_cannot_close_while_missing_answers_could_defeat_quorum(scenario):
+    send_for_signature(scenario, MAJORITY_OF_ANSWERS)
     with pytest.raises(Conflict, match="could change the result"):
-        lite.carry(0)
-    assert lite.carry(1).state == "carried"
+        scenario.carry(0)
+    assert scenario.carry(1).state == "carried"
 
 
-def test_reminder_goes_only_to_requested_signer_if_there_is_one(lite):
-    send_for_signature(lite)
-    result = reminders.send_manual_reminders(lite.staff, round_id=lite.round.id)
+def test_reminder_goes_only_to_requested_signer_if_there_is_one(scenario):
+    send_for_signature(scenario)
+    result = reminders.send_manual_reminders(scenario.staff, round_id=scenario.round.id)
     assert result.sent == 3
     assert len(list_mail("signoffs/reminder")) == 2
     assert [recipient for recipient, _ in list_mail("signoffs/request")] == [OUTSIDER, OUTSIDER]

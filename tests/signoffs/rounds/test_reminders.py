@@ -20,7 +20,7 @@ from portal.notifications import delivery
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import reminder_schedule, reminders
 from tests.signoffs.rounds.test_extension import extend, publish_new_revision
-from tests.signoffs.stage import AT, DEADLINE
+from tests.signoffs.scenario import AT, DEADLINE
 from tests.signoffs.test_emails import MAIL
 from tests.signoffs.test_races import run_concurrently
 
@@ -74,11 +74,11 @@ def send_due(at):
     return reminders.send_due_reminders(system_actor(at))
 
 
-def get_history(stage):
+def get_history(scenario):
     result = db.read(
-        lambda session, _act: signoffs.get_reminder_history(session, stage.round.id), stage.staff
+        lambda session, _act: signoffs.get_reminder_history(session, scenario.round.id), scenario.staff
     )
-    return {stage.member_ids.index(member_id): entries for member_id, entries in result.items()}
+    return {scenario.member_ids.index(member_id): entries for member_id, entries in result.items()}
 
 
 def list_reminder_emails():
@@ -88,7 +88,7 @@ def list_reminder_emails():
         return session.execute(query.order_by(table.c.id)).all()
 
 
-def set_choices(stage, **choices):
+def set_choices(scenario, **choices):
     def change(session, act):
         view = members.find_association(session, act)
         members.set_association(
@@ -104,59 +104,59 @@ def set_choices(stage, **choices):
     db.run(change, system_actor(AT))
 
 
-def test_unanswered_members_are_reminded_7_3_and_1_days_before_deadline(stage):
-    stage.open()
-    stage.sign(0)
+def test_unanswered_members_are_reminded_7_3_and_1_days_before_deadline(scenario):
+    scenario.open()
+    scenario.sign(0)
     assert [send_due(at) for at in (AT, WEEK - timedelta(minutes=1), WEEK, WEEK + DAY)] == [0, 0, 2, 0]
-    stage.sign(1, "decline", reason="No.")
+    scenario.sign(1, "decline", reason="No.")
     assert [send_due(at) for at in (THREE, THREE + timedelta(minutes=10), ONE, DEADLINE)] == [1, 0, 1, 0]
-    assert {n: [reminder.at for reminder in entries] for n, entries in get_history(stage).items()} == {
+    assert {n: [reminder.at for reminder in entries] for n, entries in get_history(scenario).items()} == {
         1: [WEEK],
         2: [WEEK, THREE, ONE],
     }
     assert all(
         reminder.by is None and reminder.people == 1
-        for entries in get_history(stage).values()
+        for entries in get_history(scenario).values()
         for reminder in entries
     )
     assert len(list_reminder_emails()) == 4
 
 
-def test_reminders_missed_during_downtime_are_sent_once(lite):
-    lite.open()
+def test_reminders_missed_during_downtime_are_sent_once(scenario):
+    scenario.open()
     assert [send_due(THREE + timedelta(hours=n)) for n in (5, 6, 30)] == [3, 0, 0]
     assert send_due(ONE) == 3
 
 
-def test_extending_deadline_shifts_reminder_schedule(lite):
-    lite.open()
+def test_extending_deadline_shifts_reminder_schedule(scenario):
+    scenario.open()
     assert send_due(WEEK) == 3
-    extend(lite, DEADLINE + 7 * DAY, at=THREE - DAY)
+    extend(scenario, DEADLINE + 7 * DAY, at=THREE - DAY)
     assert [send_due(at) for at in (THREE, ONE, DEADLINE - timedelta(minutes=1))] == [0, 0, 0]
     assert [send_due(at + 7 * DAY) for at in (WEEK, THREE, ONE)] == [3, 3, 3]
 
 
-def test_association_settings_control_reminder_days_and_maximum(lite):
-    set_choices(lite, vote_reminders=[5], vote_reminders_most=5)
-    lite.open()
+def test_association_settings_control_reminder_days_and_maximum(scenario):
+    set_choices(scenario, vote_reminders=[5], vote_reminders_most=5)
+    scenario.open()
     assert [send_due(DEADLINE - days * DAY) for days in (7, 5, 3, 1)] == [0, 3, 0, 0]
-    set_choices(lite, vote_reminders=[5, 4, 3, 2, 1], vote_reminders_most=2)
+    set_choices(scenario, vote_reminders=[5, 4, 3, 2, 1], vote_reminders_most=2)
     assert [send_due(DEADLINE - days * DAY) for days in (4, 3, 2, 1)] == [3, 0, 0, 0]
-    set_choices(lite, vote_reminders=[], vote_reminders_most=9)
+    set_choices(scenario, vote_reminders=[], vote_reminders_most=9)
     assert send_due(ONE) == 0
 
 
-def test_concurrent_workers_send_each_reminder_once(stage):
-    stage.open()
+def test_concurrent_workers_send_each_reminder_once(scenario):
+    scenario.open()
     results = run_concurrently(*[lambda: send_due(WEEK)] * 4)
     assert sum(results) == 3
     assert len(list_reminder_emails()) == 3
-    assert {n: len(entries) for n, entries in get_history(stage).items()} == {0: 1, 1: 1, 2: 1}
+    assert {n: len(entries) for n, entries in get_history(scenario).items()} == {0: 1, 1: 1, 2: 1}
 
 
-def test_no_reminders_are_sent_for_superseded_vote(lite):
-    lite.open()
-    publish_new_revision(lite)
+def test_no_reminders_are_sent_for_superseded_vote(scenario):
+    scenario.open()
+    publish_new_revision(scenario)
     assert send_due(WEEK) == 0
 
 
@@ -183,10 +183,10 @@ def unlock(database, monkeypatch):
 @pytest.mark.parametrize("is_manual", [True, False])
 @pytest.mark.parametrize("locked", [True, False])
 def test_round_lock_prevents_reminder_after_concurrent_answer(
-    database, stage, monkeypatch, locked, is_manual
+    database, scenario, monkeypatch, locked, is_manual
 ):
     """The reminder job pauses after reading who is missing, and a member answers. Only the lock orders them."""
-    stage.open()
+    scenario.open()
     read, answered, find_recipients = threading.Event(), threading.Event(), reminders._find_recipients
 
     def pausing(*arguments):
@@ -197,11 +197,11 @@ def test_round_lock_prevents_reminder_after_concurrent_answer(
     monkeypatch.setattr(reminders, "_find_recipients", pausing)
     if not locked:
         unlock(database, monkeypatch)
-    job = (lambda: remind(stage, at=WEEK)) if is_manual else (lambda: send_due(WEEK))
+    job = (lambda: remind(scenario, at=WEEK)) if is_manual else (lambda: send_due(WEEK))
     thread = threading.Thread(target=job, name="reminding")
     thread.start()
     assert read.wait(20)
-    stage.sign(0)
+    scenario.sign(0)
     answered.set()
     thread.join(60)
     with db.get_database().readers() as session:
@@ -214,80 +214,82 @@ def test_round_lock_prevents_reminder_after_concurrent_answer(
 # --- Manual reminders ---
 
 
-def remind(stage, *who, at=AT):
-    ids = [stage.member_ids[n] for n in who] or None
+def remind(scenario, *who, at=AT):
+    ids = [scenario.member_ids[n] for n in who] or None
     return reminders.send_manual_reminders(
-        replace(stage.staff, at=at), round_id=stage.round.id, member_ids=ids
+        replace(scenario.staff, at=at), round_id=scenario.round.id, member_ids=ids
     )
 
 
-def test_manual_reminders_skip_answered_and_recently_reminded_members(stage):
-    stage.open()
-    stage.sign(0)
-    reader = stage.signatories[stage.member_ids[1]]
-    db.run(drafting.confirm_read, reader, revision_id=stage.round.revision_id)
-    assert remind(stage, 1).sent == 1
-    result = remind(stage, 0, 1, at=AT + timedelta(hours=23))
+def test_manual_reminders_skip_answered_and_recently_reminded_members(scenario):
+    scenario.open()
+    scenario.sign(0)
+    reader = scenario.signatories[scenario.member_ids[1]]
+    db.run(drafting.confirm_read, reader, revision_id=scenario.round.revision_id)
+    assert remind(scenario, 1).sent == 1
+    result = remind(scenario, 0, 1, at=AT + timedelta(hours=23))
     assert (result.sent, result.answered, result.recent) == (0, 1, 1)  # never twice within a day
-    assert remind(stage, at=AT + timedelta(hours=23)).sent == 1  # all: only member 2 is left
-    assert remind(stage, at=AT + 2 * DAY).sent == 2
-    history = get_history(stage)
+    assert remind(scenario, at=AT + timedelta(hours=23)).sent == 1  # all: only member 2 is left
+    assert remind(scenario, at=AT + 2 * DAY).sent == 2
+    history = get_history(scenario)
     assert {n: [reminder.stage for reminder in entries] for n, entries in history.items()} == {
         1: ["read", "read"],
         2: ["unread", "unread"],
     }
-    name = db.read(lambda s, _a: members.list_active_seats(s, None), stage.staff)[0].person_name
+    name = db.read(lambda s, _a: members.list_active_seats(s, None), scenario.staff)[0].person_name
     assert {reminder.by for entries in history.values() for reminder in entries} == {name}
 
 
-def test_concurrent_manual_reminders_are_sent_once(stage):
-    stage.open()
-    assert sum(result.sent for result in run_concurrently(*[lambda: remind(stage)] * 4)) == 3
+def test_concurrent_manual_reminders_are_sent_once(scenario):
+    scenario.open()
+    assert sum(result.sent for result in run_concurrently(*[lambda: remind(scenario)] * 4)) == 3
     assert len(list_reminder_emails()) == 3
 
 
-def test_manual_and_scheduled_reminders_share_maximum(lite):
-    set_choices(lite, vote_reminders=[7, 3, 1], vote_reminders_most=2)
-    lite.open()
-    assert remind(lite, at=AT + DAY).sent == 3
+def test_manual_and_scheduled_reminders_share_maximum(scenario):
+    set_choices(scenario, vote_reminders=[7, 3, 1], vote_reminders_most=2)
+    scenario.open()
+    assert remind(scenario, at=AT + DAY).sent == 3
     assert send_due(WEEK) == 3
-    assert remind(lite, at=THREE).spent == 3
+    assert remind(scenario, at=THREE).spent == 3
     assert send_due(THREE) == 0
 
 
-def test_manual_reminder_suppresses_scheduled_one_on_same_day(lite):
-    lite.open()
-    assert remind(lite, at=WEEK - timedelta(hours=2)).sent == 3
+def test_manual_reminder_suppresses_scheduled_one_on_same_day(scenario):
+    scenario.open()
+    assert remind(scenario, at=WEEK - timedelta(hours=2)).sent == 3
     assert [send_due(at) for at in (WEEK, WEEK + DAY, THREE)] == [0, 0, 3]
 
 
-def test_manual_reminder_is_rejected_for_unknown_member_expired_vote_or_officer(lite):
-    lite.open()
+def test_manual_reminder_is_rejected_for_unknown_member_expired_vote_or_officer(scenario):
+    scenario.open()
     with pytest.raises(NotFound):
-        reminders.send_manual_reminders(lite.staff, round_id=lite.round.id, member_ids=["0" * 32])
+        reminders.send_manual_reminders(scenario.staff, round_id=scenario.round.id, member_ids=["0" * 32])
     with pytest.raises(Conflict):
-        remind(lite, at=DEADLINE)
-    lite.staff = replace(lite.staff, roles=frozenset({Role.officer}))
+        remind(scenario, at=DEADLINE)
+    scenario.staff = replace(scenario.staff, roles=frozenset({Role.officer}))
     with pytest.raises(Forbidden):
-        remind(lite)
+        remind(scenario)
 
 
-def test_reminder_goes_to_managers_if_company_has_no_signer(lite):
+def test_reminder_goes_to_managers_if_company_has_no_signer(scenario):
     def change_seats(session, act):
         for n, role in ((0, Role.manager), (1, Role.manager), (1, Role.viewer)):
             person = identity.create_person(
                 session, act, email=f"{role}{n}@example.example", name="X", language="ja"
             )
-            members.add_seat(session, act, person_id=person.id, member_id=lite.member_ids[n], roles=[role])
+            members.add_seat(
+                session, act, person_id=person.id, member_id=scenario.member_ids[n], roles=[role]
+            )
         for n in (1, 2):
             seat = next(
-                item for item in members.list_active_seats(session, lite.member_ids[n], Role.signatory)
+                item for item in members.list_active_seats(session, scenario.member_ids[n], Role.signatory)
             )
             members.end_seat(session, act, seat_id=seat.id)
 
     db.run(change_seats, system_actor(AT))
-    lite.open()
-    result = remind(lite)
+    scenario.open()
+    result = remind(scenario)
     assert (result.sent, result.alone) == (2, 1)
     (first, first_context), (second, second_context) = list_reminder_emails()
     assert {first, second} >= {"manager1@example.example"}
@@ -295,7 +297,7 @@ def test_reminder_goes_to_managers_if_company_has_no_signer(lite):
         for language, until in (("en", "Answer due: Sat"), ("ja", "ご回答期限：")):
             _subject, text = delivery.render_email("signoffs/reminder", language, context, MAIL)
             assert until in text
-            assert f"/rounds/{lite.round.id}/sign" in text
+            assert f"/rounds/{scenario.round.id}/sign" in text
     texts = [
         delivery.render_email("signoffs/reminder", "en", item, MAIL)[1]
         for item in (first_context, second_context)

@@ -23,7 +23,7 @@ from tests.identity.pages import small_app
 from tests.letters.world import open_test_installation
 from tests.signoffs.corrections.test_service import add_second_staff_user, amend
 from tests.signoffs.rounds.test_progress import OUTSIDER, list_mail, run_worker, send_for_signature
-from tests.signoffs.stage import build_scenario, start_of_minute
+from tests.signoffs.scenario import build_scenario, start_of_minute
 from tests.signoffs.views.test_voting import Site
 
 TWO_WORKS = {"kind": "works_at_least", "at_least": 2}
@@ -33,32 +33,32 @@ OLD, SECRET, NEW = (
 
 
 @pytest.fixture
-def stage(database, monkeypatch):
+def scenario(database, monkeypatch):
     """Build a scenario with real works lists."""
     scenario = build_scenario(at=start_of_minute())
     scenario.submissions.clear()
-    monkeypatch.setattr("tests.signoffs.stage.DEADLINE", scenario.staff.at + timedelta(days=14))
+    monkeypatch.setattr("tests.signoffs.scenario.DEADLINE", scenario.staff.at + timedelta(days=14))
     return scenario
 
 
 @pytest.fixture
-def site(tmp_path, stage):
+def site(tmp_path, scenario):
     app = small_app(tmp_path / "data")
     app.test_client_class = ValidatingClient
-    return Site(app, stage)
+    return Site(app, scenario)
 
 
 @pytest.fixture
-def draft(tmp_path, stage):
+def draft(tmp_path, scenario):
     """Return a function that builds the letter's record and works as issuing would."""
-    installation = open_test_installation(tmp_path / "house")
+    installation = open_test_installation(tmp_path / "installation")
 
     def build(session, act):
         return build_round_record(
-            session, act, preview_issuance(session, act, round_id=stage.round.id), None, installation
+            session, act, preview_issuance(session, act, round_id=scenario.round.id), None, installation
         )
 
-    return lambda: db.read(build, stage.staff)
+    return lambda: db.read(build, scenario.staff)
 
 
 @pytest.fixture
@@ -66,193 +66,200 @@ def schedule(draft):
     return lambda: {work.title: work for work in draft()[1]}
 
 
-def run_as(stage, member, use_case, **arguments):
-    member_id = stage.member_ids[member]
-    act = stage.signatories[member_id]
-    return db.run(use_case, act, campaign_id=stage.campaign_id, member_id=member_id, **arguments)
+def run_as(scenario, member, use_case, **arguments):
+    member_id = scenario.member_ids[member]
+    act = scenario.signatories[member_id]
+    return db.run(use_case, act, campaign_id=scenario.campaign_id, member_id=member_id, **arguments)
 
 
-def edit(stage, member, *rows):
-    run_as(stage, member, reopen_list)
-    run_as(stage, member, works.replace_rows, rows=rows)
+def edit(scenario, member, *rows):
+    run_as(scenario, member, reopen_list)
+    run_as(scenario, member, works.replace_rows, rows=rows)
 
 
-def submit(stage, member, *rows):
-    edit(stage, member, *rows)
-    stage.submissions[stage.member_ids[member]] = run_as(stage, member, works.submit_list, consent="public")
+def submit(scenario, member, *rows):
+    edit(scenario, member, *rows)
+    scenario.submissions[scenario.member_ids[member]] = run_as(
+        scenario, member, works.submit_list, consent="public"
+    )
 
 
-def list_claim_keys(stage, member):
-    return [claim.key for claim in run_as(stage, member, works.list_own_claims)]
+def list_claim_keys(scenario, member):
+    return [claim.key for claim in run_as(scenario, member, works.list_own_claims)]
 
 
-def share(stage, row):
+def share(scenario, row):
     """Have the first two members list *row* and declare it jointly owned."""
     for member in (0, 1):
-        submit(stage, member, row)
+        submit(scenario, member, row)
     for member in (0, 1):
-        run_as(stage, member, works.mark_joint, keys=list_claim_keys(stage, member))
+        run_as(scenario, member, works.mark_joint, keys=list_claim_keys(scenario, member))
 
 
-def get_verdict(stage):
-    return db.read(lambda session, act: signoffs.get_verdict(session, stage.round.id, act.at), stage.staff)
+def get_verdict(scenario):
+    return db.read(
+        lambda session, act: signoffs.get_verdict(session, scenario.round.id, act.at), scenario.staff
+    )
 
 
-def run_jobs(stage):
+def run_jobs(scenario):
     registry = JobRegistry()
     jobs.register_jobs(registry)
-    registry.create_worker(Lane.fast).drain(stage.staff.at)
+    registry.create_worker(Lane.fast).drain(scenario.staff.at)
 
 
-def test_removed_work_is_omitted_and_added_work_needs_new_signature(stage, schedule):
-    submit(stage, 0, OLD, SECRET)
-    stage.open()
-    stage.sign(0)
-    edit(stage, 0, OLD, NEW)
+def test_removed_work_is_omitted_and_added_work_needs_new_signature(scenario, schedule):
+    submit(scenario, 0, OLD, SECRET)
+    scenario.open()
+    scenario.sign(0)
+    edit(scenario, 0, OLD, NEW)
     assert list(schedule()) == [OLD.title]
-    submit(stage, 0, OLD, NEW)
+    submit(scenario, 0, OLD, NEW)
     assert list(schedule()) == [OLD.title]
-    stage.sign(0)
+    scenario.sign(0)
     assert list(schedule()) == [OLD.title, NEW.title]
 
 
-def test_removed_work_title_is_redacted_from_exhibits(stage, draft):
-    exhibit = db.read(lambda session, _act: evidence.load_exhibits(session, stage.campaign_id), stage.staff)[
-        0
-    ]
+def test_removed_work_title_is_redacted_from_exhibits(scenario, draft):
+    exhibit = db.read(
+        lambda session, _act: evidence.load_exhibits(session, scenario.campaign_id), scenario.staff
+    )[0]
     db.run(
-        evidence.edit_exhibit, stage.staff, exhibit_id=exhibit.id, title={"en": f"Clip like “{SECRET.title}”"}
+        evidence.edit_exhibit,
+        scenario.staff,
+        exhibit_id=exhibit.id,
+        title={"en": f"Clip like “{SECRET.title}”"},
     )
-    submit(stage, 0, OLD, SECRET)
-    stage.open()
-    stage.sign(0)
+    submit(scenario, 0, OLD, SECRET)
+    scenario.open()
+    scenario.sign(0)
     assert "redacted" not in draft()[0]
-    submit(stage, 0, OLD)
+    submit(scenario, 0, OLD)
     assert [exhibit.number, "title"] in draft()[0]["redacted"]["public"]
 
 
-def test_later_works_list_can_only_restrict_signed_list(stage, schedule):
-    submit(stage, 0, replace(OLD, title_ja="旧作"), SECRET, replace(NEW, consent=WorkListing.addressee))
-    stage.open()
-    stage.sign(0)
+def test_later_works_list_can_only_restrict_signed_list(scenario, schedule):
+    submit(scenario, 0, replace(OLD, title_ja="旧作"), SECRET, replace(NEW, consent=WorkListing.addressee))
+    scenario.open()
+    scenario.sign(0)
     withheld = replace(OLD, published="2021", consent=WorkListing.withheld)
-    submit(stage, 0, withheld, replace(SECRET, title="Secret Pla"), NEW)
+    submit(scenario, 0, withheld, replace(SECRET, title="Secret Pla"), NEW)
     listed = [(work.title, work.consent, work.titles, work.year) for work in schedule().values()]
     assert listed == [(OLD.title, "withheld", {}, None), (NEW.title, "addressee", {}, 2020)]
 
 
-def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, stage):
-    submit(stage, 2, OLD, SECRET)
-    send_for_signature(stage)
+def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, scenario):
+    submit(scenario, 2, OLD, SECRET)
+    send_for_signature(scenario)
     for member in range(3):
-        stage.sign(member)
-    submit(stage, 2, OLD)
-    run_jobs(stage)
+        scenario.sign(member)
+    submit(scenario, 2, OLD)
+    run_jobs(scenario)
     assert OUTSIDER in [recipient for recipient, _ in list_mail("signoffs/works_replaced")]
-    assert run_worker(stage) == "open"
-    path, signatory = f"/rounds/{stage.round.id}", site.member(2)
+    assert run_worker(scenario) == "open"
+    path, signatory = f"/rounds/{scenario.round.id}", site.member(2)
     assert "signature covers submission 1 of its list (2 works)" in site.get(signatory, f"{path}/sign")
     assert "Review the list and sign again" in site.client(signatory).get("/", follow_redirects=True).text
-    assert "Signed: submission 1. Not signed: submission 2." in site.get(stage.staff, path)
-    stage.sign(2)
-    assert run_worker(stage) == "carried"
+    assert "Signed: submission 1. Not signed: submission 2." in site.get(scenario.staff, path)
+    scenario.sign(2)
+    assert run_worker(scenario) == "carried"
 
 
-def test_changed_list_warning_stays_during_an_objection_period(site, stage):
-    submit(stage, 2, OLD, SECRET)
-    send_for_signature(stage)
-    stage.sign(2)
-    submit(stage, 2, OLD)
-    amend(stage, act=add_second_staff_user(stage, stage.staff.at))
-    assert "List changed after signing" in site.get(stage.staff, f"/rounds/{stage.round.id}")
+def test_changed_list_warning_stays_during_an_objection_period(site, scenario):
+    submit(scenario, 2, OLD, SECRET)
+    send_for_signature(scenario)
+    scenario.sign(2)
+    submit(scenario, 2, OLD)
+    amend(scenario, act=add_second_staff_user(scenario, scenario.staff.at))
+    assert "List changed after signing" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
 
 
-def test_resubmitting_identical_works_list_sends_no_request_to_sign_again(stage):
-    submit(stage, 0, OLD)
-    stage.open()
-    stage.sign(0)
-    submit(stage, 0, OLD)
-    run_jobs(stage)
+def test_resubmitting_identical_works_list_sends_no_request_to_sign_again(scenario):
+    submit(scenario, 0, OLD)
+    scenario.open()
+    scenario.sign(0)
+    submit(scenario, 0, OLD)
+    run_jobs(scenario)
     assert not list_mail("signoffs/works_replaced")
 
 
-def test_removed_works_count_for_the_quorum_only_if_removed_after_closing(site, stage, schedule):
-    submit(stage, 0, OLD, SECRET)
-    stage.open(TWO_WORKS)
-    stage.sign(0)
-    submit(stage, 0, OLD, NEW)
-    assert not get_verdict(stage).reached
-    stage.carry(0)
-    submit(stage, 0, OLD)
+def test_removed_works_count_for_the_quorum_only_if_removed_after_closing(site, scenario, schedule):
+    submit(scenario, 0, OLD, SECRET)
+    scenario.open(TWO_WORKS)
+    scenario.sign(0)
+    submit(scenario, 0, OLD, NEW)
+    assert not get_verdict(scenario).reached
+    scenario.carry(0)
+    submit(scenario, 0, OLD)
     assert list(schedule()) == [OLD.title]
     assert "fewer works than the approval rule requires" in site.get(
-        stage.officers[0], f"/rounds/{stage.round.id}/countersign"
+        scenario.officers[0], f"/rounds/{scenario.round.id}/countersign"
     )
-    stage.countersign()
-    submit(stage, 0, OLD, NEW)
+    scenario.countersign()
+    submit(scenario, 0, OLD, NEW)
     assert list(schedule()) == [OLD.title]  # The officer signed without it.
-    assert stage.freeze().verdict.reached
+    assert scenario.freeze().verdict.reached
 
 
-def test_works_list_submitted_after_closing_does_not_change_schedule(stage, schedule):
-    submit(stage, 0, OLD, NEW)
-    stage.open(TWO_WORKS)
-    stage.sign(2, "decline", reason="No.")
-    stage.carry(0)
-    stage.countersign()
-    submit(stage, 2, OLD)
+def test_works_list_submitted_after_closing_does_not_change_schedule(scenario, schedule):
+    submit(scenario, 0, OLD, NEW)
+    scenario.open(TWO_WORKS)
+    scenario.sign(2, "decline", reason="No.")
+    scenario.carry(0)
+    scenario.countersign()
+    submit(scenario, 2, OLD)
     assert list(schedule()) == [OLD.title, NEW.title]
 
 
-def test_claim_answered_after_closing_does_not_add_work_to_schedule(stage, schedule):
+def test_claim_answered_after_closing_does_not_add_work_to_schedule(scenario, schedule):
     for member in (0, 1):
-        submit(stage, member, OLD)
-    stage.open("1")
-    stage.carry(0)
-    run_as(stage, 1, works.answer_claims, keys=list_claim_keys(stage, 1), answer=NOT_OURS)
+        submit(scenario, member, OLD)
+    scenario.open("1")
+    scenario.carry(0)
+    run_as(scenario, 1, works.answer_claims, keys=list_claim_keys(scenario, 1), answer=NOT_OURS)
     assert not schedule()
 
 
-def test_removing_a_disputed_work_before_closing_ends_the_dispute(stage, schedule):
-    submit(stage, 0, OLD)
-    submit(stage, 1, OLD, NEW)
-    stage.open()
-    stage.sign(0)
-    stage.sign(1)
-    submit(stage, 1, NEW)
-    assert schedule()[OLD.title].owners == (stage.member_ids[0],)
+def test_removing_a_disputed_work_before_closing_ends_the_dispute(scenario, schedule):
+    submit(scenario, 0, OLD)
+    submit(scenario, 1, OLD, NEW)
+    scenario.open()
+    scenario.sign(0)
+    scenario.sign(1)
+    submit(scenario, 1, NEW)
+    assert schedule()[OLD.title].owners == (scenario.member_ids[0],)
 
 
-def test_a_signatory_can_disclaim_a_work_after_closing(stage, schedule):
-    share(stage, OLD)
-    stage.open()
-    stage.carry()
-    run_as(stage, 1, works.answer_claims, keys=list_claim_keys(stage, 1), answer=NOT_OURS)
-    assert not any(stage.member_ids[1] in work.owners for work in schedule().values())
+def test_a_signatory_can_disclaim_a_work_after_closing(scenario, schedule):
+    share(scenario, OLD)
+    scenario.open()
+    scenario.carry()
+    run_as(scenario, 1, works.answer_claims, keys=list_claim_keys(scenario, 1), answer=NOT_OURS)
+    assert not any(scenario.member_ids[1] in work.owners for work in schedule().values())
 
 
 @pytest.mark.integration
-def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_issue(site, stage):
-    submit(stage, 0, OLD, SECRET)
-    stage.open()
-    stage.carry()
-    officer, path = stage.officers[0], f"/rounds/{stage.round.id}/countersign"
+def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_issue(site, scenario):
+    submit(scenario, 0, OLD, SECRET)
+    scenario.open()
+    scenario.carry()
+    officer, path = scenario.officers[0], f"/rounds/{scenario.round.id}/countersign"
     outdated = hidden_fields(site.get(officer, path))
-    stage.withdraw(2)
-    for target in (path, f"/rounds/{stage.round.id}/issue"):
+    scenario.withdraw(2)
+    for target in (path, f"/rounds/{scenario.round.id}/issue"):
         response = site.client(officer).post(target, data=outdated)
         assert "withdrawn its approval or removed works" in response.text
         assert "no longer a signatory" in response.text
     site.post(officer, path)
-    path = f"/letters/{stage.letter_id}/issue"
-    page = site.get(stage.staff, path)
+    path = f"/letters/{scenario.letter_id}/issue"
+    page = site.get(scenario.staff, path)
     assert "Changes since countersigning" not in page
-    edit(stage, 0, OLD)
-    response = site.client(stage.staff).post(path, data=hidden_fields(page))
+    edit(scenario, 0, OLD)
+    response = site.client(scenario.staff).post(path, data=hidden_fields(page))
     assert "withdrawn its approval or removed works" in response.text
     assert SECRET.title in response.text.partition("Changes since countersigning")[2]
-    assert SECRET.title in site.get(stage.staff, f"/rounds/{stage.round.id}")
+    assert SECRET.title in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     with pytest.raises(StaleDataError):
-        db.run(signoffs.freeze_for_issue, stage.staff, letter_id=stage.letter_id, changes_digest="")
+        db.run(signoffs.freeze_for_issue, scenario.staff, letter_id=scenario.letter_id, changes_digest="")
     shown = hidden_fields(response.text)["changes"]
-    db.run(signoffs.freeze_for_issue, stage.staff, letter_id=stage.letter_id, changes_digest=shown)
+    db.run(signoffs.freeze_for_issue, scenario.staff, letter_id=scenario.letter_id, changes_digest=shown)

@@ -15,7 +15,7 @@ from portal.identity import service as identity
 from portal.members import names
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.faults.clients import APPROVE, hidden_fields
 from tests.signoffs.views import test_voting
 from tests.signoffs.views.test_voting import SIGN, Site, open_vote
@@ -31,7 +31,7 @@ def add_colleague(site: Site, *roles: Role):
         name="Clerk",
         language="en",
     )
-    member_id = site.stage.member_ids[0]
+    member_id = site.scenario.member_ids[0]
     db.run(
         members.add_seat,
         system_actor(datetime.now(UTC)),
@@ -39,7 +39,7 @@ def add_colleague(site: Site, *roles: Role):
         member_id=member_id,
         roles=roles,
     )
-    return make_act(*roles, person_id=person.id, person_name="Clerk", member_id=member_id)
+    return make_actor(*roles, person_id=person.id, person_name="Clerk", member_id=member_id)
 
 
 def enable_two_person_rule() -> None:
@@ -66,7 +66,7 @@ def test_signing_page_shows_only_own_company_entry(site):
         for canary in (
             f"第{other}社",
             f"Company {other}",
-            site.stage.member_ids[other],
+            site.scenario.member_ids[other],
             f"Signatory {other}",
         ):
             assert canary not in page
@@ -78,13 +78,13 @@ def test_signing_page_shows_changes_since_revision_last_read_approved_or_request
     path = f"/rounds/{first}/sign"
     assert "The letter has been revised" not in site.get(member, path)
     revision_id = (
-        db.read(drafting.get_letter, site.stage.staff, letter_id=site.stage.letter_id).revisions[-1].id
+        db.read(drafting.get_letter, site.scenario.staff, letter_id=site.scenario.letter_id).revisions[-1].id
     )
     site.post(member, f"/revisions/{revision_id}/read", page=f"/revisions/{revision_id}")
     assert "The letter has been revised" not in site.get(member, path)
     site.post(site.member(1), path, **SIGN)
-    db.run(signoffs.cancel_round, site.stage.staff, round_id=first, reason="A clearer text.")
-    site.stage.publish(change=lambda code, text: text.replace("Service", "Newcomer"))
+    db.run(signoffs.cancel_round, site.scenario.staff, round_id=first, reason="A clearer text.")
+    site.scenario.publish(change=lambda code, text: text.replace("Service", "Newcomer"))
     path = f"/rounds/{open_vote(site)}/sign"
     page = site.get(member, path)
     assert "The letter has been revised" in page
@@ -121,7 +121,7 @@ def test_signing_page_shows_non_signers_whom_to_contact(site):
     assert "Signatory 0" in viewer
     assert "To add a signer, contact the association" in viewer
     manager = site.get(add_colleague(site, Role.manager), path)
-    assert f"/members/{site.stage.member_ids[0]}/invite" in manager
+    assert f"/members/{site.scenario.member_ids[0]}/invite" in manager
 
 
 @pytest.mark.parametrize(
@@ -193,7 +193,7 @@ def test_signing_page_explains_visibility_before_sign_button(site, visibility, e
 @pytest.mark.integration
 def test_signing_page_explains_until_when_answer_can_be_changed_or_withdrawn(site):
     round_id = open_vote(site)
-    path, signatory, staff = f"/rounds/{round_id}/sign", site.member(0), site.stage.staff
+    path, signatory, staff = f"/rounds/{round_id}/sign", site.member(0), site.scenario.staff
     page = site.get(signatory, path)
     assert "can change or withdraw" not in page
     assert "You can change your answer until the vote closes, and withdraw it until the letter" in page
@@ -231,13 +231,13 @@ def test_returned_letter_is_shown_to_member_as_being_revised(site):
     path = f"/rounds/{round_id}/sign"
     for n in range(2):
         site.post(site.member(n), path, **SIGN)
-    site.post(site.stage.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
-    steps = f"/campaigns/{site.stage.campaign_id}/steps"
+    site.post(site.scenario.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
+    steps = f"/campaigns/{site.scenario.campaign_id}/steps"
     assert "An officer of the association will countersign" in site.get(signatory, path)
     assert "Your company has answered." in site.get(signatory, steps)
     db.run(
         signoffs.return_letter_to_drafting,
-        site.stage.officers[0],
+        site.scenario.officers[0],
         round_id=round_id,
         reason="Not for members.",
     )
@@ -257,16 +257,16 @@ def test_returned_letter_is_shown_to_member_as_being_revised(site):
 @pytest.mark.integration
 @pytest.mark.parametrize("event", ["closed", "numbered"])
 def test_withdrawal_is_rejected_if_consequences_changed_since_display(site, event):
-    stage, round_id, signatory = site.stage, open_vote(site), site.member(0)
+    scenario, round_id, signatory = site.scenario, open_vote(site), site.member(0)
     path = f"/rounds/{round_id}/withdraw"
     for n in range(3):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
     page = site.get(signatory, path)
-    stage.round = db.run(signoffs.close_round, stage.staff, round_id=round_id)
+    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=round_id)
     if event == "numbered":
         page = site.get(signatory, path)
-        stage.countersign()
-        stage.freeze()
+        scenario.countersign()
+        scenario.freeze()
     fields = dict(re.findall(r'name="(csrf_token|key|shown)" type="hidden" value="([^"]*)"', page))
     assert set(fields) == {"csrf_token", "key", "shown"}
     response = site.client(signatory).post(path, data=fields)

@@ -9,7 +9,7 @@ from portal import db
 from portal.identity.models import SignInSession
 from portal.signoffs.requests import service as requests
 from portal.web import code_sessions
-from tests.signoffs.stage import create_test_campaign
+from tests.signoffs.scenario import create_test_campaign
 from tests.signoffs.views import test_links
 from tests.signoffs.views.browsing import open_link, sign
 from tests.signoffs.views.test_links import read_secrets, request_signer
@@ -22,8 +22,10 @@ RECEIPT, OTHER = "This is your receipt.", "director@company.example"
 
 
 def ask_other(site, round_id, member=1):
-    target = {"round_id": round_id, "member_id": site.stage.member_ids[member]}
-    db.run(requests.request_signature, site.stage.staff, **target, name="Oda Jun", email=OTHER, language="en")
+    target = {"round_id": round_id, "member_id": site.scenario.member_ids[member]}
+    db.run(
+        requests.request_signature, site.scenario.staff, **target, name="Oda Jun", email=OTHER, language="en"
+    )
 
 
 def start_session(page, **address):
@@ -32,7 +34,7 @@ def start_session(page, **address):
 
 def expire_sessions(site):
     update = sa.update(SignInSession).values(last_seen_at=datetime.now(UTC) - timedelta(hours=1))
-    db.run(lambda session, _act: session.execute(update).close(), site.stage.staff)
+    db.run(lambda session, _act: session.execute(update).close(), site.scenario.staff)
 
 
 def copy_cookie(site, page):
@@ -43,12 +45,12 @@ def copy_cookie(site, page):
 
 @pytest.mark.integration
 def test_one_browser_signs_two_letters_and_sign_out_ends_both_code_sessions(site, round_id):
-    stage = site.stage
+    scenario = site.scenario
     request_signer(site, round_id)
-    stage.campaign_id, stage.letter_id = db.run(
-        create_test_campaign, stage.staff, member_ids=stage.member_ids
+    scenario.campaign_id, scenario.letter_id = db.run(
+        create_test_campaign, scenario.staff, member_ids=scenario.member_ids
     )
-    stage.publish()
+    scenario.publish()
     ask_other(site, other_round_id := open_vote(site), 0)
     first = open_link(site)
     second = open_link(site, OTHER, beside=first).press("Approve and sign", title="Director")
@@ -101,7 +103,7 @@ def test_code_session_survives_step_up_and_use_of_another_session(site, round_id
         for row in session.scalars(sa.select(SignInSession)):
             row.factors = [factor | {"at": at} for factor in row.factors]
 
-    db.run(age_codes, site.stage.staff)
+    db.run(age_codes, site.scenario.staff)
     step_up_page = first.press("Approve and sign", title="Counsel")
     receipt = step_up_page.press("Approve and sign", code=read_secrets("signoffs/code")[-1]["code"])
     second.press("Decline")

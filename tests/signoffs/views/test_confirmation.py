@@ -32,8 +32,8 @@ def submit_list(site, round_id):
 
 
 def revise(site, round_id):
-    db.run(signoffs.cancel_round, site.stage.staff, round_id=round_id, reason="A clearer text.")
-    site.stage.publish("A new name.", change=lambda _code, text: text.replace("Service", "Newcomer"))
+    db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
+    site.scenario.publish("A new name.", change=lambda _code, text: text.replace("Service", "Newcomer"))
     return open_vote(site)
 
 
@@ -108,7 +108,7 @@ def test_voided_approval_does_not_widen_earlier_naming_choice(site, round_id):
     for naming in ("unnamed", "public"):
         site.post(site.member(0), f"/rounds/{round_id}/sign", **SIGN | {"naming": naming})
     target = {"round_id": round_id, "signoff_id": get_answer(site, round_id).id}
-    db.run(void_approval, site.stage.staff, **target, reason="Signed without authority.")
+    db.run(void_approval, site.scenario.staff, **target, reason="Signed without authority.")
     request_signer(site, round_id)
     assert sign(open_link(site)).value("naming") == "unnamed"
 
@@ -133,12 +133,14 @@ def test_two_person_rule_notice_is_shown_to_signer_without_colleague(site, round
     page = open_link(site).press("View your company’s answer").enter_code("Continue")
     assert explanation not in page.text  # The company's seated signatory can prepare it.
     disable = (
-        sa.update(Person).where(Person.id == site.member(0).person_id).values(disabled_at=site.stage.staff.at)
+        sa.update(Person)
+        .where(Person.id == site.member(0).person_id)
+        .values(disabled_at=site.scenario.staff.at)
     )
-    db.run(lambda session, _act: session.execute(disable).close(), site.stage.staff)
+    db.run(lambda session, _act: session.execute(disable).close(), site.scenario.staff)
     assert f"{explanation} To add a colleague, contact the association" in page.open(page.path).text
     manager = {"person_id": start_code_session(latest_token()).person_id, "roles": [Role.manager]}
-    db.run(members.add_seat, site.stage.staff, member_id=site.stage.member_ids[0], **manager)
+    db.run(members.add_seat, site.scenario.staff, member_id=site.scenario.member_ids[0], **manager)
     assert f"{explanation} Invite a colleague" in page.open(page.path).text
 
 
@@ -175,7 +177,7 @@ def test_stale_signing_forms_show_current_round_and_keep_input(site, round_id):
     assert in_session.open(in_session.path).path == f"/rounds/{new_round_id}/sign"
     assert RECEIPT in pages[-1].press("Approve and sign").text
 
-    db.run(signoffs.cancel_round, site.stage.staff, round_id=new_round_id, reason="Called off.")
+    db.run(signoffs.cancel_round, site.scenario.staff, round_id=new_round_id, reason="Called off.")
     closed = pages[0].press("Decline", reason="Too late for us.")
     assert "no longer accepting answers" in closed.text
     assert "Too late for us." in closed.text

@@ -6,18 +6,18 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from tests.signoffs.corrections.test_service import add_second_staff_user, texts
-from tests.signoffs.stage import CONSENTS
+from tests.signoffs.scenario import CONSENTS
 from tests.signoffs.views.test_voting import site  # noqa: F401 - a fixture
 
 
 @pytest.mark.integration
 def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  # noqa: F811
-    stage, staff, now = site.stage, site.stage.staff, datetime.now(UTC)
-    stage.open("1/3", deadline=now + timedelta(days=14))
-    stage.sign(0)
-    stage.sign(1, consents={**CONSENTS, "corrections": False})
-    vote, other = f"/rounds/{stage.round.id}", add_second_staff_user(stage, now)
-    sent = {f"text_{code}": text for code, text in texts(stage, _reword).items()}
+    scenario, staff, now = site.scenario, site.scenario.staff, datetime.now(UTC)
+    scenario.open("1/3", deadline=now + timedelta(days=14))
+    scenario.sign(0)
+    scenario.sign(1, consents={**CONSENTS, "corrections": False})
+    vote, other = f"/rounds/{scenario.round.id}", add_second_staff_user(scenario, now)
+    sent = {f"text_{code}": text for code, text in texts(scenario, _reword).items()}
 
     wrong = {name: text.replace("do not oppose", "oppose") for name, text in sent.items()}
     page = site.post(staff, f"{vote}/correct", 422, **wrong, reason="A <comma>.").get_data(as_text=True)

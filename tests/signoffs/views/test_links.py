@@ -62,9 +62,9 @@ class Signer:
 def request_signer(site, round_id):
     db.run(
         requests.request_signature,
-        site.stage.staff,
+        site.scenario.staff,
         round_id=round_id,
-        member_id=site.stage.member_ids[0],
+        member_id=site.scenario.member_ids[0],
         name="Aoki Ren",
         email=EMAIL,
         language="en",
@@ -77,7 +77,7 @@ def request_signer(site, round_id):
 def round_id(site, monkeypatch):
     """Open a vote at Standard assurance in which the first member is only invited and has no works."""
     monkeypatch.setattr(works, "get_latest_submission", get_latest_submission)  # The stage fakes it.
-    system = system_actor(site.stage.staff.at)
+    system = system_actor(site.scenario.staff.at)
     old = db.read(lambda session, _act: members.get_association(session), system)
     db.run(
         members.set_association,
@@ -126,7 +126,7 @@ def test_resubmitting_final_answer_after_lost_response_returns_receipt(site, rou
     before = signer.client.get_cookie("rensho").value
     receipt = signer.confirm(page)
     signer.client.set_cookie("rensho", before)  # As if the response had not arrived.
-    close_due_rounds(system_actor(site.stage.staff.at))
+    close_due_rounds(system_actor(site.scenario.staff.at))
     assert "no longer accepting answers" in signer.client.get(signer.path).text
 
     again = signer.confirm(page)
@@ -194,11 +194,13 @@ def test_signer_delegates_works_list_and_forwards_signature_request(site, round_
 
 
 def test_returning_signer_sees_changes_first_and_can_comment(site, round_id):
-    db.run(signoffs.cancel_round, site.stage.staff, round_id=round_id, reason="A clearer text.")
-    site.stage.publish(change=lambda _code, text: text.replace("Service", "Newcomer"))
+    db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
+    site.scenario.publish(change=lambda _code, text: text.replace("Service", "Newcomer"))
     db.run(
-        lambda s, act: campaigns.ensure_joined(s, act, site.stage.campaign_id, site.stage.member_ids[0]),
-        site.stage.staff,
+        lambda s, act: campaigns.ensure_joined(
+            s, act, site.scenario.campaign_id, site.scenario.member_ids[0]
+        ),
+        site.scenario.staff,
     )
     signer = request_signer(site, open_vote(site))
     page = signer.client.get(signer.path).text

@@ -40,11 +40,11 @@ def make_logo(colour, size=(900, 300)):
 
 def open_with(site, style):
     options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle(style))
-    stage = site.stage
+    scenario = site.scenario
     db.run(
         campaigns.set_letter_options,
-        stage.staff,
-        campaign_id=stage.campaign_id,
+        scenario.staff,
+        campaign_id=scenario.campaign_id,
         options=options,
         order_rule="gojuon",
     )
@@ -53,11 +53,11 @@ def open_with(site, style):
 
 
 def load_member(site, n=0):
-    return db.read(members.get_member, site.stage.staff, member_id=site.stage.member_ids[n])
+    return db.read(members.get_member, site.scenario.staff, member_id=site.scenario.member_ids[n])
 
 
 def upload(site, n, colour):
-    site.post(site.member(n), f"/members/{site.stage.member_ids[n]}/logo", logo=make_logo(colour))
+    site.post(site.member(n), f"/members/{site.scenario.member_ids[n]}/logo", logo=make_logo(colour))
     return load_member(site, n).logo
 
 
@@ -78,7 +78,7 @@ def project(site, round_id, edition):
         )
         return snapshot.build_round_record(session, act, frozen, None, get_installation(site))[0]
 
-    return project_record(db.read(build, site.stage.staff), EditionKind(edition), [])
+    return project_record(db.read(build, site.scenario.staff), EditionKind(edition), [])
 
 
 @pytest.mark.integration
@@ -91,7 +91,9 @@ def test_logo_is_bound_to_signoff_and_printed_only_where_member_is_named(site):
     assert get_answer(site, round_id, 2).printed == {}
     upload(site, 0, "black")
     assert "had a different logo" in site.get(site.member(0), f"/rounds/{round_id}/sign")
-    assert logos[0]["file"] in db.read(lambda session, _act: list_required_digests(session), site.stage.staff)
+    assert logos[0]["file"] in db.read(
+        lambda session, _act: list_required_digests(session), site.scenario.staff
+    )
     printed = images.load_record_images(
         {
             "association": {},
@@ -125,7 +127,7 @@ def test_signoff_is_rejected_if_logo_changed_since_display(site):
 
 def test_logo_is_private_to_member_and_upload_must_be_valid_image(site):
     upload(site, 0, "red")
-    path, me, other = f"/members/{site.stage.member_ids[0]}/logo", site.member(0), site.member(1)
+    path, me, other = f"/members/{site.scenario.member_ids[0]}/logo", site.member(0), site.member(1)
     site.get(other, f"{path}.png", 404)
     site.post(other, path, 404, page=f"/members/{other.member_id}/logo", do="remove")
     assert (
@@ -147,7 +149,7 @@ def test_requested_signer_uploads_logo_in_code_session(site):
     assert letter.request.path == f"/rounds/{round_id}/sign"
     source = unescape(re.search(r'class="imprint"><img src="([^"]+)"', letter.text)[1])
     assert signer.client.get(source).data == site.app.test_client().get(f"{signer.path}/logo.png").data
-    assert signer.client.get(f"/members/{site.stage.member_ids[1]}/logo").status_code == 404
+    assert signer.client.get(f"/members/{site.scenario.member_ids[1]}/logo").status_code == 404
     signer.send(letter, letter.request.path, title="General Counsel")
     assert get_answer(site, round_id).printed == {"logo": load_member(site).logo}
 
@@ -155,10 +157,10 @@ def test_requested_signer_uploads_logo_in_code_session(site):
 @pytest.mark.integration
 def test_signers_and_legal_names_are_printed_only_where_the_member_is_named(site):
     for n, name in enumerate(("海角动画有限公司", "주식회사 한빛")):
-        path = f"/members/{site.stage.member_ids[n]}/edit"
+        path = f"/members/{site.scenario.member_ids[n]}/edit"
         row = {"name_en": f"Company {n}, Inc.", "kind": "association" if n else "company", "weight": "1"}
-        site.post(site.stage.staff, path, **row, country=("CN", "KR")[n], legal_name=name)
-        site.post(site.stage.staff, path, **row, country=("CN", "KR")[n])  # An older form lacks the field.
+        site.post(site.scenario.staff, path, **row, country=("CN", "KR")[n], legal_name=name)
+        site.post(site.scenario.staff, path, **row, country=("CN", "KR")[n])  # An older form lacks the field.
     upload(site, 0, "red")
     round_id = open_with(site, "signers")
     signer = request_signer(site, round_id)

@@ -31,13 +31,17 @@ def get_answer(site, round_id, n=0):
 
 
 def set_invited(site, n=0):
-    update = sa.update(Participation).where(Participation.member_id == site.stage.member_ids[n])
-    db.run(lambda s, _a: s.execute(update.values(state=ParticipationState.invited)).close(), site.stage.staff)
+    update = sa.update(Participation).where(Participation.member_id == site.scenario.member_ids[n])
+    db.run(
+        lambda s, _a: s.execute(update.values(state=ParticipationState.invited)).close(), site.scenario.staff
+    )
 
 
 def has_joined(site, n=0):
-    stage = site.stage
-    return db.read(lambda s, _a: campaigns.has_joined(s, stage.campaign_id, stage.member_ids[n]), stage.staff)
+    scenario = site.scenario
+    return db.read(
+        lambda s, _a: campaigns.has_joined(s, scenario.campaign_id, scenario.member_ids[n]), scenario.staff
+    )
 
 
 def upload(site, round_id, text="Title\nCloud Station\nPaper Moon"):
@@ -129,7 +133,7 @@ def test_works_list_cannot_be_replaced_after_vote_is_cancelled(site):
     round_id, signatory = open_vote(site), site.member(0)
     set_invited(site)
     fields = upload(site, round_id)
-    db.run(signoffs.cancel_round, site.stage.staff, round_id=round_id, reason="A clearer text.")
+    db.run(signoffs.cancel_round, site.scenario.staff, round_id=round_id, reason="A clearer text.")
     assert site.client(signatory).post(f"/rounds/{round_id}/works/confirm", data=fields).status_code == 409
     site.get(signatory, f"/rounds/{round_id}/works", 409)
 

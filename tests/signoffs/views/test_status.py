@@ -11,11 +11,11 @@ __all__ = ["site"]
 
 
 def test_staff_resend_request_and_change_signer_on_status_page(site):
-    stage, staff = site.stage, site.stage.staff
-    send_for_signature(stage, MAJORITY_OF_ANSWERS)
-    stage.sign(0)
-    status = f"/rounds/{stage.round.id}"
-    signer = f"{status}/signers/{stage.member_ids[2]}"
+    scenario, staff = site.scenario, site.scenario.staff
+    send_for_signature(scenario, MAJORITY_OF_ANSWERS)
+    scenario.sign(0)
+    status = f"/rounds/{scenario.round.id}"
+    signer = f"{status}/signers/{scenario.member_ids[2]}"
     page = site.get(staff, status)
     assert "Waiting for 2 companies" in page
     assert "Close vote now" not in page
@@ -34,23 +34,23 @@ def test_staff_resend_request_and_change_signer_on_status_page(site):
 
 
 def test_missing_quorum_conditions_are_translated_on_status_page(site):
-    stage = site.stage
-    send_for_signature(stage, MAJORITY_OF_ANSWERS)
-    site.post(stage.staff, "/language", page="/account", language="ja")
-    needed = re.search("成立まで：(.*?)</p>", site.get(stage.staff, f"/rounds/{stage.round.id}"))[1]
+    scenario = site.scenario
+    send_for_signature(scenario, MAJORITY_OF_ANSWERS)
+    site.post(scenario.staff, "/language", page="/account", language="ja")
+    needed = re.search("成立まで：(.*?)</p>", site.get(scenario.staff, f"/rounds/{scenario.round.id}"))[1]
     assert needed.strip()
     assert not re.search("[a-z]", needed)
 
 
 @pytest.mark.integration
 def test_officer_countersigns_and_issues_from_status_page(site):
-    stage, staff = site.stage, site.stage.staff
-    send_for_signature(stage)
+    scenario, staff = site.scenario, site.scenario.staff
+    send_for_signature(scenario)
     for member in range(3):
-        stage.sign(member)
-    status = f"/rounds/{stage.round.id}"
+        scenario.sign(member)
+    status = f"/rounds/{scenario.round.id}"
     assert "Countersign and issue" not in site.get(staff, status)
-    officer = stage.officers[0]
+    officer = scenario.officers[0]
     assert "Countersign and issue" in site.get(officer, status)
     issued = site.post(officer, f"{status}/issue", page=status).location
     download = re.search(r'href="([^"]+)">Download letter', site.get(officer, issued))[1]

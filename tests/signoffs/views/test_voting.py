@@ -12,15 +12,15 @@ from portal.signoffs import service as signoffs
 from portal.works import service as works
 from tests.application.html_checks import ValidatingClient
 from tests.identity.pages import small_app
-from tests.signoffs.stage import DUE, EXAMPLE, LATER, start_of_minute
+from tests.signoffs.scenario import DUE, EXAMPLE, LATER, start_of_minute
 from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
 
 
 class Site:
     """The application and a scenario, with one test client per user."""
 
-    def __init__(self, app, stage):
-        self.app, self.stage, self.clients = app, stage, {}
+    def __init__(self, app, scenario):
+        self.app, self.scenario, self.clients = app, scenario, {}
 
     def client(self, act):
         """Return a client that is signed in as the actor's user, with a recent step-up."""
@@ -46,14 +46,14 @@ class Site:
         return response
 
     def member(self, n):
-        return self.stage.signatories[self.stage.member_ids[n]]
+        return self.scenario.signatories[self.scenario.member_ids[n]]
 
 
 @pytest.fixture
-def site(tmp_path, database, stage_of):
+def site(tmp_path, database, make_scenario):
     app = small_app(tmp_path / "data")
     app.test_client_class = ValidatingClient
-    return Site(app, stage_of(3, at=start_of_minute()))
+    return Site(app, make_scenario(3, at=start_of_minute()))
 
 
 SIGN = {"decision": "approve", "text": "y", "mandate": "y", "naming": "public", "listing": "public"}
@@ -67,7 +67,7 @@ def read_preview_digests(page):
 
 def open_vote(site, **data):
     deadline = (datetime.now(UTC) + timedelta(days=20)).strftime("%Y-%m-%dT%H:%M")
-    path = f"/drafts/{site.stage.letter_id}/rounds/new"
+    path = f"/drafts/{site.scenario.letter_id}/rounds/new"
     fields = {
         "abstentions": "against",
         "reservations": "count",
@@ -76,9 +76,9 @@ def open_vote(site, **data):
         "officers_needed": "1",
         **data,
     }
-    page = site.post(site.stage.staff, path, 200, **fields, check="1").get_data(as_text=True)
+    page = site.post(site.scenario.staff, path, 200, **fields, check="1").get_data(as_text=True)
     assert "2/3" in page
-    response = site.post(site.stage.staff, path, **fields, **read_preview_digests(page), open="1")
+    response = site.post(site.scenario.staff, path, **fields, **read_preview_digests(page), open="1")
     return re.search(r"/rounds/(\w+)", response.location).group(1)
 
 
@@ -95,23 +95,25 @@ def test_open_vote_page_warns_of_unresolved_ownership_claims(site, monkeypatch):
         "visibility": "nothing",
     }
     deadline = (datetime.now(UTC) + timedelta(days=20)).strftime("%Y-%m-%dT%H:%M")
-    path = f"/drafts/{site.stage.letter_id}/rounds/new"
+    path = f"/drafts/{site.scenario.letter_id}/rounds/new"
     page = site.post(
-        site.stage.staff, path, 200, **fields, deadline=deadline, officers_needed="1", check="1"
+        site.scenario.staff, path, 200, **fields, deadline=deadline, officers_needed="1", check="1"
     ).get_data(as_text=True)
     assert "2 works have unresolved ownership claims and will not be listed in the letter." in page
     assert re.search(r'href="/campaigns/\w+/works/claims"', page)
-    assert calls[0] == {member_id: submission.id for member_id, submission in site.stage.submissions.items()}
+    assert calls[0] == {
+        member_id: submission.id for member_id, submission in site.scenario.submissions.items()
+    }
 
 
 def test_letter_goes_from_brief_to_countersignature_through_pages(site):
-    stage, staff = site.stage, site.stage.staff
-    response = site.post(staff, f"/campaigns/{stage.campaign_id}/letters/new", text=EXAMPLE)
+    scenario, staff = site.scenario, site.scenario.staff
+    response = site.post(staff, f"/campaigns/{scenario.campaign_id}/letters/new", text=EXAMPLE)
     draft = re.search(r"/drafts/(\w+)/edit", response.location).group(1)
     assert "一般社団法人架空コンテンツ協会" in site.get(staff, f"/drafts/{draft}/edit")
     site.post(staff, f"/drafts/{draft}/publish", note="First.", kind="material")
-    assert "Not published" not in site.get(staff, f"/campaigns/{stage.campaign_id}/letters")
-    stage.letter_id = draft
+    assert "Not published" not in site.get(staff, f"/campaigns/{scenario.campaign_id}/letters")
+    scenario.letter_id = draft
     round_id = open_vote(site)
     assert "Quorum not met" in site.get(staff, f"/rounds/{round_id}")
     page = site.get(site.member(0), f"/rounds/{round_id}/sign")
@@ -127,7 +129,7 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
         )  # not signed yet
     assert "Close vote now" in site.get(staff, f"/rounds/{round_id}")
     site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
-    officer = stage.officers[0]
+    officer = scenario.officers[0]
     page = site.get(officer, f"/rounds/{round_id}/countersign")
     for expected in (
         "Countersign",
@@ -157,28 +159,28 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
 
 
 def test_member_can_read_and_compare_revisions_but_not_edit(site):
-    stage = site.stage
-    view = stage.publish(change=lambda code, text: text.replace(DUE, LATER))
-    first = db.read(drafting.get_letter, stage.staff, letter_id=stage.letter_id).revisions[-1]
+    scenario = site.scenario
+    view = scenario.publish(change=lambda code, text: text.replace(DUE, LATER))
+    first = db.read(drafting.get_letter, scenario.staff, letter_id=scenario.letter_id).revisions[-1]
     path = f"/revisions/{view.id}"
     assert f"<ins>{LATER}</ins>" in site.get(site.member(0), f"{path}/changes/{first.id}").replace("\n", "")
     site.get(site.member(0), f"/revisions/{first.id}")
-    site.get(site.member(0), f"/drafts/{stage.letter_id}")
-    site.get(stage.staff, f"/drafts/{stage.letter_id}")
+    site.get(site.member(0), f"/drafts/{scenario.letter_id}")
+    site.get(scenario.staff, f"/drafts/{scenario.letter_id}")
     site.post(site.member(0), f"{path}/read", page=path)
     assert "Marked as read" in site.get(site.member(0), path)
-    assert site.get(stage.staff, "/revisions/" + "0" * 32, 404)
-    site.get(site.member(0), f"/drafts/{stage.letter_id}/edit", 403)
+    assert site.get(scenario.staff, "/revisions/" + "0" * 32, 404)
+    site.get(site.member(0), f"/drafts/{scenario.letter_id}/edit", 403)
 
 
 def test_conflicting_draft_edit_is_rejected_and_both_versions_are_shown(site):
-    stage, path = site.stage, f"/drafts/{site.stage.letter_id}/edit"
-    copy = db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
+    scenario, path = site.scenario, f"/drafts/{site.scenario.letter_id}/edit"
+    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     texts = {f"text_{code}": draft.text for code, draft in copy.items()}
     versions = {f"version_{code}": str(draft.version) for code, draft in copy.items()}
-    site.post(stage.staff, path, **{**texts, "text_en": texts["text_en"] + "\nMine.\n"}, **versions)
+    site.post(scenario.staff, path, **{**texts, "text_en": texts["text_en"] + "\nMine.\n"}, **versions)
     conflict_page = site.post(
-        stage.staff, path, 409, **{**texts, "text_en": texts["text_en"] + "\nYours.\n"}, **versions
+        scenario.staff, path, 409, **{**texts, "text_en": texts["text_en"] + "\nYours.\n"}, **versions
     ).get_data(as_text=True)
     assert "Mine." in conflict_page
     assert "Yours." in conflict_page
@@ -188,15 +190,15 @@ def test_conflicting_draft_edit_is_rejected_and_both_versions_are_shown(site):
 
 
 def test_invalid_draft_or_brief_shows_error_location(site):
-    stage, path = site.stage, f"/drafts/{site.stage.letter_id}"
-    copy = db.read(drafting.get_working_copy, stage.staff, letter_id=stage.letter_id)
+    scenario, path = site.scenario, f"/drafts/{site.scenario.letter_id}"
+    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     texts = {"text_en": "nonsense", "text_ja": copy["ja"].text}
-    site.post(stage.staff, f"{path}/edit", **texts, version_en="1", version_ja="1")
-    assert "English, line 1" in site.get(stage.staff, f"{path}/edit")
-    assert "English, line 1" in site.get(stage.staff, f"{path}/publish")
+    site.post(scenario.staff, f"{path}/edit", **texts, version_en="1", version_ja="1")
+    assert "English, line 1" in site.get(scenario.staff, f"{path}/edit")
+    assert "English, line 1" in site.get(scenario.staff, f"{path}/publish")
     page = site.post(
-        stage.staff,
-        f"/campaigns/{stage.campaign_id}/letters/new",
+        scenario.staff,
+        f"/campaigns/{scenario.campaign_id}/letters/new",
         422,
         text='format = "rensho/brief/1"\nlanguages = 3',
     )
@@ -215,13 +217,13 @@ def test_incomplete_answer_is_redisplayed_with_error(site):
 
 @pytest.mark.integration
 def test_signing_page_rejects_stale_works_list_and_clears_consent(site):
-    from tests.signoffs.stage import make_submission
+    from tests.signoffs.scenario import make_submission
 
     round_id = open_vote(site)
     path, member = f"/rounds/{round_id}/sign", site.member(0)
     old_page = site.get(member, path)
     old = re.search(r'name="submission"[^>]*value="([^"]*)"', old_page).group(1)
-    site.stage.submissions[member.member_id] = make_submission(9, 2)
+    site.scenario.submissions[member.member_id] = make_submission(9, 2)
     page = site.post(member, path, 422, **SIGN, submission=old).get_data(as_text=True)
     assert "Your works list has changed. Check it before answering." in page
     assert not re.search(r'<input checked[^>]*name="text"', page)
@@ -229,7 +231,7 @@ def test_signing_page_rejects_stale_works_list_and_clears_consent(site):
 
 @pytest.mark.integration
 def test_reservation_withdrawal_return_and_cancellation_work_through_pages(site):
-    round_id, staff = open_vote(site), site.stage.staff
+    round_id, staff = open_vote(site), site.scenario.staff
     path = f"/rounds/{round_id}"
     site.post(
         site.member(0),
@@ -249,7 +251,7 @@ def test_reservation_withdrawal_return_and_cancellation_work_through_pages(site)
     for n in range(3):
         site.post(site.member(n), f"{path}/sign", **SIGN)
     site.post(staff, f"{path}/close", page=path)
-    officer = site.stage.officers[0]
+    officer = site.scenario.officers[0]
     site.post(officer, f"{path}/refuse", page=f"{path}/countersign", **{"refuse-reason": "A wrong name."})
     assert "A wrong name." in site.get(staff, path)
     second = open_vote(site)
@@ -268,7 +270,7 @@ def test_signing_page_prompts_for_step_up_when_proof_is_stale(site):
     page = site.post(member, path, 422, **SIGN).get_data(as_text=True)
     assert "Confirm your identity" in page
     assert not db.read(
-        lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.stage.staff
+        lambda session, act: signoffs.current_signoffs(session, round_id, act.at), site.scenario.staff
     )
 
 

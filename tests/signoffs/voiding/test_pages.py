@@ -33,25 +33,25 @@ from tests.signoffs.voiding.test_service import REASON, void
 __all__ = ["draft", "site", "vote"]
 
 
-def get_seat(stage, member):
-    return db.read(members.list_seats, stage.staff, member_id=stage.member_ids[member])[0]
+def get_seat(scenario, member):
+    return db.read(members.list_seats, scenario.staff, member_id=scenario.member_ids[member])[0]
 
 
-def list_changes(stage):
-    review = db.read(review_approvals, stage.staff, view=stage.now())
+def list_changes(scenario):
+    review = db.read(review_approvals, scenario.staff, view=scenario.now())
     return [change.kind for change in review.signer_changes]
 
 
 @pytest.mark.integration
 def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
-    stage, staff, officer = site.stage, site.stage.staff, site.stage.officers[0]
-    stage.open(deadline=stage.staff.at + timedelta(days=14))
-    stage.sign(0, "decline", reason="No.")
-    approval = stage.sign(0).signoff
-    stage.carry(1, 2)
-    status, path = f"/rounds/{stage.round.id}", f"/rounds/{stage.round.id}/approvals/{approval.id}/void"
+    scenario, staff, officer = site.scenario, site.scenario.staff, site.scenario.officers[0]
+    scenario.open(deadline=scenario.staff.at + timedelta(days=14))
+    scenario.sign(0, "decline", reason="No.")
+    approval = scenario.sign(0).signoff
+    scenario.carry(1, 2)
+    status, path = f"/rounds/{scenario.round.id}", f"/rounds/{scenario.round.id}/approvals/{approval.id}/void"
     assert "Check these approvals" not in site.get(staff, status)
-    claim_id = get_seat(stage, 0).standing.id
+    claim_id = get_seat(scenario, 0).standing.id
     db.run(members.withdraw_authority, staff, claim_id=claim_id, reason="Never had authority.")
     for act, page in ((staff, status), (officer, f"{status}/countersign")):
         assert "Never had authority." in site.get(act, page)
@@ -66,7 +66,7 @@ def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
         assert "will not be reinstated" in text
         assert "Check these approvals" not in text
     voiding = db.read(
-        lambda s, _: signoffs.list_signoff_history(s, stage.round.id, approval.member_id), staff
+        lambda s, _: signoffs.list_signoff_history(s, scenario.round.id, approval.member_id), staff
     )[-1]
     reader = create_account()
     colleague = add_user(reader.name, approval.member_id, roles=[Role.viewer], person_id=reader.id)
@@ -80,12 +80,12 @@ def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
 
 @pytest.mark.integration
 def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
-    stage = site.stage
-    stage.open(deadline=stage.staff.at + timedelta(days=14))
-    stage.carry()
-    db.run(members.end_seat, stage.staff, seat_id=get_seat(stage, 0).id)
-    db.run(members.grant_roles, stage.staff, seat_id=get_seat(stage, 1).id, roles=[Role.viewer])
-    hand_over(stage.staff, get_seat(stage, 2))
+    scenario = site.scenario
+    scenario.open(deadline=scenario.staff.at + timedelta(days=14))
+    scenario.carry()
+    db.run(members.end_seat, scenario.staff, seat_id=get_seat(scenario, 0).id)
+    db.run(members.grant_roles, scenario.staff, seat_id=get_seat(scenario, 1).id, roles=[Role.viewer])
+    hand_over(scenario.staff, get_seat(scenario, 2))
     db.run(
         members.accept_invitation,
         anonymous_actor(),
@@ -93,17 +93,17 @@ def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
         name="Successor",
         password=PASSWORD,
     )
-    assert sorted(list_changes(stage)) == ["left", "left", "removed"]
-    page = site.get(stage.officers[0], f"/rounds/{stage.round.id}/countersign")
+    assert sorted(list_changes(scenario)) == ["left", "left", "removed"]
+    page = site.get(scenario.officers[0], f"/rounds/{scenario.round.id}/countersign")
     assert page.count("signed, but their access was later removed") == 1
     assert page.count("is no longer a signer for") == 2
 
 
-def sign_by_link(app, stage):
-    token = send_request(stage)
-    act = get_signer_actor(app, stage, token)
-    db.run(requests.declare_authority, act, round_id=stage.round.id, title="General Counsel")
-    return token, act, db.run(signoffs.submit_signoff, act, **answer(stage)).signoff
+def sign_by_link(app, scenario):
+    token = send_request(scenario)
+    act = get_signer_actor(app, scenario, token)
+    db.run(requests.declare_authority, act, round_id=scenario.round.id, title="General Counsel")
+    return token, act, db.run(signoffs.submit_signoff, act, **answer(scenario)).signoff
 
 
 def test_approval_is_flagged_if_signer_is_replaced_but_not_if_link_is_resent(app, vote):

@@ -37,14 +37,14 @@ REASON = "The invitation went to a mistyped address."
 RESERVATION = {"section_id": "law", "text": "Softer, please."}
 
 
-def void(stage, signoff, *, act=None, reason=REASON):
+def void(scenario, signoff, *, act=None, reason=REASON):
     return db.run(
-        void_approval, act or stage.staff, round_id=stage.round.id, signoff_id=signoff.id, reason=reason
+        void_approval, act or scenario.staff, round_id=scenario.round.id, signoff_id=signoff.id, reason=reason
     )
 
 
-def get_answer(stage, member=0):
-    return get_current_signoffs(stage)[stage.member_ids[member]]
+def get_answer(scenario, member=0):
+    return get_current_signoffs(scenario)[scenario.member_ids[member]]
 
 
 def test_voided_approval_does_not_count_and_company_can_answer_again(voting):
@@ -112,9 +112,9 @@ def test_only_the_current_approval_can_be_voided(voting):
         void(voting, approval)
 
 
-def test_voiding_that_would_raise_approval_rate_is_rejected(lite):
+def test_voiding_that_would_raise_approval_rate_is_rejected(scenario):
     condition = {"kind": "any", "of": [MAJORITY_OF_ANSWERS, {"kind": "count", "at_least": 3}]}
-    lite.open(
+    scenario.open(
         {
             "format": "rensho/quorum/1",
             "abstentions": "against",
@@ -122,10 +122,10 @@ def test_voiding_that_would_raise_approval_rate_is_rejected(lite):
             "condition": condition,
         }
     )
-    lite.sign(0)
-    held = lite.sign(1, "approve_with_reservation", reservation=RESERVATION).signoff
+    scenario.sign(0)
+    held = scenario.sign(1, "approve_with_reservation", reservation=RESERVATION).signoff
     with pytest.raises(Conflict, match="raise the approval rate"):
-        void(lite, held)  # 1 of 2 would become 1 of 1.
+        void(scenario, held)  # 1 of 2 would become 1 of 1.
 
 
 def test_voiding_that_breaks_quorum_returns_letter_to_drafting(voting):
@@ -147,14 +147,14 @@ def test_voiding_after_deadline_closes_overdue_vote_first(voting):
 
 
 @pytest.mark.integration
-def test_letter_omits_voided_company_and_certificate_gives_reason(lite, tmp_path):
-    lite.open()
-    lite.carry()
-    lite.countersign()
-    void(lite, get_answer(lite, 0))
+def test_letter_omits_voided_company_and_certificate_gives_reason(scenario, tmp_path):
+    scenario.open()
+    scenario.carry()
+    scenario.countersign()
+    void(scenario, get_answer(scenario, 0))
     installation = open_test_installation(tmp_path)
-    issue = db.run(issuance.reserve_issue, lite.staff, letter_id=lite.letter_id, house=installation)
-    record = db.read(letters.get_full_record, lite.staff, issue.id)
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=installation)
+    record = db.read(letters.get_full_record, scenario.staff, issue.id)
     for edition in EditionKind:
         projected = json.dumps(project_record(record, edition, [])[0])
         assert "Company 0" not in projected
@@ -162,21 +162,21 @@ def test_letter_omits_voided_company_and_certificate_gives_reason(lite, tmp_path
     printed = strip_whitespace(extract_pdf_text(render_certificate_pdf(record), "-raw"))
     assert strip_whitespace(REASON) in printed
     with pytest.raises(Conflict, match="already has a reference number"):
-        void(lite, get_answer(lite, 1))
+        void(scenario, get_answer(scenario, 1))
 
 
 @pytest.mark.integration
-def test_receipts_of_voided_approval_are_marked_void_and_verify(lite, key):
+def test_receipts_of_voided_approval_are_marked_void_and_verify(scenario, key):
     def get_proof(signoff):
-        return db.read(signoffs.get_proof_document, lite.staff, signoff_id=signoff.id, vkey=key.vkey)
+        return db.read(signoffs.get_proof_document, scenario.staff, signoff_id=signoff.id, vkey=key.vkey)
 
-    lite.open()
-    approval, other = lite.sign(0).signoff, lite.sign(1).signoff
-    db.run(log.sign_checkpoint, system_actor(lite.staff.at), key=key)
+    scenario.open()
+    approval, other = scenario.sign(0).signoff, scenario.sign(1).signoff
+    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=key)
     before = get_proof(approval)
-    voiding = void(lite, approval).signoff
+    voiding = void(scenario, approval).signoff
     assert get_proof(approval) is None
-    db.run(log.sign_checkpoint, system_actor(lite.staff.at), key=key)
+    db.run(log.sign_checkpoint, system_actor(scenario.staff.at), key=key)
     assert verify_logged(before, key.vkey)
     for proof in (get_proof(approval), get_proof(voiding)):
         output = "\n".join(verify_proof_document(proof, key.vkey).lines("en"))

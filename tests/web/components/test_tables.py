@@ -32,7 +32,7 @@ from portal.works.fields.work import WorkKind, WorkRow
 from tests.application.html_checks import page, text_of
 from tests.application.rows import insert
 from tests.application.small_app import client_with_new_seat, submit
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.works.sample_lists import make_works_scenario
 
 pytestmark = pytest.mark.both_databases
@@ -135,7 +135,7 @@ def test_default_sort_on_unsortable_column_fails_assertion():
 
 @pytest.fixture
 def staff(app):
-    act = make_act(Role.case_manager, Role.administrator, Role.auditor)
+    act = make_actor(Role.case_manager, Role.administrator, Role.auditor)
     db.run(lambda s, _a: insert(s, "person", id=act.person_id), act)
     return act
 
@@ -241,7 +241,7 @@ def test_member_list_is_filtered_paginated_and_selectable(app, staff):
 def test_signer_filter_counts_only_verified_signers(app, staff):
     create_members(NAMES[:1])
     (member,) = db.read(members.list_members, staff)
-    act = make_act(Role.signatory, member_id=member.id)
+    act = make_actor(Role.signatory, member_id=member.id)
     db.run(lambda s, _a: insert(s, "person", id=act.person_id, name="署名 花子"), act)
     client_with_new_seat(app, act)
     client = client_with_new_seat(app, staff)
@@ -447,7 +447,7 @@ def test_query_count_of_table_pages_is_independent_of_row_count(app, staff):
                 member_id=member_id,
                 join=True,
             )
-            act = make_act(Role.signatory, member_id=member_id)
+            act = make_actor(Role.signatory, member_id=member_id)
             db.run(lambda s, _a, act=act: insert(s, "person", id=act.person_id), act)
             client_with_new_seat(app, act)
 

@@ -20,7 +20,7 @@ from portal.works.member_merge import move_member
 from portal.works.models import ClaimDecision
 from tests.application.rows import insert
 from tests.bench.query_counter import count_queries
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.works.sample_lists import AT, MEMBER_ROLES, WorksScenario, make_works_scenario
 
 
@@ -30,7 +30,7 @@ def scenario(database) -> WorksScenario:
 
 
 def add_member(scenario):
-    act = make_act(*MEMBER_ROLES, member_id=new_id(), at=AT)
+    act = make_actor(*MEMBER_ROLES, member_id=new_id(), at=AT)
     with db.transaction() as session:
         insert(session, "person", id=act.person_id)
         insert(session, "member", id=act.member_id, names={"en": act.member_id})

@@ -19,7 +19,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import DisplayedDigests
-from tests.conftest import make_act
+from tests.conftest import make_actor
 from tests.support.db_snapshots import fill_or_restore
 
 AT = datetime(2026, 11, 21, 9, tzinfo=UTC)
@@ -176,7 +176,7 @@ def _build_scenario(count, officers, at):
                 session, act, person_id=officer.id, member_id=None, roles=[Role.officer], title=title
             )
             officer_actors.append(
-                make_act(Role.officer, person_id=officer.id, at=at, person_name=officer.name)
+                make_actor(Role.officer, person_id=officer.id, at=at, person_name=officer.name)
             )
         ids, signatories = [], {}
         for n in range(count):
@@ -199,22 +199,26 @@ def _build_scenario(count, officers, at):
                 authority="Director",
             )
             ids.append(member.id)
-            signatories[member.id] = make_act(
+            signatories[member.id] = make_actor(
                 Role.signatory, member_id=member.id, person_id=signatory.id, at=at, person_name=signatory.name
             )
-        return make_act(*STAFF, person_id=staff.id, at=at), officer_actors, ids, signatories
+        return make_actor(*STAFF, person_id=staff.id, at=at), officer_actors, ids, signatories
 
     staff, officer_actors, ids, signatories = db.run(make, system)
-    stage = SignoffScenario(staff, officer_actors, ids, signatories)
+    scenario = SignoffScenario(staff, officer_actors, ids, signatories)
 
-    stage.campaign_id, stage.letter_id = db.run(create_test_campaign, staff, member_ids=ids)
+    scenario.campaign_id, scenario.letter_id = db.run(create_test_campaign, staff, member_ids=ids)
     for member_id in ids:
         db.run(
-            campaigns.answer_invitation, system, campaign_id=stage.campaign_id, member_id=member_id, join=True
+            campaigns.answer_invitation,
+            system,
+            campaign_id=scenario.campaign_id,
+            member_id=member_id,
+            join=True,
         )
-        stage.submissions[member_id] = make_submission()
-    stage.publish("First version.")
-    return stage
+        scenario.submissions[member_id] = make_submission()
+    scenario.publish("First version.")
+    return scenario
 
 
 def create_test_campaign(session, act, *, member_ids, brief=None):
