@@ -66,13 +66,15 @@ test-integration: test-setup ## the slow tests, and those that need a browser, P
 
 # Measure child processes too, whatever their working directory.
 MEASURED = COVERAGE_PROCESS_START=$(CURDIR)/pyproject.toml COVERAGE_FILE=$(CURDIR)/.coverage
+BRANCHES = $(BIN)/coverage json -q -o - | $(BIN)/python -c 'import json, sys; \
+  print("Branch coverage of $(1): %(percent_branches_covered).1f %%" % json.load(sys.stdin)["totals"])'
 .PHONY: coverage
 coverage: test-setup ## branch coverage of make test, then of both tiers
 	@$(BIN)/coverage erase
-	@$(MEASURED) $(PYTEST) -m 'not integration'
-	@$(BIN)/coverage combine -q && $(BIN)/coverage report --format=total
-	@$(MEASURED) $(PYTEST) -m integration
-	@$(BIN)/coverage combine -q --append && $(BIN)/coverage report --skip-covered
+	@$(MEASURED) $(PYTEST) -m 'not integration' $(ARGS)
+	@$(BIN)/coverage combine -q && $(call BRANCHES,make test)
+	@$(MEASURED) $(PYTEST) -m integration $(ARGS)
+	@$(BIN)/coverage combine -q --append && $(BIN)/coverage report --skip-covered && $(call BRANCHES,both tiers)
 
 .PHONY: dist
 dist: $(VENV)/.dev ## build the sdist and the wheel into dist/
