@@ -22,7 +22,7 @@ from portal.signoffs.requests.links import get_sending_progress
 from portal.signoffs.rounds import progress, reminders
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.signoffs.views.base import bp, get_section_headings, to_form_errors
-from portal.signoffs.views.countersign import build_officer_action
+from portal.signoffs.views.countersign import OfficerAction, build_officer_action
 from portal.web.access import route
 from portal.web.components.tables import get_page_bounds
 from portal.web.context import current_actor
@@ -42,8 +42,10 @@ def show(round_id: str) -> ResponseReturnValue:
     return render_round_page(act, round_id, ())
 
 
-def render_round_page(act: Actor, round_id: str, problems: tuple[FieldError, ...]) -> ResponseReturnValue:
-    """Render the staff page of a round, with any errors from a failed action."""
+def render_round_page(
+    act: Actor, round_id: str, problems: tuple[FieldError, ...], *, action: OfficerAction | None = None
+) -> ResponseReturnValue:
+    """Render the staff page of a round, with any errors and the officer's forms from a failed action."""
     view = db.read(service.get_round, act, round_id=round_id)
     at = view.counted_at(act.at)
     verdict, lines, signoffs, waiting, reminded = db.read(
@@ -80,7 +82,7 @@ def render_round_page(act: Actor, round_id: str, problems: tuple[FieldError, ...
         pages=pages,
         signers=db.read(requests.list_requests, act, round_id=round_id),
         mailing=db.read(lambda session, _act: get_sending_progress(session, round_id), act),
-        action=build_officer_action(act, view),
+        action=action or build_officer_action(act, view),
         is_certain=is_certain,
         is_finished=is_finished,
         closes_automatically=closes_automatically,
