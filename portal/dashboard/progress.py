@@ -17,6 +17,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.dashboard import board_queries
+from portal.dashboard.stages import LetterStage
 from portal.drafting import service as drafting
 from portal.drafting.discussion import comments
 from portal.letters import service as letters
@@ -26,6 +27,8 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.quorum.evaluation import Verdict, VoteChoice
+from portal.signoffs.requests.circulation import Circulation, find_circulation
+from portal.signoffs.rounds.progress import is_finished
 from portal.signoffs.vote_groups import AnswerReader
 from portal.works import service as works
 
@@ -88,6 +91,40 @@ class CampaignStatus:
     claims: int
     objections_until: datetime | None = field(default=None, kw_only=True)
     """Set while ``verdict`` includes approvals that their members may still take back by objecting."""
+    circulation: Circulation | None = field(default=None, kw_only=True)
+    """Set while the letter is out for comments."""
+    is_finished: bool = field(default=False, kw_only=True)
+    """Whether the round is still open but about to close by itself, so that an officer can countersign."""
+
+    @property
+    def stage(self) -> LetterStage:
+        """The letter's stage. It is a draft again after a round that did not lead to a letter."""
+        if self.issue is not None and self.issue.sealed_at is not None:
+            return LetterStage.issued if self.issue.stands else LetterStage(self.issue.state)
+        if self.letter is not None and self.letter.abandoned_at is not None:
+            return LetterStage.discarded
+        if self.round is None or not self.round.leads_to_letter:
+            return LetterStage.comments if self.circulation else LetterStage.draft
+        is_open = self.round.state == "open" and not self.is_finished
+        return LetterStage.signing if is_open else LetterStage.approved
+
+    @property
+    def quorum(self) -> int | None:
+        """The number of signatures that the round's rule requires, or None if it does not count them."""
+        if self.round is None or self.verdict is None:
+            return None
+        whole = self.round.rule["condition"]
+        conditions = zip(
+            whole["of"] if whole["kind"] == "all" else [whole], self.verdict.conditions, strict=True
+        )
+        return max(
+            (
+                result.need
+                for part, result in conditions
+                if part["kind"] == "count" or part.get("by") == "members"
+            ),
+            default=None,
+        )
 
 
 @dataclass(frozen=True)
@@ -168,6 +205,10 @@ def get_current_letter(session: Session, act: Actor, campaign_id: str) -> drafti
         # Skip supplements for members that already signed.
         if not (letter.supplements and act.member_id in letter.supplements.signed)
     ]
+    return _choose_letter(session, candidates)
+
+
+def _choose_letter(session: Session, candidates: Sequence[drafting.LetterView]) -> drafting.LetterView | None:
     active = sorted(
         (letter for letter in candidates if letter.abandoned_at is None), key=lambda letter: -letter.number
     )
@@ -192,23 +233,59 @@ def get_campaign_status(
 ) -> CampaignStatus:
     """Return a campaign's overall status, from which staff determine the next step.
 
+    It describes the current letter that is not a supplement or, if all were discarded, the last one.
     Without *with_asked*, the invited members are not counted and ``asked`` is 0.
     """
     require_permission(act, Permission.board_read)
     campaign = campaigns.get_campaign(session, act, campaign_id)
-    letter = get_current_letter(session, act, campaign_id)
+    originals = [
+        letter
+        for letter in drafting.list_letters(session, act, campaign_id=campaign_id)
+        if not letter.supplements
+    ]
+    letter = _choose_letter(session, originals) or max(originals, key=lambda one: one.number, default=None)
+    status = get_letter_status(session, act, campaign, letter)
+    return replace(status, asked=campaigns.count_participants(session, campaign_id)) if with_asked else status
+
+
+def get_letter_status(
+    session: Session,
+    act: Actor,
+    campaign: campaigns.CampaignView,
+    letter: drafting.LetterView | None,
+    round_: signoffs.RoundView | None = None,
+) -> CampaignStatus:
+    """Return the status of one of a campaign's letters in *round_*, by default its latest. ``asked`` is 0."""
+    require_permission(act, Permission.board_read)
     rounds = signoffs.list_letter_rounds(session, letter.id) if letter else ()
-    round_ = max(rounds, key=lambda view: view.number, default=None)
+    round_ = round_ or db.first_or_none(rounds)
+    verdict = tally.get_displayed_verdict(session, round_, act.at) if round_ else None
     may_be_issued = any(view.state != "open" for view in rounds)
+    has_all_answers = verdict is not None and not verdict.tally.unanswered
     return CampaignStatus(
         campaign=campaign,
         letter=letter,
         round=round_,
-        verdict=tally.get_displayed_verdict(session, round_, act.at) if round_ else None,
+        verdict=verdict,
         issue=letters.find_letter_issue(session, letter.id) if letter and may_be_issued else None,
-        asked=campaigns.count_participants(session, campaign_id) if with_asked else 0,
-        claims=works.count_open_claims(session, campaign_id),
+        asked=0,
+        claims=works.count_open_claims(session, campaign.id),
         objections_until=tally.get_objection_deadline(session, round_, act.at) if round_ else None,
+        circulation=_find_circulation(session, letter, db.first_or_none(rounds)) if letter else None,
+        is_finished=round_ is not None and has_all_answers and is_finished(session, round_, act.at),
+    )
+
+
+def _find_circulation(
+    session: Session, letter: drafting.LetterView, last: signoffs.RoundView | None
+) -> Circulation | None:
+    """Return the open request for comments. Publishing a first draft to invited members is one too."""
+    if letter.latest is None or letter.abandoned_at or letter.supplements or (last and last.leads_to_letter):
+        return None
+    if found := find_circulation(session, letter.id, since=last.opened_at if last else letter.created_at):
+        return found
+    return (
+        Circulation() if last is None and campaigns.count_participants(session, letter.campaign_id) else None
     )
 
 

@@ -121,7 +121,7 @@ def sort_by_urgency(lines: Iterable[CampaignTodos]) -> list[CampaignTodos]:
 
 def get_next_step(board: CampaignStatus) -> TodoItem | None:
     """Return the step that advances the campaign, or None if the association can only wait."""
-    if board.letter is None:
+    if board.letter is None or board.letter.abandoned_at is not None:
         return _build_campaign_todo(
             board,
             msg("Write or upload the letter."),
