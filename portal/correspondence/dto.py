@@ -50,6 +50,10 @@ class DeliveryView:
     slip: Attachment | None
     dispatched_by: str | None
 
+    @property
+    def is_sent(self) -> bool:
+        return self.state in {DeliveryState.dispatched, DeliveryState.confirmed}
+
 
 @dataclass(frozen=True)
 class ResponseView:
@@ -88,6 +92,23 @@ class IssueCorrespondence:
     deliveries: tuple[DeliveryView, ...]
     responses: tuple[ResponseView, ...]
     demands: tuple[DemandStatus, ...]
+
+    @property
+    def is_delivered(self) -> bool:
+        """Whether the letter has been sent to its recipient, and is not known to have come back."""
+        return any(delivery.is_sent for delivery in self.deliveries)
+
+    @property
+    def failures(self) -> tuple[DeliveryView, ...]:
+        """The failed deliveries that no new attempt has followed."""
+        return tuple(
+            failed
+            for failed in self.deliveries
+            if failed.failed_at
+            and not any(
+                later.prepared_at > max(failed.prepared_at, failed.failed_at) for later in self.deliveries
+            )
+        )
 
 
 @dataclass(frozen=True)

@@ -107,6 +107,12 @@ def sight(campaign_id: str) -> ResponseReturnValue:
     return flash_and_redirect(msg("Visibility setting saved."), ".index", campaign_id=campaign_id)
 
 
+@route(bp, "/issues/<issue_id>/send", Permission.delivery_record, methods=("GET", "POST"))
+def send(issue_id: str) -> ResponseReturnValue:
+    """Deliver a sealed letter to its recipient."""
+    return prepare(issue_id)
+
+
 @route(bp, "/issues/<issue_id>/deliveries/new", Permission.delivery_record, methods=("GET", "POST"))
 def prepare(issue_id: str) -> ResponseReturnValue:
     """Prepare a delivery of a sealed letter."""
