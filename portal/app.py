@@ -95,8 +95,7 @@ FEATURES = (
 """The modules that provide a blueprint as ``bp``."""
 
 NAVIGATION = [
-    NavigationItem(_l("Home"), "desk.home", Permission.desk_open),
-    NavigationItem(_l("Campaigns"), "campaigns.index", Permission.campaign_read),
+    NavigationItem(_l("Letters"), "desk.home", Permission.desk_open),
     NavigationItem(_l("Members"), "members.index", Permission.member_read, staff=True),
     NavigationItem(_l("Settings"), "members.settings", Permission.member_read, staff=True),
 ]

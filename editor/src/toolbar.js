@@ -42,8 +42,8 @@ export function listControls(type, footnoteCommand) {
     ...(type === nodes.letter ? [{ name: "demands", run: commands.toggleList(DEMAND), pressed: isList(DEMAND) }] : []),
     { name: "quote", run: commands.toggleQuote, pressed: (state) => Boolean(commands.findAncestor(state, nodes.blockquote)) },
     { name: "table", run: commands.insertTable },
-    { name: "undo", run: undo, when: () => true },
-    { name: "redo", run: redo, when: () => true },
+    { name: "undo", run: undo },
+    { name: "redo", run: redo },
     { name: "indent", key: "]", run: commands.indent, when: getList },
     { name: "outdent", key: "[", run: commands.outdent, when: getList },
     {

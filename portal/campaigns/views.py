@@ -1,11 +1,11 @@
-"""Pages for listing, editing and joining campaigns. The progress board is in `portal.dashboard`."""
+"""Pages for editing and joining campaigns. The progress board is in `portal.dashboard`."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Any
 
-from flask import Blueprint, render_template, request
+from flask import Blueprint, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -64,13 +64,8 @@ PARTICIPATION_LABELS: dict[ParticipationState, tuple[LazyMessage, str]] = {
 
 @route(bp, "/campaigns", Permission.campaign_read)
 def index() -> ResponseReturnValue:
-    """List the campaigns visible to the user."""
-    act = current_actor()
-    campaigns = db.read(service.list_campaigns, act)
-    counts = db.read(
-        lambda s, _a: service.count_participants_by_state(s, [campaign.id for campaign in campaigns]), act
-    )
-    return render_template("campaigns/index.html", campaigns=campaigns, counts=counts, stages=STAGE_LABELS)
+    """Redirect to the list of letters."""
+    return redirect(url_for("desk.home"), 303)
 
 
 @route(bp, "/campaigns/new", Permission.campaign_create, methods=("GET", "POST"))

@@ -70,7 +70,7 @@ _SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
         "drafting.clause", "drafting.decide_clause", "drafting.edit_clause", "drafting.new_clause",
     )),
     ("members.index", ("members.", "desk.merge", "desk.erase")),
-    ("campaigns.index", (
+    ("desk.home", (
         "campaigns.", "drafting.", "works.", "evidence.", "correspondence.", "signoffs.", "sending.",
         "letters.", "desk.board", "desk.figures", "desk.campaign",
     )),

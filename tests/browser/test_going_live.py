@@ -33,6 +33,7 @@ def set_up_portal(page: Page, link: str) -> None:
 
 def open_settings(page: Page, name: str) -> None:
     page.get_by_role("link", name="Settings", exact=True).first.click()
+    page.get_by_text("Advanced", exact=True).click()
     page.get_by_role("link", name=name).click()
     page.get_by_role("heading", level=1, name=name).wait_for()
 

@@ -17,7 +17,7 @@ def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
         client_of(app, actors.member),
         client_of(app, actors.other_member),
     )
-    assert "No campaigns yet." in get_page_text(staff.get("/campaigns"))
+    assert staff.get("/campaigns").location == "/"
     empty = submit(staff, "/campaigns/new", order_rule="gojuon")
     assert empty.status_code == 422
     created = submit(
@@ -39,7 +39,7 @@ def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
         or "動画生成モデル" in staff.get(f"{home}/edit").text
     )
     assert other.get(home).status_code == 404
-    assert "Fable" not in other.get("/campaigns").text
+    assert "Fable" not in other.get("/campaigns", follow_redirects=True).text
     assert "Take part" in get_page_text(member.get(home))
     assert submit(member, f"{home}/answer", on=home, answer="join").status_code == 303
     assert "Your company is taking part." in get_page_text(member.get(home))

@@ -70,11 +70,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
             """Follow links within the campaign, except to the form with the setting and the brief's exhibits."""
             path = resolve(base, href).partition("?")[0]
             is_wanted = path and urls.test(path) and urls.match(path)[0].startswith(CAMPAIGN_PAGES)
-            return (
-                path
-                if is_wanted and path not in {"/campaigns", f"{home}/edit", f"{home}/exhibits/several"}
-                else ""
-            )
+            return path if is_wanted and path not in {f"{home}/edit", f"{home}/exhibits/several"} else ""
 
         def read(client, *paths, crawls=False):
             answers = (

@@ -36,7 +36,7 @@ def test_invited_member_sees_steps_and_can_open_every_link(app):
     assert calendar.text.startswith("BEGIN:VCALENDAR")
     links = set(re.findall(r'href="(/campaigns/[^"#]*)"', response.text))
     assert f"/campaigns/{scenario.campaign_id}" in links
-    for link in (*links, "/campaigns"):
+    for link in links:
         assert client.get(link).status_code == 200, link
     home = f"/campaigns/{scenario.campaign_id}"
     assert submit(client, f"{home}/answer", on=home, answer="join").status_code == 303

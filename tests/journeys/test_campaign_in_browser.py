@@ -173,8 +173,7 @@ def invite_signatory(sakura: Person, naoko: Person) -> None:
 
 
 def create_campaign_and_invite_member(sakura: Person) -> None:
-    sakura.clicks("Campaigns")
-    sakura.clicks("New campaign")
+    sakura.opens("/campaigns/new")
     sakura.fills("Title (English)", "Fable Video 2: use of members' works")
     sakura.fills("Title (Japanese)", "「Fable Video 2」における会員著作物の利用について")
     sakura.fills("Summary (English)", "A service returns clips that show our members' characters.")
@@ -189,11 +188,12 @@ def create_campaign_and_invite_member(sakura: Person) -> None:
 
 
 def write_letter_and_publish_revision(sakura: Person, folder: Path) -> None:
-    sakura.clicks("Home")
+    sakura.clicks("Letters")
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
     brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
-    sakura.uploads_file("Or upload a file", brief)
+    sakura.chooses("Upload a file")
+    sakura.uploads_file("Letter file", brief)
     sakura.clicks("Continue")
     sakura.sees("Letter created.")
     sakura.clicks("Upload exhibit files")
@@ -207,7 +207,7 @@ def write_letter_and_publish_revision(sakura: Person, folder: Path) -> None:
 
 
 def open_vote(sakura: Person) -> None:
-    sakura.clicks("Home")
+    sakura.clicks("Letters")
     sakura.clicks("Review and send")
     sakura.sees("Signers", "Takahashi Eizo Inc.")
     sakura.clicks("Send for signature")
@@ -215,7 +215,7 @@ def open_vote(sakura: Person) -> None:
 
 
 def close_vote(sakura: Person) -> None:
-    sakura.clicks("Home")
+    sakura.clicks("Letters")
     sakura.sees("Enough members have signed")
     sakura.clicks("View status")
     sakura.clicks("Overview")
@@ -293,7 +293,7 @@ def import_and_submit_works(naoko: Person) -> None:
 
 
 def mark_revision_as_read(naoko: Person) -> None:
-    naoko.clicks("Home")
+    naoko.clicks("Letters")
     naoko.clicks("Letter")
     naoko.sees("Example Motion Labs", "Fable Video 2")
     naoko.clicks("Mark as read")
@@ -400,7 +400,7 @@ def view_works_in_japanese(shota: Person) -> None:
 def sign_letter_in_japanese(shota: Person) -> None:
     shota.clicks("Letter")
     shota.clicks("Mark as read")
-    shota.clicks("Home")
+    shota.clicks("Letters")
     shota.clicks("Review and sign")
     shota.sees("銀河ほたる動画株式会社", "Review and sign")
     shota.chooses("Name us to the recipients only")

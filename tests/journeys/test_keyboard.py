@@ -116,13 +116,13 @@ def edit_row_and_submit(naoko: KeyboardUser) -> None:
 
 
 def review_draft(naoko: KeyboardUser, folder: Path) -> None:
-    naoko.presses("Home")
+    naoko.presses("Letters")
     naoko.presses("Read draft")
     naoko.sees("Example Motion Labs")
     add_comment(naoko)
     propose_wording(naoko)
     propose_through_word(naoko, folder)
-    naoko.presses("Home")
+    naoko.presses("Letters")
     naoko.presses("Read draft")
     naoko.presses("Mark as read")
     naoko.sees("Revision marked as read.")
@@ -137,7 +137,7 @@ def add_comment(naoko: KeyboardUser) -> None:
 
 
 def sign_letter(naoko: KeyboardUser) -> None:
-    naoko.presses("Home")
+    naoko.presses("Letters")
     naoko.presses("Review and sign")
     naoko.ticks("Name us publicly")
     naoko.types("Your password", "not her password")

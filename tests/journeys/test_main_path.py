@@ -83,7 +83,8 @@ class Journey:
         if self.plain:
             secretary.fill("Paste your letter", letter.read_text("utf-8"))
         else:
-            secretary.find_field("Or upload a file").set_input_files(letter)
+            secretary.tick("Upload a file")
+            secretary.find_field("Letter file").set_input_files(letter)
         if works:
             secretary.tick("Collect works lists")
         secretary.press("Continue")

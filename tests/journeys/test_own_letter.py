@@ -158,7 +158,7 @@ def edit_with_the_toolbar(sakura):
     sakura.page.get_by_role("button", name="Apply").click()
     # Leaving at once must not lose the last edit.
     url = sakura.page.url
-    sakura.clicks("Home")
+    sakura.clicks("Letters")
     sakura.opens(url)
     expect(sakura.page.locator(".editor-notes")).to_contain_text("By March.")
     assert not {"*", "{", "|"} & set(editor.inner_text())

@@ -101,7 +101,7 @@ def accept_and_submit_works(naoko: Person, link: str, folder: Path) -> None:
 
 
 def sign_letter(naoko: Person) -> None:
-    naoko.clicks("Home")
+    naoko.clicks("Letters")
     naoko.clicks("Review and sign")
     naoko.sees("Example Motion Labs", "髙橋映像株式会社")
     naoko.enters_password()
@@ -218,8 +218,7 @@ def import_members_and_invite_users(sakura: Person, rows: list[dict[str, str]], 
 
 
 def create_campaign_and_invite_all(sakura: Person) -> None:
-    sakura.clicks("Campaigns")
-    sakura.clicks("New campaign")
+    sakura.opens("/campaigns/new")
     sakura.fills("Title (English)", "Fable Video 2: use of members' works")
     sakura.fills("Title (Japanese)", "「Fable Video 2」における会員著作物の利用について")
     sakura.fills("Organisation or person", "Example Motion Labs, Inc.")
@@ -265,11 +264,12 @@ def accept_invitations_and_join(portal: Site, staff: Actor, rows: list[dict[str,
 
 
 def write_and_send_letter(sakura: Person, folder: Path) -> None:
-    sakura.clicks("Home")
+    sakura.clicks("Letters")
     sakura.clicks("Write letter")
     brief = folder / "brief.toml"
     brief.write_text(dump_toml(load_example().as_json()), encoding="utf-8")
-    sakura.uploads_file("Or upload a file", brief)
+    sakura.chooses("Upload a file")
+    sakura.uploads_file("Letter file", brief)
     sakura.clicks("Continue")
     sakura.sees("Letter created.")
     sakura.clicks("Upload exhibit files")
@@ -279,7 +279,7 @@ def write_and_send_letter(sakura: Person, folder: Path) -> None:
     sakura.clicks("Publish revision")
     sakura.fills("Changes and reasons", "The first revision, for your comments.")
     sakura.clicks("Publish")
-    sakura.clicks("Home")
+    sakura.clicks("Letters")
     sakura.clicks("Review and send")
     sakura.sees("Signers")
     sakura.clicks("Send for signature")

@@ -133,7 +133,7 @@ def invite_colleague_with_passkey(naoko: Person, member_id: str) -> None:
 
 
 def sign_letter_with_passkey(naoko: Person) -> None:
-    naoko.clicks("Home")
+    naoko.clicks("Letters")
     naoko.clicks("Review and sign")
     # The form can approve or decline, so the passkey does not submit it.
     naoko.page.get_by_role("button", name="Confirm with passkey").click()

@@ -145,7 +145,8 @@ def circulate(secretary, companies):
     secretary.press("New letter")
     secretary.fill("Recipient", "Copyright Commission")
     letter = {"name": "letter.md", "mimeType": "text/markdown", "buffer": LETTER.encode()}
-    secretary.find_field("Or upload a file").set_input_files(letter)
+    secretary.tick("Upload a file")
+    secretary.find_field("Letter file").set_input_files(letter)
     secretary.tick("Collect works lists")
     secretary.press("Continue")
     lines = (f"{company.name}, {company.signer}, {company.email}" for company in companies)

@@ -80,9 +80,9 @@ def accept_and_submit_works(naoko: Person, link: str, folder: Path) -> None:
 
 def visit_main_pages_and_open_vote(sakura: Person) -> None:
     sakura.signs_in()
-    for label in ("Members", "Settings", "Email log", "Campaigns"):
+    for label in ("Members", "Settings", "Email log"):
         sakura.clicks(label)
-    sakura.clicks("Home")
+    sakura.clicks("Letters")
     sakura.clicks("Review and send")
     sakura.sees("Signers")
     sakura.clicks("Send for signature")
@@ -90,11 +90,11 @@ def visit_main_pages_and_open_vote(sakura: Person) -> None:
 
 
 def read_and_sign_letter(naoko: Person) -> None:
-    naoko.clicks("Home")
+    naoko.clicks("Letters")
     naoko.clicks("Letter")
     naoko.clicks("Mark as read")
     naoko.sees("Revision marked as read.")
-    naoko.clicks("Home")
+    naoko.clicks("Letters")
     naoko.clicks("Review and sign")
     naoko.enters_password()
     naoko.clicks("Approve and sign")
@@ -102,7 +102,7 @@ def read_and_sign_letter(naoko: Person) -> None:
 
 
 def assert_quorum_is_shown(sakura: Person) -> None:
-    sakura.clicks("Home")
+    sakura.clicks("Letters")
     sakura.sees("Enough members have signed")
     sakura.clicks("View status")
     sakura.clicks("Overview")

@@ -67,6 +67,21 @@ def test_new_letter_needs_addressee_and_text_template_or_copy(site, office):
     assert site.client(office.staff).get(review).location == editor.replace("edit", "signers")
 
 
+@pytest.mark.parametrize(("start", "subject"), [("paste", "Pasted"), ("upload", "Uploaded")])
+def test_new_letter_ignores_fields_of_other_options(site, office, start, subject):
+    file = (io.BytesIO(b"Uploaded subject\n\nThe text."), "letter.txt")
+    fields = {"text": "Pasted subject\n\nThe text.", "file": file, "copy": office.letter.id}
+    signers = site.post(office.staff, "/letters/new", addressee="Labs", start=start, **fields).location
+    assert f"{subject} subject" in site.client(office.staff).get(signers.replace("signers", "edit")).text
+
+
+def test_upload_without_file_keeps_selected_option_and_pasted_text(site, office):
+    page = site.post(office.staff, "/letters/new", 422, addressee="Labs", start="upload", text=LETTER).text
+    assert "Choose a file." in page
+    assert "keep the fees" in page
+    assert re.search(r'<input checked [^>]*name="start"[^>]*value="upload"', page)
+
+
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("paragraphs", "words", "error"),

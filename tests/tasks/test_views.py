@@ -85,7 +85,7 @@ def test_large_works_file_is_previewed_and_imported_in_background_tasks(app, sce
         assert text in waiting
     assert "http-equiv" not in client.get(task_path).text
     assert scenario.list(scenario.one).upload is None
-    assert "1 task running" in get_page_text(client.get("/campaigns"))
+    assert "1 task running" in get_page_text(client.get("/search"))
     drain(app)
     done = client.get(task_path)
     assert (
@@ -133,15 +133,15 @@ def test_finished_task_is_announced_once_on_the_next_page(app, scenario):
     client, works_path = client_with_new_seat(app, scenario.one), f"/campaigns/{scenario.campaign_id}/works"
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
     drain(app)
-    polled = client.get("/campaigns", headers={"X-Looks-Again": "1"})
+    polled = client.get("/search", headers={"X-Looks-Again": "1"})
     assert "works found" not in text_of(page(polled.text))  # A polling request shows only the progress.
-    assert "works found" in get_page_text(client.get("/campaigns"))
-    assert "works found" not in get_page_text(client.get("/campaigns"))
+    assert "works found" in get_page_text(client.get("/search"))
+    assert "works found" not in get_page_text(client.get("/search"))
     assert "works found" in get_page_text(client.get(task_path))
     assert submit(client, f"{task_path}/seen", on=task_path).status_code == 204
     with client.session_transaction() as cookie:
         cookie.pop("errands-told")  # as in another browser
-    assert "works found" not in get_page_text(client.get("/campaigns"))
+    assert "works found" not in get_page_text(client.get("/search"))
 
 
 def test_task_pages_return_404_for_other_users(app, scenario):
@@ -156,7 +156,7 @@ def test_task_pages_return_404_for_other_users(app, scenario):
         for path in (f"{task_path}/stop", f"{task_path}/seen"):
             assert submit(client, path, on="/account").status_code == 404
         assert "canary" not in client.get("/work").text
-        assert "1 task running" not in client.get("/campaigns").text
+        assert "1 task running" not in client.get("/search").text
     assert "canary" in owner.get("/work").text
     assert app.test_client().get(task_path).status_code == 303  # to sign in
 
@@ -235,7 +235,7 @@ def test_each_page_looks_up_unseen_tasks_with_one_indexed_query(app, scenario):
         if "FROM errand" in statement:
             statements.append(statement)
 
-    client.get("/campaigns")
+    client.get("/search")
     assert len(statements) == 1
     app.test_client().get("/sign-in")
     assert len(statements) == 1
@@ -263,4 +263,4 @@ def test_task_is_hidden_from_the_same_person_in_another_seat(app, scenario):
     task_path = upload(client, works_path, build_csv(LARGE_ROW_COUNT)).headers["Location"]
     other_seat = client_with_new_seat(app, replace(scenario.one, member_id=scenario.other.member_id))
     assert other_seat.get(task_path).status_code == 404
-    assert "1 task running" not in other_seat.get("/campaigns").text
+    assert "1 task running" not in other_seat.get("/search").text

@@ -42,7 +42,7 @@ _FREE_TEXT = re.compile(
     r"message|note|reason|reservation|title$|comment|^text$|body|answer|reply|contact_name$"
 )
 _NEVER_CHANGED = re.compile(
-    r"strict|language|translation|prevails|timezone|countersigner|^rule|^column|remove-file"
+    r"strict|language|translation|prevails|timezone|countersigner|^rule|^column|remove-file|^start$"
 )
 """These would leave Standard assurance or English, or need more than a valid value to make sense."""
 _CHANGE_RATES = {

@@ -68,7 +68,7 @@ def open_form_then_switch_seat(browser, person):
     seats = [add_seat(person, member, Role.manager) for member in (a, b)]
     browser.sign_in(EMAIL, PASSWORD)
     browser.post("/seats", seat=seats[0].id)
-    text = browser.get("/campaigns")
+    text = browser.get("/search")
     assert "A Inc." in text
     url = f"/members/{a.id}/invite"
     fields = fields_of(browser.get(url), url)

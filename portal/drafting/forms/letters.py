@@ -7,12 +7,15 @@ from typing import Any, Final
 
 from flask import request
 from flask_babel import lazy_gettext as _l
-from wtforms import FileField, IntegerField, SelectField, StringField
+from wtforms import FileField, IntegerField, RadioField, SelectField, StringField
 from wtforms.validators import InputRequired, Length, Optional
 from wtforms.widgets import HiddenInput
 
+from portal import db
+from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import get_localized_text, msg
+from portal.drafting import search
 from portal.drafting.docx.package import MAX_BYTES
 from portal.drafting.forms.rich_text import RichTextField
 from portal.drafting.imports.languages import DETECTED_LANGUAGES
@@ -67,15 +70,49 @@ def read_upload(name: str = "file") -> tuple[bytes, str] | None:
 
 
 class NewLetterForm(Form):
-    """A letter as pasted text, as a file, or as a copy of an earlier letter."""
+    """A letter as pasted text, as a file, from the template, or as a copy of an earlier letter.
 
+    A browser also submits the fields of the options that are not selected. ``start`` decides which count.
+    """
+
+    start = RadioField(
+        _l("How do you want to start?"),
+        choices=[
+            ("paste", _l("Paste text")),
+            ("upload", _l("Upload a file")),
+            ("template", _l("Use a template")),
+            ("copy", _l("Copy a letter")),
+        ],
+        default="paste",
+        validate_choice=False,
+    )
     text = RichTextField(_l("Paste your letter"), mode=EditorMode.body, validators=[Length(max=MAX_SOURCE)])
-    file = FileField(_l("Or upload a file"), render_kw={"accept": ",".join(FILE_SUFFIXES)})
+    file = FileField(_l("Letter file"), render_kw={"accept": ",".join(FILE_SUFFIXES)})
     copy = SelectField(_l("Earlier letter"), validators=[Optional()], validate_choice=False)
+
+    def offer_copies(self, act: Actor) -> None:
+        """List the letters that can be copied, and remove the option if there are none."""
+        self.copy.choices = [
+            (letter.id, get_localized_text(letter.title, current_language()))
+            for letter in db.read(search.list_letter_titles, act)
+        ]
+        if not self.copy.choices:
+            self.start.choices = [choice for choice in self.start.choices if choice[0] != "copy"]
+
+    @property
+    def pasted_text(self) -> str:
+        """The pasted text, or an empty string if the user chose to upload a file instead."""
+        return "" if self.start.data == "upload" else self.text.data or ""
+
+    def read_file(self) -> tuple[bytes, str] | None:
+        """Return the upload as `read_upload` does, or None if the user chose to paste text instead."""
+        return None if self.start.raw_data and self.pasted_text.strip() else read_upload()
 
     def import_letter(self, upload: tuple[bytes, str] | None) -> ImportedLetter:
         """Import the uploaded file or the pasted text. Raises `ValidationError`."""
-        text = self.text.data or ""
+        text = self.pasted_text
+        if self.start.data == "upload" and upload is None:
+            raise ValidationError([FieldError("file", msg("Choose a file."))])
         if bool(text.strip()) == (upload is not None):
             sentence = msg("Either paste your letter or choose a file.")
             raise ValidationError([FieldError("text", sentence)])

@@ -5,23 +5,23 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from flask import render_template
+from flask import redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
-from portal.core.i18n.messages import get_localized_text, msg
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.drafting import search, service
+from portal.drafting import service
 from portal.drafting.composition.brief import FORMAT, brief_from_toml
-from portal.drafting.forms.letters import NewLetterForm, read_upload
+from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports import service as imports
 from portal.drafting.views.base import bp
 from portal.drafting.views.wizard import redirect_after_compose
 from portal.web.access import route
-from portal.web.context import current_actor, current_language
+from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
 
 _BRIEF_MARK: Final = re.compile(rf"(?m)^\W?format\s*=\s*[\"']{re.escape(FORMAT)}")
@@ -33,10 +33,7 @@ def new(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     form = NewLetterForm()
-    form.copy.choices = [
-        (letter.id, get_localized_text(letter.title, current_language()))
-        for letter in db.read(search.list_letter_titles, act)
-    ]
+    form.offer_copies(act)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
@@ -48,15 +45,18 @@ def new(campaign_id: str) -> ResponseReturnValue:
 
 
 def _create_letter(act: Actor, campaign_id: str, form: NewLetterForm) -> ResponseReturnValue:
-    upload, text = read_upload(), form.text.data or ""
-    if brief := _find_brief(upload, text):
+    if form.start.data == "template":
+        return redirect(url_for("drafting.brief", campaign_id=campaign_id, start="yes"), 303)
+    # Released clients send ``copy`` without ``start``.
+    if form.start.data == "copy" or (form.copy.data and not form.start.raw_data):
+        letter = db.run(imports.copy_letter, act, campaign_id=campaign_id, letter_id=form.copy.data or "")
+        return flash_and_redirect(msg("Letter copied."), "drafting.edit", letter_id=letter.id)
+    upload = form.read_file()
+    if brief := _find_brief(upload, form.pasted_text):
         brief_letter = db.run(
             service.create_letter, act, campaign_id=campaign_id, brief=brief_from_toml(brief)
         )
         return redirect_after_compose(brief_letter)
-    if form.copy.data:
-        letter = db.run(imports.copy_letter, act, campaign_id=campaign_id, letter_id=form.copy.data)
-        return flash_and_redirect(msg("Letter copied."), "drafting.edit", letter_id=letter.id)
     letter = db.run(
         imports.create_imported_letter, act, campaign_id=campaign_id, imported=form.import_letter(upload)
     )

@@ -2,32 +2,26 @@
 
 from __future__ import annotations
 
-from flask import redirect, render_template, request, url_for
+from flask import redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
-from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
-from portal.drafting import search
-from portal.drafting.forms.letters import read_upload
 from portal.drafting.text.validation import list_exceeded_limits
 from portal.sending import service
 from portal.sending.forms import LetterForm
 from portal.sending.views.base import bp
 from portal.web.access import route
-from portal.web.context import current_actor, current_language
+from portal.web.context import current_actor
 
 
 @route(bp, "/letters/new", Permission.campaign_create, methods=("GET", "POST"))
 def new() -> ResponseReturnValue:
     """Start a letter and its campaign."""
     act, form = current_actor(), LetterForm()
-    form.copy.choices = [
-        (letter.id, get_localized_text(letter.title, current_language()))
-        for letter in db.read(search.list_letter_titles, act)
-    ]
+    form.offer_copies(act)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
@@ -39,15 +33,15 @@ def new() -> ResponseReturnValue:
 
 
 def _start_letter(act: Actor, form: LetterForm) -> str:
-    """Do what the pressed button asks for, and return the URL of the next page."""
-    values, start = form.get_campaign_values(), request.form.get("start")
+    """Start the letter in the chosen way, and return the URL of the next page."""
+    values, start = form.get_campaign_values(), form.start.data
     if start == "template":
         campaign = db.run(service.create_campaign, act, **values)
         return url_for("drafting.brief", campaign_id=campaign.id, start="yes")
     if start == "copy":
         letter = db.run(service.copy_letter, act, letter_id=form.copy.data or "", **values)
         return url_for("drafting.edit", letter_id=letter.id)
-    upload = read_upload()
+    upload = form.read_file()
     imported = form.import_letter(upload)
     if messages := list(list_exceeded_limits(imported.to_document(""))):
         raise ValidationError([FieldError("file" if upload else "text", message) for message in messages])

@@ -46,8 +46,7 @@ SHORTCUTS: Final[Sequence[Shortcut]] = (
     Shortcut(("k",), msg("Previous row"), target="row-"),
     Shortcut(("n",), msg("Next page"), target="a[rel=next]"),
     Shortcut(("p",), msg("Previous page"), target="a[rel=prev]"),
-    Shortcut(("g", "h"), msg("Home"), endpoint="desk.home"),
-    Shortcut(("g", "c"), msg("Campaigns"), endpoint="campaigns.index", permission=Permission.campaign_read),
+    Shortcut(("g", "h"), msg("Letters"), endpoint="desk.home"),
     Shortcut(("g", "m"), msg("Members"), endpoint="members.index", permission=Permission.member_read),
     Shortcut(
         ("g", "i"), msg("Email log"), endpoint="notifications.index", permission=Permission.messages_read

@@ -59,6 +59,10 @@ class SampleForm(Form):
         widget=ListWidget(prefix_label=False),
     )
     which = RadioField(_l("Decision"), choices=[("yes", _l("Approve")), ("no", _l("Decline"))])
+    start = RadioField(
+        _l("How do you want to start?"),
+        choices=[("paste", _l("Paste text")), ("upload", _l("Upload a file"))],
+    )
     decision = RadioField(
         _l("Decision"), choices=[("approve", _l("Approve")), ("abstain", _l("Abstain"))], default="approve"
     )

@@ -42,7 +42,7 @@ def imported_revision(scenario):
     return scenario.publish()
 
 
-def start(staff, scenario, **data):
+def start(staff, scenario, /, **data):
     response = submit(staff, f"/campaigns/{scenario.campaign_id}/letters/new", **data)
     if response.status_code == 303:
         scenario.letter_id = response.location.split("/")[-2]
@@ -79,6 +79,13 @@ def test_word_import_and_copy_reproduce_the_letter(staff, scenario, imported_rev
         == 303
     )
     assert sources(scenario) == expected
+
+
+def test_selected_option_overrides_preselected_earlier_letter(staff, scenario):
+    earlier = scenario.letter_id
+    assert "/brief" in start(staff, scenario, start="template", copy=earlier).location
+    start(staff, scenario, start="paste", text=GERMAN, copy=earlier)
+    assert list(sources(scenario)) == ["de"]
 
 
 @pytest.mark.parametrize("data", [{}, {"text": "Mine.", "file": b"Theirs."}], ids=["neither", "both"])

@@ -53,15 +53,15 @@ def browser(app):
 
 @pytest.mark.asvs("6.3.3")
 def test_requiring_second_factor_redirects_signed_in_user_to_setup(browser):
-    browser.get("/campaigns")
+    browser.get("/search")
     require_second_factor(True)
-    assert browser.where("/campaigns") == "/account/second-factor?next=/campaigns"
-    assert browser.set_up_second_factor("/account/second-factor?next=/campaigns") == "/campaigns"
-    browser.get("/campaigns")
+    assert browser.where("/search") == "/account/second-factor?next=/search"
+    assert browser.set_up_second_factor("/account/second-factor?next=/search") == "/search"
+    browser.get("/search")
     new_browser = Browser(browser.client.application)
     page = new_browser.post("/sign-in", 200, email=EMAIL, password=PASSWORD)
     assert 'name="code"' in page
-    assert "/sign-in" in new_browser.where("/campaigns")
+    assert "/sign-in" in new_browser.where("/search")
 
 
 @pytest.mark.asvs("6.3.3")
@@ -74,10 +74,10 @@ def test_form_sent_without_required_second_factor_is_retained_but_not_applied(br
 
 
 def test_viewer_needs_no_second_factor_when_setting_is_off(browser):
-    browser.get("/campaigns")
+    browser.get("/search")
     require_second_factor(True)
     require_second_factor(False)
-    browser.get("/campaigns")
+    browser.get("/search")
 
 
 def test_last_second_factor_cannot_be_removed_while_required_for_all(app):
@@ -96,7 +96,7 @@ def test_user_without_seat_is_not_prompted_for_second_factor(app):
     db.run(members.end_seat, make_system_actor(), seat_id=app.seat.id)
     browser = Browser(app)
     browser.post("/sign-in", email=EMAIL, password=PASSWORD)
-    assert browser.where("/campaigns").startswith("/seats")
+    assert browser.where("/search").startswith("/seats")
 
 
 def test_administrator_toggles_second_factor_requirement_on_association_page(app):
