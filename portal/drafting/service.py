@@ -220,6 +220,12 @@ def list_active_letter_ids(session: Session, campaign_id: str) -> list[str]:
     return [row.id for row in _select_campaign_letters(session, campaign_id) if row.abandoned_at is None]
 
 
+def find_finished_campaign_ids(session: Session, issued_ids: sa.Select[str]) -> set[str]:
+    """Return the campaigns whose letters are all discarded or among *issued_ids*. No access check."""
+    pending = sa.select(Letter.campaign_id).where(Letter.abandoned_at.is_(None), Letter.id.not_in(issued_ids))
+    return set(session.scalars(sa.select(Letter.campaign_id).except_(pending)))
+
+
 @db.prepared_query
 def _select_campaign_letters(campaign_id: str) -> sa.Select[Letter]:
     return sa.select(Letter).where(Letter.campaign_id == campaign_id).order_by(Letter.number.desc())

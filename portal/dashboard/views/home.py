@@ -4,34 +4,35 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, Final
 
 from flask import Response, current_app, redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 from flask_login import current_user
-from sqlalchemy.orm import Session
 
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import InvitationResponseForm
-from portal.campaigns.service import STAGE_LABELS
 from portal.config import Settings
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
-from portal.dashboard import charts, exports, getting_started, ical, progress, stats, todo
+from portal.dashboard import charts, exports, getting_started, ical, letter_list, progress, stats, todo
 from portal.dashboard.progress import MemberChecklist
-from portal.dashboard.todo import CampaignTodos
 from portal.dashboard.views.base import bp
 from portal.letters import service as letters
 from portal.letters.views.letters import VerifyForm
 from portal.members import service as members
 from portal.web.access import public, route
+from portal.web.components.tables import get_page_bounds
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.hooks import get_hooks
 from portal.web.jinja.filters import format_deadline_text
+from portal.web.parameters import get_int_parameter
 from portal.works.formats.spreadsheet_export import write_safe_csv
+
+_LETTERS_PER_PAGE: Final = 30
 
 
 @public(bp, "/")
@@ -50,22 +51,9 @@ def home() -> ResponseReturnValue:
         return redirect(url_for("members.seats"), 303)
     if get_signed_in_user().lacks_factor:
         return redirect(url_for("identity.second_factor", next=url_for("desk.home")), 303)
-    visible_campaigns = db.read(campaigns.list_campaigns, act)
     if act.is_staff:
-        lines = [db.read(_load_campaign_todos, act, view.id) for view in visible_campaigns]
-        return render_template(
-            "desk/staff.html",
-            lines=todo.sort_by_urgency(lines),
-            setup_steps=db.read(
-                getting_started.list_setup_steps,
-                act,
-                [line.board for line in lines],
-                has_mail_server=_has_mail_server(act),
-            ),
-            stages=STAGE_LABELS,
-            elsewhere=db.read(todo.list_general_todos, act),
-            invitations=db.read(todo.list_invitation_todos, act),
-        )
+        return _render_letters(act)
+    visible_campaigns = db.read(campaigns.list_campaigns, act)
     invitations = db.read(members.list_invitations_needing_action, act)
     if len(visible_campaigns) == 1 and not invitations:
         return redirect(url_for("desk.campaign", campaign_id=visible_campaigns[0].id), 303)
@@ -77,9 +65,21 @@ def home() -> ResponseReturnValue:
     )
 
 
-def _load_campaign_todos(session: Session, act: Actor, campaign_id: str) -> CampaignTodos:
-    status = progress.get_campaign_status(session, act, campaign_id, with_asked=False)
-    return todo.get_campaign_todos(session, act, status)
+def _render_letters(act: Actor) -> str:
+    campaign_ids = db.read(letter_list.list_campaign_ids, act)
+    page, pages, first = get_page_bounds(len(campaign_ids), get_int_parameter("page", 1), _LETTERS_PER_PAGE)
+    rows = db.read(letter_list.load_rows, act, campaign_ids[first : first + _LETTERS_PER_PAGE])
+    statuses = [row.status for row in rows]
+    return render_template(
+        "desk/staff.html",
+        rows=rows,
+        page=page,
+        pages=pages,
+        setup_steps=page == 1
+        and db.read(getting_started.list_setup_steps, act, statuses, has_mail_server=_has_mail_server(act)),
+        elsewhere=db.read(todo.list_general_todos, act),
+        invitations=db.read(todo.list_invitation_todos, act),
+    )
 
 
 @route(bp, "/campaigns/<campaign_id>/steps", Permission.steps_read)

@@ -58,6 +58,11 @@ def select_any_issue(campaign_id: str) -> sa.Exists:
     return sa.exists().where(Issue.campaign_id == campaign_id)
 
 
+def select_sealed_letter_ids() -> sa.Select[str]:
+    """Return a query for the ids of all letters that have been sealed."""
+    return sa.select(Issue.letter_id).where(Issue.sealed_at.is_not(None))
+
+
 def find_live_issue(session: Session, letter_id: str) -> Issue | None:
     """Return a letter's issue, ignoring those whose number is void. There is at most one."""
     query = sa.select(Issue).where(Issue.letter_id == letter_id, Issue.state != IssueState.void)

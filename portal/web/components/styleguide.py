@@ -153,25 +153,6 @@ def _build_sample_chart() -> ChartFigure:
     )
 
 
-def _build_sample_campaign_row(waiting: Any, now: datetime) -> Any:
-    """Return a sample campaign row of the staff home page."""
-    campaign = SimpleNamespace(
-        id="0",
-        stage="letter",
-        title={"en": "Fable Video 2", "ja": "「Fable Video 2」の件"},
-        addressee={"names": {"en": "Example Motion Labs, Inc."}},
-    )
-    condition = SimpleNamespace(have=23, need=24, sentence=msg("Members that have approved"))
-    board = SimpleNamespace(
-        campaign=campaign,
-        issue=None,
-        round=SimpleNamespace(state="open", deadline=now + timedelta(days=8)),
-        verdict=SimpleNamespace(conditions=[condition]),
-    )
-    late = SimpleNamespace(**{**waiting.__dict__, "overdue": True})
-    return SimpleNamespace(board=board, next=waiting, beside=[late])
-
-
 def _build_sample_task(steps: list[LazyMessage]) -> Any:
     """Return a sample background task in its second step."""
     task_steps = [SimpleNamespace(words=label, unit="rows") for label in steps]
@@ -211,7 +192,6 @@ def styleguide() -> ResponseReturnValue:
     names = {"en": "Takahashi Eizo Inc.", "ja": "髙橋映像株式会社"}
     return render_template(
         "styleguide.html",
-        lines=[_build_sample_campaign_row(todo, now)],
         form=form,
         now=now,
         later=now + timedelta(days=8),

@@ -1,0 +1,47 @@
+"""The staff's list of letters, one page at a time: those in progress, then the finished ones."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Final
+
+from sqlalchemy.orm import Session
+
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor
+from portal.dashboard import progress, todo
+from portal.dashboard.stages import LetterStage
+from portal.drafting import service as drafting
+from portal.letters.register.queries import select_sealed_letter_ids
+
+_FINAL_STAGES: Final = {LetterStage.issued, LetterStage.withdrawn, LetterStage.superseded}
+
+
+@dataclass(frozen=True)
+class LetterRow:
+    """A letter's status and its tasks, the next step first. Optional tasks are left to the Status page."""
+
+    status: progress.CampaignStatus
+    tasks: tuple[todo.TodoItem, ...]
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether the letter was discarded, or was issued and needs nothing more."""
+        stage = self.status.stage
+        return stage is LetterStage.discarded or (stage in _FINAL_STAGES and not self.tasks)
+
+
+def list_campaign_ids(session: Session, act: Actor) -> list[str]:
+    """Return the ids of all campaigns, newest first, but with those that have a letter to issue in front."""
+    finished = drafting.find_finished_campaign_ids(session, select_sealed_letter_ids())
+    return sorted((view.id for view in campaigns.list_campaigns(session, act)), key=finished.__contains__)
+
+
+def load_rows(session: Session, act: Actor, campaign_ids: Iterable[str]) -> list[LetterRow]:
+    """Return a row for each campaign, the most urgent first. Each runs its own queries, so pass one page."""
+    statuses = (progress.get_campaign_status(session, act, id_, with_asked=False) for id_ in campaign_ids)
+    return [
+        LetterRow(todos.board, tuple(item for item in todos.everything if not item.optional))
+        for todos in todo.sort_by_urgency(todo.get_campaign_todos(session, act, one) for one in statuses)
+    ]
