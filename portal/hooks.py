@@ -21,6 +21,7 @@ from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import TWO_FACTOR_ROLES, Permission
 from portal.dashboard import visibility
+from portal.dashboard.views.status import render_round_status
 from portal.drafting.composition.missing_exhibits import list_missing_exhibits
 from portal.drafting.readiness.context import CheckResult
 from portal.identity import service as identity
@@ -69,6 +70,7 @@ def create_hooks(installation: Installation) -> Hooks:
         describe_seal=partial(describe_seal, installation),
         check_draft=partial(check_draft, installation),
         has_stored_mail_server=stored_settings.has_stored_mail_server,
+        render_round_status=render_round_status,
     )
 
 

@@ -26,17 +26,14 @@ from portal.core.permissions import Permission
 from portal.members import names as member_names
 from portal.members import service as members
 from portal.web.access import route
-from portal.web.components import tables
 from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.jinja.filters import select_translation
-from portal.web.parameters import get_int_parameter
 from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("campaigns", __name__)
 
 _MAX_BULK_INVITES = 500
-_PAGE_SIZE = 50
 
 
 @bp.app_template_global()
@@ -102,37 +99,24 @@ def edit(campaign_id: str) -> ResponseReturnValue:
         except ValidationError as error:
             problems = error.problems
         else:
-            return flash_and_redirect(msg("Campaign updated."), "campaigns.show", campaign_id=campaign_id)
+            return flash_and_redirect(msg("Campaign updated."), "desk.status", campaign_id=campaign_id)
     page = render_template("campaigns/edit.html", form=form, campaign=campaign, problems=problems)
     return page, _get_status_code(form, problems)
 
 
 @route(bp, "/campaigns/<campaign_id>", Permission.campaign_read)
 def show(campaign_id: str) -> ResponseReturnValue:
-    """Show a campaign: all participants to staff, and only its own participation to a member."""
+    """Show a member the campaign and its own participation. Staff are redirected to Status."""
     act = current_actor()
     campaign = db.read(service.get_campaign, act, campaign_id)
-    own_participation = db.read(
-        lambda s, a: service.get_participant(s, campaign_id, a.member_id) if a.member_id else None, act
-    )
-    count = db.read(lambda s, _a: service.count_participants(s, campaign_id), act) if act.is_staff else 0
-    page, pages, first = tables.get_page_bounds(count, get_int_parameter("page", 1), _PAGE_SIZE)
-    visible = (
-        db.read(lambda s, _a: service.list_participants_page(s, campaign_id, first, _PAGE_SIZE), act)
-        if count
-        else ()
-    )
-    registry = db.read(
-        lambda s, _a: members.roll_members(s, [participant.member_id for participant in visible]), act
-    )
+    if act.member_id is None:
+        return redirect(url_for("desk.status", campaign_id=campaign_id), 303)
     return render_template(
         "campaigns/show.html",
         campaign=campaign,
-        participants=visible,
-        page=page,
-        pages=pages,
-        names={member.member_id: member.names for member in registry},
-        own=own_participation,
+        own=db.read(
+            lambda session, _act: service.get_participant(session, campaign_id, act.member_id or ""), act
+        ),
         may_answer=service.may_answer_invitation(act),
         form=InvitationResponseForm(),
         leave_form=LeaveForm(),
@@ -198,7 +182,7 @@ def invite(campaign_id: str) -> ResponseReturnValue:
         sentence = msg_plural(
             "%(n)s member invited to take part.", "%(n)s members invited to take part.", number
         )
-        return flash_and_redirect(sentence, "campaigns.show", campaign_id=campaign_id)
+        return flash_and_redirect(sentence, "desk.status", campaign_id=campaign_id)
     page = render_template("campaigns/invite.html", campaign=campaign, form=form, candidates=candidates)
     return page, _get_status_code(form, ())
 
@@ -219,7 +203,7 @@ def ask() -> ResponseReturnValue:
         sentence = msg_plural(
             "%(n)s member invited to take part.", "%(n)s members invited to take part.", number
         )
-        return flash_and_redirect(sentence, "campaigns.show", campaign_id=campaign_id)
+        return flash_and_redirect(sentence, "desk.status", campaign_id=campaign_id)
     names = [
         member.names for member in member_names.sort_members(chosen.values(), member_names.OrderRule.gojuon)
     ]

@@ -14,13 +14,17 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.correspondence import service as correspondence
+from portal.correspondence.dto import IssueCorrespondence
 from portal.correspondence.inquiries import select_any_inquiry
-from portal.dashboard.progress import CampaignStatus
+from portal.dashboard.progress import CampaignStatus, get_letter_status
+from portal.dashboard.stages import LetterStage
+from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.discussion import policy
 from portal.letters import supplements
 from portal.letters.register.queries import select_any_issue
 from portal.letters.service import IssueView
+from portal.letters.signer_summary import find_letter_withdrawal
 from portal.members import service as members
 from portal.members.invitations.referrals import select_any_unsettled
 from portal.members.seats.authority import select_pending_claim_count
@@ -49,7 +53,7 @@ class TodoItem:
 
 @dataclass(frozen=True)
 class CampaignTodos:
-    """A campaign's pending tasks. ``until`` is the deadline of its open vote, if there is one."""
+    """A campaign's pending tasks. ``until`` is the deadline of its open round, if there is one."""
 
     board: CampaignStatus
     next: TodoItem | None
@@ -67,6 +71,8 @@ def get_campaign_todos(session: Session, act: Actor, board: CampaignStatus) -> C
     """Return the pending tasks of the campaign *board*. ``mine`` is True if the actor can do any of them."""
     step = get_next_step(board)
     others = tuple(_list_other_todos(session, act, board))
+    if board.issue is not None and (send := _build_send_todo(board.issue)) in others:
+        step, others = send, tuple(item for item in others if item != send)
     everything = ((step,) if step else ()) + others
     open_ = board.round is not None and board.round.state == "open"
     return CampaignTodos(
@@ -131,41 +137,30 @@ def get_next_step(board: CampaignStatus) -> TodoItem | None:
         )
     if board.issue is not None:
         return None
-    round_ = board.round
-    if (
-        round_ is None
-        or round_.state in {"lapsed", "cancelled"}
-        or (round_.countersigning and round_.countersigning.state == "refused")
-    ):
-        return TodoItem(
-            msg("The letter has not been sent to members yet.")
-            if round_ is None
-            else msg("A new vote on the letter is needed."),
-            "sending.review",
-            {"letter_id": board.letter.id},
-            msg("Review and send"),
-            Permission.round_open,
-        )
-    return _get_vote_step(board, round_)
+    if board.round is not None and board.round.leads_to_letter:
+        return _get_signing_step(board, board.round)
+    if board.circulation is not None:
+        sentence = msg("Send the letter for signature once the comments are in.")
+    elif board.round is not None:
+        sentence = msg("The letter must be sent for signature again.")
+    else:
+        sentence = msg("The letter has not been sent to members yet.")
+    at = {"letter_id": board.letter.id}
+    return TodoItem(sentence, "sending.review", at, msg("Review and send"), Permission.round_open)
 
 
-def _get_vote_step(board: CampaignStatus, round_: signoffs.RoundView) -> TodoItem | None:
-    """Return the next step for a letter that has been sent: close the vote, countersign or issue."""
+def _get_signing_step(board: CampaignStatus, round_: signoffs.RoundView) -> TodoItem | None:
+    """Return the next step for a letter that has been sent: close signing, countersign or issue."""
     at = {"round_id": round_.id}
-    if round_.state == "open":
+    if board.stage is LetterStage.signing:
         if not (board.verdict and board.verdict.certain):
             return None
-        return TodoItem(
-            msg("Enough members have signed."),
-            "signoffs.show",
-            at,
-            msg("View status"),
-            Permission.round_close,
-        )
-    if round_.countersigning and round_.countersigning.state == "open":
+        sentence = msg("Enough companies have signed.")
+        return TodoItem(sentence, "signoffs.show", at, msg("View status"), Permission.round_close)
+    if round_.countersigning is None or round_.countersigning.state == "open":
         return TodoItem(
             msg("The letter is awaiting an officer’s countersignature."),
-            "signoffs.countersign",
+            "signoffs.show",
             at,
             msg("Review and countersign"),
             Permission.countersignature_place,
@@ -205,7 +200,8 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
         board.letter.id if board.letter else "",
         board.round.id if board.round else "",
     )
-    if waiting := pending.lists:
+    can_change = board.issue is None and board.stage is not LetterStage.discarded
+    if can_change and (waiting := pending.lists):
         review = _build_campaign_todo(
             board,
             msg_plural(
@@ -218,7 +214,7 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
             Permission.works_accept,
         )
         yield replace(review, optional=True)
-    if board.claims:
+    if can_change and board.claims:
         yield _build_campaign_todo(
             board,
             msg_plural(
@@ -230,7 +226,7 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
             msg("View ownership claims"),
             Permission.claim_settle,
         )
-    if board.letter is not None and board.letter.latest is not None and board.issue is None:
+    if can_change and board.letter is not None and board.letter.latest is not None:
         yield from _list_discussion_todos(act, board.letter.id, pending.comments)
     if act.may(Permission.comment_moderate) and (held_count := pending.holds):
         yield _build_campaign_todo(
@@ -244,7 +240,7 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
             msg("View items awaiting review"),
             Permission.wording_clear,
         )
-    if board.round is not None and board.issue is None:
+    if can_change and board.round is not None and board.round.leads_to_letter:
         if unanswered := tally.count_open_reservations(session, board.round.id, act.at):
             yield TodoItem(
                 msg_plural(
@@ -253,14 +249,15 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
                     unanswered,
                 ),
                 "signoffs.show",
-                {"round_id": board.round.id},
-                msg("View status"),
+                {"round_id": board.round.id, "_anchor": "reservations"},
+                msg("View reservations"),
                 Permission.reservation_answer,
             )
         if pending.has_offline_answers:
             yield from _list_offline_answer_todos(session, act, board.round)
     if pending.has_correspondence:
         yield from _list_correspondence_todos(session, act, board)
+        yield from _list_supplement_todos(session, act, board)
 
 
 def _list_discussion_todos(act: Actor, letter_id: str, open_: int) -> Iterable[TodoItem]:
@@ -306,7 +303,7 @@ def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStat
     overview = correspondence.get_correspondence(
         session, act, campaign_id=board.campaign.id, today=act.at.date()
     )
-    endpoint, label = "correspondence.index", msg("View correspondence")
+    endpoint, label = "correspondence.index", msg("View enquiries")
     raised = sum(inquiry.state == "open" for inquiry in overview.inquiries)
     if raised:
         yield _build_campaign_todo(
@@ -324,9 +321,7 @@ def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStat
         if entry.issue.state in {"withdrawn", "superseded"}:
             continue
         reference = entry.issue.reference
-        if entry.issue.state in {"sealed", "published"} and not entry.deliveries:
-            sentence = msg("%(reference)s has been sealed but not yet delivered.", reference=reference)
-            yield _build_campaign_todo(board, sentence, endpoint, label, Permission.delivery_record)
+        yield from _list_delivery_todos(entry)
         yield from _list_withdrawal_todos(session, entry.issue)
         if overdue := sum(standing.overdue for standing in entry.demands):
             sentence = msg_plural(
@@ -336,8 +331,53 @@ def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStat
                 reference=reference,
             )
             yield replace(
-                _build_campaign_todo(board, sentence, endpoint, label, Permission.response_record),
+                _build_campaign_todo(
+                    board, sentence, endpoint, msg("View demands"), Permission.response_record
+                ),
                 overdue=True,
+            )
+
+
+def _list_delivery_todos(entry: IssueCorrespondence) -> Iterable[TodoItem]:
+    """Yield a task if the letter has not been sent, or if a delivery failed and no later one succeeded."""
+    if entry.issue.stands and not entry.deliveries:
+        yield _build_send_todo(entry.issue)
+    finished = [delivery for delivery in entry.deliveries if delivery.state != "prepared"]
+    last = max(finished, key=lambda delivery: (delivery.prepared_at, delivery.id), default=None)
+    if last is not None and last.state == "failed":
+        sentence = msg("%(reference)s could not be delivered.", reference=entry.issue.reference)
+        yield replace(_build_send_todo(entry.issue), sentence=sentence, label=msg("Send again"))
+
+
+def _build_send_todo(issue: IssueView) -> TodoItem:
+    return TodoItem(
+        msg("%(reference)s has been issued but not yet sent to the recipient.", reference=issue.reference),
+        "correspondence.send",
+        {"issue_id": issue.id},
+        msg("Send to recipient"),
+        Permission.delivery_record,
+    )
+
+
+def _list_supplement_todos(session: Session, act: Actor, board: CampaignStatus) -> Iterable[TodoItem]:
+    """Yield a task for each supplement in progress, which links to its round once it has one."""
+    for letter in drafting.list_letters(session, act, campaign_id=board.campaign.id):
+        if letter.supplements is None or letter.abandoned_at or letter == board.letter:
+            continue
+        status = get_letter_status(session, act, board.campaign, letter)
+        if status.issue is not None or find_letter_withdrawal(session, letter.id, with_reason=False):
+            continue
+        sentence = msg(
+            "Supplement to %(reference)s: %(stage)s",
+            reference=letter.supplements.reference,
+            stage=status.stage.label,
+        )
+        if step := get_next_step(status):
+            yield replace(step, sentence=sentence)
+        elif status.round is not None:
+            at = {"round_id": status.round.id}
+            yield TodoItem(
+                sentence, "signoffs.show", at, msg("View status"), Permission.round_read, optional=True
             )
 
 
@@ -346,9 +386,9 @@ def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoI
     if gone := supplements.list_unrecorded_withdrawals(session, issue):
         yield TodoItem(
             msg_plural(
-                "%(n)s member has withdrawn its approval of %(reference)s since the reference number "
+                "%(n)s member has withdrawn its signature from %(reference)s since the reference number "
                 "was assigned.",
-                "%(n)s members have withdrawn their approval of %(reference)s since the reference "
+                "%(n)s members have withdrawn their signatures from %(reference)s since the reference "
                 "number was assigned.",
                 len(gone),
                 reference=issue.reference,

@@ -278,6 +278,11 @@ def load_exhibits(
     return tuple(_to_view(row) for row in rows if include_removed or row.removed_at is None)
 
 
+def select_any_exhibit(campaign_id: str) -> sa.Exists:
+    """Return an SQL condition that the campaign has an exhibit that was not removed."""
+    return sa.exists().where(Exhibit.campaign_id == campaign_id, Exhibit.removed_at.is_(None))
+
+
 def list_exhibits(session: Session, act: Actor, *, campaign_id: str) -> tuple[ExhibitView, ...]:
     """Return a campaign's exhibits. Raise `NotFound` unless the actor is staff or a participant."""
     require_permission(act, Permission.exhibit_read)

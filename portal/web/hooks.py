@@ -14,6 +14,7 @@ from flask import current_app
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, FactorKind, StepUpProof
+from portal.core.errors import FieldError
 from portal.core.permissions import Permission
 
 if TYPE_CHECKING:
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from portal.identity.service import SsoRegistry
     from portal.notifications.failures.resend import ResendPolicy
     from portal.signoffs.rounds.readiness import SealFacts
+    from portal.signoffs.views.countersign import OfficerAction
 
 EXTENSION_KEY: Final = "rensho-hooks"
 
@@ -60,6 +62,11 @@ class Hooks:
 
     # Settings saved in the browser (`portal.ops.settings.service`)
     has_stored_mail_server: Callable[[], bool]
+
+    # Pages owned by a higher layer (`portal.dashboard.views.status`)
+    render_round_status: Callable[[Actor, str, tuple[FieldError, ...], OfficerAction | None], str] | None = (
+        None
+    )
 
 
 def get_hooks() -> Hooks:

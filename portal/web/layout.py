@@ -72,7 +72,7 @@ _SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
     ("members.index", ("members.", "desk.merge", "desk.erase")),
     ("desk.home", (
         "campaigns.", "drafting.", "works.", "evidence.", "correspondence.", "signoffs.", "sending.",
-        "letters.", "desk.board", "desk.figures", "desk.campaign",
+        "letters.", "desk.status", "desk.figures", "desk.campaign",
     )),
 )  # fmt: skip
 """Navigation links and the endpoint prefixes of their pages. The first match applies."""

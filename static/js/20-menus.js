@@ -9,7 +9,7 @@ document.addEventListener("keydown", (event) => {
 });
 
 document.addEventListener("click", (event) => {
-  document.querySelectorAll("details.account[open]").forEach((menu) => {
-    if (!menu.contains(event.target)) menu.open = false;
+  document.querySelectorAll("details:is(.account, .more-tabs)[open]").forEach((menu) => {
+    if (!menu.contains(event.target) || event.target.closest("a")) menu.open = false;
   });
 });

@@ -1,33 +1,46 @@
-"""The Status and Letter tabs of a campaign, which redirect to whichever page is current."""
+"""A letter's tabs: which of them it has, and where the Letter tab leads."""
 
 from __future__ import annotations
 
+from typing import Any
+
+import sqlalchemy as sa
 from flask import redirect, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.permissions import Permission
-from portal.dashboard import progress
 from portal.dashboard.views.base import bp
 from portal.drafting import service as drafting
+from portal.evidence.service import select_any_exhibit
+from portal.letters.register.queries import select_any_sealed_issue
 from portal.web.access import route
 from portal.web.context import current_actor
 
 
-@route(bp, "/campaigns/<campaign_id>/status", Permission.board_read)
-def status(campaign_id: str) -> ResponseReturnValue:
-    """Redirect to the status page of the current vote, or to the overview if nothing has been sent."""
-    round_ = db.read(progress.get_campaign_status, current_actor(), campaign_id).round
-    if round_ is None:
-        return redirect(url_for("desk.board", campaign_id=campaign_id), 303)
-    return redirect(url_for("signoffs.show", round_id=round_.id), 303)
+@db.prepared_query
+def _query_optional_tabs(campaign_id: str) -> sa.Executable:
+    return sa.select(
+        select_any_sealed_issue(campaign_id).label("delivery"),
+        select_any_exhibit(campaign_id).label("exhibits"),
+    )
+
+
+@bp.app_template_global()
+def optional_tabs(campaign_id: str) -> Any:
+    """Return whether the campaign has the ``delivery`` and ``exhibits`` tabs. The caller checks access."""
+    return db.read(lambda session, _act: _query_optional_tabs(session, campaign_id)[0], current_actor())
 
 
 @route(bp, "/campaigns/<campaign_id>/letter", Permission.letter_read)
 def letter(campaign_id: str) -> ResponseReturnValue:
-    """Redirect to the text of the campaign's letter, or to the list unless there is exactly one."""
+    """Redirect to the text of the campaign's letter, or to the list unless there is exactly one.
+
+    For staff, supplements do not count: they have the original's text.
+    """
     act = current_actor()
     letters = db.read(drafting.list_letters, act, campaign_id=campaign_id)
+    letters = tuple(one for one in letters if not (act.is_staff and one.supplements))
     if len(letters) != 1:
         return redirect(url_for("drafting.letters", campaign_id=campaign_id), 303)
     [only] = letters

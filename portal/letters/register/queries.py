@@ -63,6 +63,11 @@ def select_sealed_letter_ids() -> sa.Select[str]:
     return sa.select(Issue.letter_id).where(Issue.sealed_at.is_not(None))
 
 
+def select_any_sealed_issue(campaign_id: str) -> sa.Exists:
+    """Return an SQL condition that the campaign has issued a letter, even if it was withdrawn later."""
+    return select_any_issue(campaign_id).where(Issue.sealed_at.is_not(None))
+
+
 def find_live_issue(session: Session, letter_id: str) -> Issue | None:
     """Return a letter's issue, ignoring those whose number is void. There is at most one."""
     query = sa.select(Issue).where(Issue.letter_id == letter_id, Issue.state != IssueState.void)

@@ -1,0 +1,68 @@
+"""Collect what a letter's Status page shows above and below its table of companies."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from sqlalchemy.orm import Session
+
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor
+from portal.dashboard import progress, todo
+from portal.dashboard.progress import CampaignStatus
+from portal.dashboard.todo import CampaignTodos
+from portal.drafting import service as drafting
+from portal.members import service as members
+from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.overview import RoundOverview, get_round_overview
+
+
+@dataclass(frozen=True)
+class StatusPage:
+    """A letter's status. ``signing`` is None unless the page is about ``status.round``."""
+
+    status: CampaignStatus
+    todos: CampaignTodos
+    invitations: tuple[members.InvitationView, ...]
+    """The invitations of the letter's companies that need attention."""
+    signing: RoundOverview | None
+    is_outdated: bool
+    """Whether the letter has been sent again since this round, for signature or for comments."""
+
+    @property
+    def title(self) -> Mapping[str, str]:
+        """The name under which the letter is listed. A campaign's later letters go by their subject."""
+        letter = self.status.letter
+        is_later = letter is not None and letter.number > 1 and not letter.supplements
+        return letter.title if letter and is_later else self.status.campaign.title
+
+
+def get_status_page(session: Session, act: Actor, status: CampaignStatus) -> StatusPage:
+    """Return the page of a letter that is not, or no longer, in a round."""
+    todos = todo.get_campaign_todos(session, act, status)
+    return StatusPage(status, todos, _list_invitation_tasks(session, act, status), None, is_outdated=False)
+
+
+def get_round_status_page(session: Session, act: Actor, round_id: str) -> StatusPage:
+    """Return the page of a letter in one of its rounds. Raises `NotFound`."""
+    round_ = signoffs.get_round(session, act, round_id=round_id)
+    campaign = campaigns.get_campaign(session, act, round_.campaign_id)
+    letter = drafting.load_letter(session, round_.letter_id)
+    status = progress.get_letter_status(session, act, campaign, letter, round_)
+    latest = signoffs.list_letter_rounds(session, letter.id)[0]
+    return StatusPage(
+        status,
+        todo.get_campaign_todos(session, act, status),
+        _list_invitation_tasks(session, act, status),
+        get_round_overview(session, act, round_),
+        is_outdated=latest.id != round_id or status.circulation is not None,
+    )
+
+
+def _list_invitation_tasks(
+    session: Session, act: Actor, status: CampaignStatus
+) -> tuple[members.InvitationView, ...]:
+    invitations = todo.list_invitation_todos(session, act)
+    member_ids = set(progress.list_board_member_ids(session, act, status.campaign.id) if invitations else ())
+    return tuple(invitation for invitation in invitations if invitation.member_id in member_ids)

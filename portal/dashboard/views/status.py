@@ -1,0 +1,60 @@
+"""The Status page of a letter, at every stage."""
+
+from __future__ import annotations
+
+from flask import redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.errors import FieldError
+from portal.core.permissions import Permission
+from portal.dashboard import progress
+from portal.dashboard.status_page import StatusPage, get_round_status_page, get_status_page
+from portal.dashboard.views.base import bp
+from portal.dashboard.views.company_table import load_company_table
+from portal.signoffs.views.base import get_section_headings, get_template_context
+from portal.signoffs.views.countersign import OfficerAction, build_officer_action
+from portal.web.access import route
+from portal.web.context import current_actor, is_polling_request
+
+
+@route(bp, "/campaigns/<campaign_id>/status", Permission.board_read)
+def status(campaign_id: str) -> ResponseReturnValue:
+    """Show the status of the campaign's letter, or redirect to the round that it is in."""
+    act = current_actor()
+    current = db.read(progress.get_campaign_status, act, campaign_id, with_asked=False)
+    if current.round is not None and current.circulation is None:
+        return redirect_with_query(url_for("signoffs.show", round_id=current.round.id))
+    return _render(act, db.read(get_status_page, act, current))
+
+
+def redirect_with_query(path: str) -> ResponseReturnValue:
+    """Redirect to *path* with the request's query string, which holds the table's filters."""
+    return redirect(path + request.full_path.removeprefix(request.path).rstrip("?"), 303)
+
+
+def render_round_status(
+    act: Actor, round_id: str, problems: tuple[FieldError, ...], action: OfficerAction | None
+) -> str:
+    """Render Status for a round. *problems* and *action* hold the errors and forms of a failed POST."""
+    return _render(act, db.read(get_round_status_page, act, round_id), problems, action)
+
+
+def _render(
+    act: Actor, page: StatusPage, problems: tuple[FieldError, ...] = (), action: OfficerAction | None = None
+) -> str:
+    letter, round_ = page.status.letter, page.status.round if page.signing else None
+    has_reservations = page.signing is not None and bool(page.signing.reservations)
+    return render_template(
+        "desk/status.html",
+        **get_template_context(),
+        page=page,
+        table=load_company_table(
+            act, page.status.campaign.id, letter.id if letter else None, round_.id if round_ else None
+        ),
+        action=action or (build_officer_action(act, round_) if round_ else None),
+        headings=get_section_headings(act, round_.revision_id) if round_ and has_reservations else {},
+        problems=problems,
+        is_polled=is_polling_request(),
+    )

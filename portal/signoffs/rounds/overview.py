@@ -1,0 +1,66 @@
+"""What staff need to know about a round besides its tally and its signers."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor, require_permission
+from portal.core.permissions import Permission
+from portal.notifications.outbox import SendingProgress
+from portal.signoffs import service, tally
+from portal.signoffs.corrections.edits import UnappliedChanges, get_unapplied_changes
+from portal.signoffs.disclosure.notices import NamedMember, list_unconsented_mentions
+from portal.signoffs.dto import ReminderView, RoundView, SignoffView
+from portal.signoffs.requests.links import get_sending_progress
+from portal.signoffs.rounds import progress, reminders
+from portal.signoffs.schedule.confirmation import find_unsigned_lists
+from portal.signoffs.voiding.review import ApprovalReview, review_approvals
+
+
+@dataclass(frozen=True)
+class RoundOverview:
+    """A round as staff see it."""
+
+    is_open: bool
+    """Whether it accepts answers."""
+    can_close: bool
+    """Whether the quorum is met whatever the missing answers turn out to be."""
+    awaits_objections_only: bool
+    """Whether it could close but for a correction's objection period."""
+    closes_automatically: bool
+    unsigned_lists: int
+    """The number of companies whose works list has changed since they signed."""
+    reservations: tuple[SignoffView, ...]
+    approvals: ApprovalReview
+    unapplied: UnappliedChanges
+    unconsented: tuple[NamedMember, ...]
+    mailing: SendingProgress
+    reminders: Mapping[str, tuple[ReminderView, ...]]
+    next_reminder: datetime | None
+
+
+def get_round_overview(session: Session, act: Actor, view: RoundView) -> RoundOverview:
+    """Return the overview, in a number of statements that does not depend on the size of the roll."""
+    require_permission(act, Permission.board_read)
+    at, is_open = view.counted_at(act.at), view.takes_acts(act.at)
+    answers = tally.current_signoffs(session, view.id, at)
+    can_close = is_open and progress.is_quorum_certain(session, view.id, at)
+    until = tally.get_objection_deadline(session, view, act.at)
+    return RoundOverview(
+        is_open=is_open,
+        can_close=can_close,
+        awaits_objections_only=until is not None and progress.is_quorum_certain(session, view.id, until),
+        closes_automatically=is_open and progress.is_sent_for_signature(session, view.id),
+        unsigned_lists=len(find_unsigned_lists(session, view, answers.values())) if can_close else 0,
+        reservations=tuple(answer for answer in answers.values() if answer.reservation),
+        approvals=review_approvals(session, act, view=view),
+        unapplied=get_unapplied_changes(session, act, view=view),
+        unconsented=list_unconsented_mentions(session, view, at),
+        mailing=get_sending_progress(session, view.id),
+        reminders=service.get_reminder_history(session, view.id),
+        next_reminder=reminders.get_next_reminder_time(session, act, round_id=view.id) if is_open else None,
+    )
