@@ -20,6 +20,7 @@ from portal.core.assurance import Assurance
 from portal.core.errors import FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import TWO_FACTOR_ROLES, Permission
+from portal.correspondence import letter_email
 from portal.dashboard import visibility
 from portal.dashboard.views.status import render_round_status
 from portal.drafting.composition.missing_exhibits import list_missing_exhibits
@@ -32,7 +33,7 @@ from portal.members import service as members
 from portal.members.invitations.reminders import reissue_invitation_email
 from portal.members.invitations.sso_adapter import SsoRegistryAdapter
 from portal.members.registry.branding import load_branding
-from portal.notifications import delivery, mailer
+from portal.notifications import delivery, mailer, outbox
 from portal.notifications.failures.resend import FailedEmail, ResendPolicy
 from portal.ops.settings import service as stored_settings
 from portal.privacy.purge import read_retention_period
@@ -305,6 +306,7 @@ def create_mailer(house: Installation) -> mailer.Mailer:
     later = {
         "signoffs/receipt": partial(build_checkpoint_context, house.log_key),
         "letters/issued": partial(build_download_context, house),
+        outbox.COVER_NOTE: letter_email.check_before_sending,
     }
     return replace(
         configured,

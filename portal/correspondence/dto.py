@@ -29,10 +29,23 @@ class Attachment:
 
 
 @dataclass(frozen=True)
+class ManualDelivery:
+    """How, to whom and when staff sent a letter themselves. ``slip`` is the proof of dispatch."""
+
+    channel: DeliveryChannel
+    to_text: str
+    at: datetime
+    tracking: str | None = None
+    slip: Attachment | None = None
+    note: str | None = None
+
+
+@dataclass(frozen=True)
 class DeliveryView:
     """A delivery. Times are UTC. ``note`` and ``dispatched_by`` (a person ID) are None for members.
 
-    ``slip`` is the proof of dispatch, and ``proof`` is the proof of arrival.
+    ``slip`` is the proof of dispatch, and ``proof`` is the proof of arrival. ``subject`` and ``cover_note``
+    are those of an email that the portal sent, and None for members.
     """
 
     id: str
@@ -49,10 +62,9 @@ class DeliveryView:
     failed_at: datetime | None
     slip: Attachment | None
     dispatched_by: str | None
-
-    @property
-    def is_sent(self) -> bool:
-        return self.state in {DeliveryState.dispatched, DeliveryState.confirmed}
+    is_copy: bool = False
+    subject: str | None = None
+    cover_note: str | None = None
 
 
 @dataclass(frozen=True)
@@ -96,7 +108,18 @@ class IssueCorrespondence:
     @property
     def is_delivered(self) -> bool:
         """Whether the letter has been sent to its recipient, and is not known to have come back."""
-        return any(delivery.is_sent for delivery in self.deliveries)
+        sent = {DeliveryState.dispatched, DeliveryState.confirmed}
+        return any(delivery.state in sent and not delivery.is_copy for delivery in self.deliveries)
+
+    @property
+    def is_queued(self) -> bool:
+        """Whether an email with the letter is waiting for the mail server."""
+        return any(delivery.state is DeliveryState.queued for delivery in self.deliveries)
+
+    @property
+    def needs_sending(self) -> bool:
+        """Whether the letter is in force, and neither delivered nor on its way."""
+        return self.issue.stands and not self.is_delivered and not self.is_queued
 
     @property
     def failures(self) -> tuple[DeliveryView, ...]:
@@ -143,6 +166,9 @@ def build_delivery_view(act: Actor, row: Delivery, sight: MemberAccess = MemberA
         row.failed_at,
         _build_attachment(row.slip_name, row.slip_digest, sight),
         row.dispatched_by if act.is_staff else None,
+        bool(row.is_copy),
+        row.subject if act.is_staff else None,
+        row.cover_note if act.is_staff else None,
     )
 
 

@@ -23,11 +23,16 @@ from portal.correspondence.demand_status import Assessment, Demand
 from portal.correspondence.models import DeliveryChannel, MemberAccess
 from portal.web.forms import Form, StepUpForm, validate_year
 
+_ADDRESS_LIST = {"inputmode": "email", "autocapitalize": "off", "spellcheck": "false"}
+_MINUTES = ["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S", "%Y-%m-%d %H:%M", "%Y-%m-%d %H:%M:%S"]
+"""WTForms' own formats, reordered so that a prefilled time is shown without seconds."""
 CHANNEL_LABELS: dict[str, Any] = {
-    DeliveryChannel.email: _l("Email"),
-    DeliveryChannel.courier: _l("Courier"),
+    DeliveryChannel.post: _l("Post"),
     DeliveryChannel.registered_post: _l("Registered post"),
-    DeliveryChannel.web_form: _l("Recipient’s web form"),
+    DeliveryChannel.courier: _l("Courier"),
+    DeliveryChannel.by_hand: _l("By hand"),
+    DeliveryChannel.web_form: _l("Upload or web form"),
+    DeliveryChannel.email: _l("Email"),
     DeliveryChannel.agent: _l("Service on an agent"),
 }
 ASSESSMENT_LABELS: dict[str, Any] = {
@@ -38,20 +43,31 @@ ASSESSMENT_LABELS: dict[str, Any] = {
 }
 
 
-class DeliveryForm(Form):
-    """Prepare a delivery."""
+class LetterEmailForm(Form):
+    """Email a letter to its recipient."""
+
+    to = StringField(_l("To"), [InputRequired(), Length(max=4_000)], render_kw=_ADDRESS_LIST)
+    cc = StringField(_l("Cc (optional)"), [Length(max=4_000)], render_kw=_ADDRESS_LIST)
+    subject = StringField(_l("Subject"), [InputRequired()])
+    note = TextAreaField(_l("Cover note"), [InputRequired()])
+    seen = HiddenField()
+    """The `portal.correspondence.letter_email.EmailDraft.version` that the page showed."""
+
+
+class DispatchForm(Form):
+    """Record that a prepared delivery was sent."""
+
+    at = DateTimeLocalField(_l("Dispatch date"), [InputRequired(), validate_year], format=_MINUTES)
+    tracking = StringField(_l("Tracking number"), [Optional(), Length(max=200)])
+    slip = FileField(_l("Proof of dispatch (postal receipt, sent email or screenshot)"))
+
+
+class DeliveryForm(DispatchForm):
+    """Record that staff sent a letter themselves."""
 
     channel = SelectField(_l("Delivery method"), choices=list(CHANNEL_LABELS.items()))
     to_text = TextAreaField(_l("Destination"), [InputRequired(), Length(max=2_000)])
     note = TextAreaField(_l("Staff note"), [Optional(), Length(max=8_000)])
-
-
-class DispatchForm(Form):
-    """Record that a delivery was sent."""
-
-    at = DateTimeLocalField(_l("Dispatch date"), [InputRequired(), validate_year])
-    tracking = StringField(_l("Tracking number"), [Optional(), Length(max=200)])
-    slip = FileField(_l("Proof of dispatch (postal receipt, sent email or screenshot)"))
 
 
 class ConfirmDeliveryForm(Form):

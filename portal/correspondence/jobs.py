@@ -1,10 +1,26 @@
-"""The user task that exports a case file."""
+"""The job that records what became of emailed letters, and the user task that exports a case file."""
 
 from __future__ import annotations
 
+from datetime import timedelta
+from functools import partial
+
+from portal import db
+from portal.correspondence import email_outcomes
 from portal.correspondence.escalation import case_file
+from portal.jobs.registry import JobRegistry, Lane
 from portal.letters.installation import Installation
 from portal.tasks.runner import TaskHandler
+
+
+def register_jobs(jobs: JobRegistry) -> None:
+    jobs.add_periodic(
+        Lane.mail,
+        "correspondence.record_outcomes",
+        every=timedelta(seconds=2),
+        run=partial(db.run, email_outcomes.record_outcomes),
+        due=partial(db.read, email_outcomes.has_new_outcome),
+    )
 
 
 def get_task_handlers(installation: Installation) -> dict[str, TaskHandler]:

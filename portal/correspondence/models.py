@@ -20,19 +20,31 @@ class DeliveryChannel(StrEnum):
     registered_post = "registered_post"
     web_form = "web_form"
     agent = "agent"
+    post = "post"
+    by_hand = "by_hand"
 
 
 class DeliveryState(StrEnum):
-    """The lifecycle state of a delivery."""
+    """The state of a delivery.
+
+    The portal's own email is `queued` until a mail server accepts it. Without a mail server it ends in
+    `test_inbox`, and has reached nobody.
+    """
 
     prepared = "prepared"
     dispatched = "dispatched"
     confirmed = "confirmed"
     failed = "failed"
+    queued = "queued"
+    test_inbox = "test_inbox"
 
 
 DELIVERY_TRANSITIONS: Final = {
     DeliveryState.prepared: frozenset({DeliveryState.dispatched}),
+    DeliveryState.queued: frozenset(
+        {DeliveryState.dispatched, DeliveryState.test_inbox, DeliveryState.failed}
+    ),
+    DeliveryState.test_inbox: frozenset({DeliveryState.failed}),
     DeliveryState.dispatched: frozenset({DeliveryState.confirmed, DeliveryState.failed}),
     DeliveryState.confirmed: frozenset[DeliveryState](),
     DeliveryState.failed: frozenset[DeliveryState](),
@@ -63,7 +75,11 @@ class MemberAccess(StrEnum):
 
 
 class Delivery(Base):
-    """One dispatch of an issued letter through one channel, with its evidence."""
+    """One dispatch of an issued letter through one channel, with its evidence.
+
+    An email from the portal has one row for each address and attached letter, and its Message-ID as
+    ``tracking``.
+    """
 
     __tablename__ = "delivery"
 
@@ -90,6 +106,12 @@ class Delivery(Base):
         Digest, comment="of the file that shows it left", info=PERMANENT_FILES
     )
     slip_name: Mapped[str | None] = mapped_column(sa.String(255), comment="name of that file as given")
+    message_key: Mapped[str | None] = mapped_column(
+        sa.String(160), comment="outbox key of the email, if the portal sent it"
+    )
+    is_copy: Mapped[bool | None] = mapped_column(comment="true for a Cc address")
+    subject: Mapped[str | None] = mapped_column(sa.Text, comment="of the portal's email")
+    cover_note: Mapped[str | None] = mapped_column(sa.Text, comment="of the portal's email")
 
 
 class Response(Base):

@@ -29,6 +29,7 @@ from portal.correspondence.dto import (
     DeliveryView,
     InquiryView,
     IssueCorrespondence,
+    ManualDelivery,
     ResponseView,
     build_delivery_view,
     build_response_view,
@@ -66,6 +67,7 @@ __all__ = [
     "InquiryState",
     "InquiryView",
     "IssueCorrespondence",
+    "ManualDelivery",
     "MemberAccess",
     "ResponseView",
     "answer_inquiry",
@@ -79,11 +81,13 @@ __all__ = [
     "get_delivery",
     "get_inquiry",
     "get_inquiry_exhibits",
+    "get_issue_correspondence",
     "get_response",
     "list_issue_demands",
     "prepare_delivery",
     "raise_inquiry",
     "reassign_inquiries",
+    "record_delivery",
     "record_response",
     "set_member_access",
 ]
@@ -121,9 +125,8 @@ def get_correspondence(session: Session, act: Actor, *, campaign_id: str, today:
 def _build_issue_correspondence(
     session: Session, act: Actor, issue: IssueView, today: date, sight: MemberAccess
 ) -> IssueCorrespondence:
-    deliveries = session.scalars(
-        sa.select(Delivery).where(Delivery.issue_id == issue.id).order_by(Delivery.prepared_at, Delivery.id)
-    ).all()
+    query = _select_deliveries(act).where(Delivery.issue_id == issue.id)
+    deliveries = session.scalars(query.order_by(Delivery.prepared_at, Delivery.id)).all()
     rows = session.scalars(
         sa.select(Response).where(Response.issue_id == issue.id).order_by(Response.received_at, Response.id)
     )
@@ -135,6 +138,19 @@ def _build_issue_correspondence(
     return IssueCorrespondence(
         issue, tuple(build_delivery_view(act, row, sight) for row in deliveries), responses, statuses
     )
+
+
+def _select_deliveries(act: Actor) -> sa.Select[Delivery]:
+    """Select the deliveries that the actor may know of. A Cc address could reveal an unnamed signatory."""
+    return sa.select(Delivery) if act.is_staff else sa.select(Delivery).where(Delivery.is_copy.is_not(True))
+
+
+def get_issue_correspondence(
+    session: Session, act: Actor, *, issue_id: str, today: date
+) -> IssueCorrespondence:
+    """Return one letter's part of `get_correspondence`. Raise `NotFound` if the actor has no access."""
+    issue = _get_issue(session, act, issue_id)
+    return _build_issue_correspondence(session, act, issue, today, _require_access(session, act, issue_id))
 
 
 def get_correspondence_issue(session: Session, act: Actor, *, issue_id: str) -> IssueView:
@@ -160,7 +176,7 @@ def _get_demands(issue: IssueView) -> tuple[Demand, ...]:
 def get_delivery(session: Session, act: Actor, *, delivery_id: str) -> DeliveryView:
     """Return a delivery. Raise `NotFound` if the actor has no access to it."""
     require_permission(act, Permission.correspondence_read)
-    row = session.get(Delivery, delivery_id)
+    row = session.scalar(_select_deliveries(act).where(Delivery.id == delivery_id))
     if row is None:
         raise NotFound
     return build_delivery_view(act, row, _require_access(session, act, row.issue_id))
@@ -204,7 +220,7 @@ def prepare_delivery(
     )
     session.add(row)
     session.flush()
-    _log_delivery(session, act, row, "prepared")
+    log_delivery(session, act, row, "prepared")
     return build_delivery_view(act, row)
 
 
@@ -222,6 +238,33 @@ def dispatch_delivery(
     The evidence is the carrier's tracking number or *slip*, a proof of dispatch. Raise `ValidationError` if
     there is neither.
     """
+    sent = _dispatch(session, act, delivery_id=delivery_id, at=at, tracking=tracking, slip=slip)
+    if sent.slip is None and sent.tracking is None:
+        raise ValidationError(
+            [FieldError("tracking", msg("Enter a tracking number or upload proof of dispatch."))]
+        )
+    return sent
+
+
+def record_delivery(session: Session, act: Actor, *, issue_id: str, sent: ManualDelivery) -> DeliveryView:
+    """Record a delivery that staff made, with or without evidence. Raise `Conflict` until it is sealed."""
+    prepared = prepare_delivery(
+        session, act, issue_id=issue_id, channel=sent.channel, to_text=sent.to_text, note=sent.note
+    )
+    return _dispatch(
+        session, act, delivery_id=prepared.id, at=sent.at, tracking=sent.tracking, slip=sent.slip
+    )
+
+
+def _dispatch(
+    session: Session,
+    act: Actor,
+    *,
+    delivery_id: str,
+    at: datetime,
+    tracking: str | None,
+    slip: Attachment | None,
+) -> DeliveryView:
     require_permission(act, Permission.delivery_record)
     row = _lock_delivery(session, act, delivery_id)
     row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.dispatched, _get_delivery_label())
@@ -230,11 +273,7 @@ def dispatch_delivery(
     row.tracking = validators.validate_optional_text("tracking", tracking, 200) or row.tracking
     if slip is not None:
         row.slip_digest, row.slip_name = slip.digest, slip.name
-    elif row.tracking is None:
-        raise ValidationError(
-            [FieldError("tracking", msg("Enter a tracking number or upload proof of dispatch."))]
-        )
-    _log_delivery(session, act, row, "dispatched")
+    log_delivery(session, act, row, "dispatched")
     return build_delivery_view(act, row)
 
 
@@ -252,7 +291,7 @@ def confirm_delivery(
         )
     if proof is not None:
         row.proof_digest, row.proof_name = proof.digest, proof.name
-    _log_delivery(session, act, row, "confirmed")
+    log_delivery(session, act, row, "confirmed")
     return build_delivery_view(act, row)
 
 
@@ -263,12 +302,12 @@ def fail_delivery(session: Session, act: Actor, *, delivery_id: str, at: datetim
     row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.failed, _get_delivery_label())
     row.failed_at = validators.validate_past_time("at", at, act.at)
     row.note = validators.validate_required_text("note", note)
-    _log_delivery(session, act, row, "failed")
+    log_delivery(session, act, row, "failed")
     return build_delivery_view(act, row)
 
 
-def _log_delivery(session: Session, act: Actor, row: Delivery, verb: str) -> None:
-    # Keep the recipient and tracking number out of the log, because they may identify a person.
+def log_delivery(session: Session, act: Actor, row: Delivery, verb: str) -> None:
+    """Log a change of state without the address or tracking number, which may identify a person."""
     payload = {
         "issue": row.issue_id,
         "channel": row.channel.value,
@@ -364,4 +403,6 @@ def _require_sealed(issue: IssueView) -> IssueView:
 def _lock_delivery(session: Session, act: Actor, delivery_id: str) -> Delivery:
     row = db.lock_row(session, Delivery, delivery_id)
     _require_access(session, act, row.issue_id)
+    if row.state in {DeliveryState.queued, DeliveryState.test_inbox}:
+        raise Conflict(msg("The portal records the outcome of this email itself."))
     return row

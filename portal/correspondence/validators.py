@@ -2,15 +2,22 @@
 
 from __future__ import annotations
 
+import re
+import unicodedata
+from collections.abc import Iterable
 from datetime import datetime
 from typing import Final
 from urllib.parse import urlsplit
 
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.identity.people.email_addresses import get_email_error
 
 _MAX_LENGTH: Final = 8_000
 """Default maximum length of free text, in characters."""
+_SEPARATOR: Final = re.compile(r"[,;、\r\n]")
+_QUOTED_NAME: Final = re.compile(r'"[^"@]*"(?=\s*<)')
+_NAMED_ADDRESS: Final = re.compile(r"[^<>@]*<([^<>\s]+)>")
 
 
 def _build_field_error(where: str, sentence: LazyMessage) -> ValidationError:
@@ -37,6 +44,16 @@ def validate_past_time(where: str, at: datetime, now: datetime) -> datetime:
     if at > now:
         raise _build_field_error(where, msg("The date and time cannot be in the future."))
     return at
+
+
+def validate_addresses(where: str, entries: Iterable[str]) -> list[str]:
+    """Return the email addresses in *entries*, each of which may be a list pasted from a mail client."""
+    text = _QUOTED_NAME.sub("", unicodedata.normalize("NFKC", "\n".join(entries)))
+    parts = filter(None, map(str.strip, _SEPARATOR.split(text)))
+    addresses = [named[1] if (named := _NAMED_ADDRESS.fullmatch(part)) else part for part in parts]
+    if errors := [FieldError(where, error) for error in map(get_email_error, addresses) if error]:
+        raise ValidationError(errors)
+    return addresses
 
 
 def validate_web_url(url: str | None) -> str | None:

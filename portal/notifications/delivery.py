@@ -126,24 +126,27 @@ def create_mailer(settings: Settings, reader: Callable[[str], RecipientPreferenc
 
 
 @db.prepared_query
-def _mark_sent(message_id: str, at: datetime) -> sa.Executable:
+def _mark_sent(message_id: str, at: datetime, accepted_as: str | None) -> sa.Executable:
     # Avoid "=": PostgreSQL's statistics show the queue as empty, so it would scan all queued messages.
     is_queued = Message.state.is_not_distinct_from(MessageState.queued)
     queued = sa.update(Message).where(Message.id == message_id, is_queued)
-    return queued.values(state=MessageState.sent, sent_at=at, secret=sa.null(), last_error=sa.null())
+    return queued.values(
+        state=MessageState.sent, sent_at=at, accepted_as=accepted_as, secret=sa.null(), last_error=sa.null()
+    )
 
 
 def _record_outcome(
-    session: Session, act: Actor, *, due: Message, trouble: Exception | None, more: bool
+    session: Session, act: Actor, *, due: Message, mail: Mailer, trouble: Exception | None, more: bool
 ) -> Message | None:
     """Record the outcome of an attempt. With *more*, lease the next message in the same commit."""
     is_outage = isinstance(trouble, OSError)
-    if is_outage or due.paused_since or mailer.get_mailer().rate:
+    if is_outage or due.paused_since or mail.rate:
         db.acquire_advisory_lock(session, QUEUE_LOCK)  # Before any row lock, to avoid deadlocks.
     if due.paused_since and not is_outage:
         clear_pause(session)
     if trouble is None:
-        _mark_sent(session, due.id, act.at)
+        accepted_as = None if isinstance(mail.backend, InboxMailer) else mail.format_message_id(due.id)
+        _mark_sent(session, due.id, act.at, accepted_as)
     else:
         _record_failure(session, act, due, trouble)
     return lease_next(session, act) if more else None
@@ -208,7 +211,7 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
             more = time.monotonic() - started < time_limit and not isinstance(error, OSError)
             if _is_caused_by_message(error, due, others_sent=sent > 0):
                 error = TemporaryMailError(str(error))
-            due = db.run(_record_outcome, system_actor(now()), due=due, trouble=error, more=more)
+            due = db.run(_record_outcome, system_actor(now()), due=due, mail=mail, trouble=error, more=more)
     return sent
 
 

@@ -49,6 +49,11 @@ class InboxMessage:
         return str(self._message["From"] or "")
 
     @property
+    def cc(self) -> str:
+        """The Cc header."""
+        return str(self._message["Cc"] or "")
+
+    @property
     def text(self) -> str:
         """The plain-text body."""
         body = self._message.get_body(("plain",))

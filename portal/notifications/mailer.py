@@ -16,8 +16,9 @@ from cryptography.fernet import InvalidToken
 
 from portal.config.mail import split_sender
 from portal.core.encryption import Secrets, create_cipher
+from portal.core.i18n.messages import get_localized_text
 from portal.lib.storage.store import FileStore
-from portal.notifications.headers import to_ascii_address, to_ascii_domain
+from portal.notifications.headers import to_ascii_address, to_ascii_domain, to_single_line
 
 
 class MailBackend(Protocol):
@@ -85,6 +86,12 @@ class Branding:
     logo: str | None = None
     """The digest of the logo in the file store."""
 
+    def format_signature(self, language: str) -> tuple[str, ...]:
+        """Return the lines that end an email: the association's name, address and contact."""
+        address = get_localized_text(self.address, language) or ()
+        lines = (to_single_line(get_localized_text(self.names, language)), *address, self.contact)
+        return tuple(filter(None, lines))
+
 
 def _default_preferences(_email: str) -> RecipientPreferences:
     return RecipientPreferences()
@@ -106,7 +113,10 @@ class Mailer:
     timezone: str = "Asia/Tokyo"
     reader: Callable[[str], RecipientPreferences] = _default_preferences
     later: Mapping[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]] = field(default_factory=dict)
-    """Per template, a function that supplies the values that exist only after the transaction commits."""
+    """Per template, a function that supplies the values that exist only after the transaction commits.
+
+    It runs before each attempt, and may raise `PermanentMailError` to stop the message.
+    """
     branding: Callable[[], Branding] = Branding
     """Looks up the association when a message is sent."""
     files: FileStore | None = None
@@ -130,6 +140,10 @@ class Mailer:
     def domain(self) -> str:
         """The domain used in Message-IDs."""
         return to_ascii_domain(self.sender_address.rpartition("@")[2]) or "localhost"
+
+    def format_message_id(self, message_id: str) -> str:
+        """Return the Message-ID header of the outbox's message with this id."""
+        return f"<{message_id}@{self.domain}>"
 
     def encrypt(self, secret: Mapping[str, str]) -> bytes:
         """Encrypt *secret* with the installation's key (Fernet: AES-128-CBC and HMAC)."""

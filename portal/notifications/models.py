@@ -53,6 +53,9 @@ class Message(Base):
         Instant, comment="next attempt, or end of the lease of the present one"
     )
     sent_at: Mapped[datetime | None] = mapped_column(Instant, comment="when the mail server took it")
+    accepted_as: Mapped[str | None] = mapped_column(
+        sa.Text, comment="Message-ID under which a mail server accepted it; null in the test inbox"
+    )
     attempts: Mapped[int] = mapped_column(sa.Integer, comment="how often it was tried")
     last_error: Mapped[str | None] = mapped_column(sa.Text, comment="why the last attempt failed")
     request_id: Mapped[str | None] = mapped_column(

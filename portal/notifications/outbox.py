@@ -28,10 +28,18 @@ WITHDRAWN = "withdrawn before it was sent"
 """Stored as the error of a withdrawn message. The email log translates it."""
 EXPIRED: Final = "expired before it was sent"
 """Stored as the error of a message whose code or link expired in the queue. The email log translates it."""
+RESTORED: Final = "cancelled after a restore"
+"""Stored as the error of a message that was queued in a backup, and may have been sent after it was made."""
 MESSAGES_PER_PAGE = 100
 """The page size of the staff's message list."""
 ADDRESS_CHANGED: Final = "identity/email_changed"
 """The template of the last message to a person's former email address. Its context has ``person_id``."""
+COVER_NOTE: Final = "correspondence/cover_note"
+"""The template of the email that takes a letter to its recipient. Its context has ``to`` and ``cc`` lists.
+
+Staff write all of its text. It is never sent without its attachments, and never resent from the email log,
+because each attempt is recorded as a delivery.
+"""
 
 SECRET_LINK_TEMPLATES: Final = frozenset(
     {
@@ -115,7 +123,7 @@ def enqueue_message(
     return message_id if is_new else session.scalars(sa.select(Message.id).where(Message.key == key)).one()
 
 
-def cancel_message(session: Session, _act: Actor, *, key: str) -> bool:
+def cancel_message(session: Session, _act: Actor, *, key: str, reason: str = WITHDRAWN) -> bool:
     """Cancel a queued message whose link is no longer valid. Return False if it is not queued.
 
     If the worker is sending it at that moment, it is still delivered, with a dead link.
@@ -125,18 +133,20 @@ def cancel_message(session: Session, _act: Actor, *, key: str) -> bool:
     if message is None or message.state is not MessageState.queued:
         return False
     message.state = transition(MESSAGE_TRANSITIONS, message.state, MessageState.failed, msg("The email"))
-    message.secret, message.last_error = None, WITHDRAWN
+    message.secret, message.last_error = None, reason
     session.flush()
     return True
 
 
-def cancel_messages(session: Session, act: Actor, *, templates: Sequence[str]) -> None:
+def cancel_messages(
+    session: Session, act: Actor, *, templates: Sequence[str], reason: str = WITHDRAWN
+) -> None:
     """Cancel every queued message that uses one of these templates."""
     query = sa.select(Message.key).where(
         Message.state == MessageState.queued, Message.template.in_(templates)
     )
     for key in session.scalars(query).all():
-        cancel_message(session, act, key=key)
+        cancel_message(session, act, key=key, reason=reason)
 
 
 _UNDELIVERED: Final = (MessageState.bounced, MessageState.failed)
@@ -146,13 +156,15 @@ def resend_message(session: Session, act: Actor, *, message_id: str) -> str:
     """Queue a copy of a bounced or failed message and return the copy's id. Idempotent.
 
     The original keeps its outcome, and a late bounce for it is not attributed to the copy. Raises `Conflict`
-    if the message is not known to have failed, contained a secret link, or went to an email address that the
-    person no longer uses.
+    if the message is not known to have failed, contained a secret link, is a `COVER_NOTE`, or went to an
+    email address that the person no longer uses.
     """
     require_permission(act, Permission.messages_repeat)
     row = db.lock_row(session, Message, message_id)
     if row.state not in _UNDELIVERED:
         raise Conflict(msg("You can resend an email only if its delivery failed."))
+    if row.template == COVER_NOTE:
+        raise Conflict(msg("To send the letter again, use its Delivery tab."))
     if row.template in SECRET_LINK_TEMPLATES:
         raise Conflict(
             msg(
@@ -323,7 +335,7 @@ def _to_views(session: Session, rows: Sequence[Message]) -> tuple[MessageView, .
             row.attempts,
             row.last_error,
             row.state in _UNDELIVERED
-            and row.template not in SECRET_LINK_TEMPLATES
+            and row.template not in {*SECRET_LINK_TEMPLATES, COVER_NOTE}
             and _resend_key(row) not in repeated,
         )
         for row in rows
@@ -345,6 +357,14 @@ class MessageStatus:
 
     state: str
     error: str | None
+    sent_at: datetime | None = None
+    accepted_as: str | None = None
+    """The Message-ID under which a mail server accepted it. None if it was written to the test inbox."""
+
+
+def select_message_state(key: sa.SQLColumnExpression[str | None]) -> sa.ScalarSelect[MessageState]:
+    """Return an SQL expression for the state of the message with *key*. It is NULL for a deleted message."""
+    return sa.select(Message.state).where(Message.key == key).scalar_subquery()
 
 
 def get_message_statuses(session: Session, *, keys: Iterable[str]) -> Mapping[str, MessageStatus]:
@@ -352,9 +372,11 @@ def get_message_statuses(session: Session, *, keys: Iterable[str]) -> Mapping[st
     key_list = list(keys)
     statuses: dict[str, MessageStatus] = {}
     for start in range(0, len(key_list), 500):  # Query in chunks to limit the number of SQL parameters.
-        query = sa.select(Message.key, Message.state, Message.last_error)
-        for key, state, error in session.execute(query.where(Message.key.in_(key_list[start : start + 500]))):
-            statuses[key] = MessageStatus(state.value, error)
+        query = sa.select(
+            Message.key, Message.state, Message.last_error, Message.sent_at, Message.accepted_as
+        )
+        for key, state, *rest in session.execute(query.where(Message.key.in_(key_list[start : start + 500]))):
+            statuses[key] = MessageStatus(state.value, *rest)
     return statuses
 
 

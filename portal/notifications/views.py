@@ -97,6 +97,8 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "identity/company_linked": msg("Company account linked"),
     "identity/company_unlinked": msg("Company account unlinked"),
     "identity/company_disabled": msg("Single sign-on disabled"),
+    "correspondence/cover_note": msg("Letter to its recipient"),
+    "correspondence/undelivered": msg("Letter not delivered"),
     "correspondence/answered": msg("Enquiry answered"),
     "desk/erasure_asked": msg("Account erasure request"),
     "errands/ended": msg("Background task finished"),
@@ -162,6 +164,7 @@ def index() -> ResponseReturnValue:
         errors={
             outbox.WITHDRAWN: msg("Cancelled before sending"),
             outbox.EXPIRED: msg("Expired before sending"),
+            outbox.RESTORED: msg("Cancelled after a restore from backup"),
         },
         table=table.of(tables.TablePage(messages, page, pages, count)),
         given_up=db.read(queue.count_dead_jobs, current_actor()),

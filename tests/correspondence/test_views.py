@@ -52,7 +52,7 @@ def test_member_sees_confirmed_delivery_and_proof_but_not_staff_details(
 ) -> None:
     staff, member = client_with_new_seat(app, scenario.staff), client_with_new_seat(app, scenario.one)
     home = f"/campaigns/{scenario.campaign_id}/correspondence"
-    assert "No deliveries yet." in page_text(staff.get(home))
+    assert "has not been sent to its recipient yet" in page_text(staff.get(home))
     created = submit(
         staff,
         f"/issues/{scenario.issue_id}/deliveries/new",

@@ -10,7 +10,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 
 
 class Scope(StrEnum):
-    """``<resource>:read`` or ``<resource>:write``. Neither implies the other."""
+    """``<resource>:<verb>``. No scope implies another."""
 
     members_read = "members:read"
     members_write = "members:write"
@@ -25,6 +25,7 @@ class Scope(StrEnum):
     requests_write = "requests:write"
     deliveries_read = "deliveries:read"
     deliveries_write = "deliveries:write"
+    deliveries_send = "deliveries:send"
     log_read = "log:read"
 
 
@@ -44,5 +45,6 @@ SCOPE_LABELS: Final[Mapping[Scope, LazyMessage]] = {
     Scope.requests_write: msg("Send letters for signature and choose signers"),
     Scope.deliveries_read: msg("View deliveries, responses and enquiries"),
     Scope.deliveries_write: msg("Record deliveries and responses"),
+    Scope.deliveries_send: msg("Send issued letters to their recipients"),
     Scope.log_read: msg("View log entries and see who emails were sent to"),
 }

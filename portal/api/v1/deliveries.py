@@ -26,12 +26,14 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.correspondence import letter_email
 from portal.correspondence import service as correspondence
 from portal.letters.installation import Installation
 from portal.members import service as members
 
 api = OperationGroup("deliveries", msg("Correspondence"))
-READ, WRITE = Scope.deliveries_read, Scope.deliveries_write
+READ, WRITE, SEND = Scope.deliveries_read, Scope.deliveries_write, Scope.deliveries_send
+_Addresses = list[Annotated[str, Field(max_length=320, examples=["legal@recipient.example"])]]
 
 
 class Preparing(RequestModel):
@@ -41,6 +43,22 @@ class Preparing(RequestModel):
     to_text: LongText
     tracking: ShortText | None = None
     note: LongText | None = None
+
+
+class OutgoingLetter(RequestModel):
+    """The email that takes a letter to its recipient. Cc addresses also get the recipient edition."""
+
+    to: Annotated[_Addresses, Field(min_length=1, max_length=letter_email.MAX_ADDRESSES)]
+    cc: Annotated[_Addresses, Field(max_length=letter_email.MAX_ADDRESSES, default_factory=list)]
+    subject: Annotated[str | None, Field(description="Default: the letter's subject and reference.")] = None
+    note: Annotated[str | None, Field(description="Plain text. Default: the portal's cover note.")] = None
+
+
+class ManualDelivery(Preparing):
+    """A delivery that staff made themselves. `at` defaults to now; `slip` is the proof of dispatch."""
+
+    at: Instant | None = None
+    slip: Upload | None = None
 
 
 class Dispatching(RequestModel):
@@ -90,7 +108,11 @@ class Attachment(ResponseModel):
 
 
 class Delivery(ResponseModel):
-    """One dispatch of a letter by one channel."""
+    """One dispatch of a letter by one channel.
+
+    For an email that the portal sent, `to_text` is one address, `tracking` is the Message-ID, and `note` is
+    the reason for a failure.
+    """
 
     id: str
     issue_id: str
@@ -105,6 +127,15 @@ class Delivery(ResponseModel):
     dispatched_at: datetime | None
     confirmed_at: datetime | None
     failed_at: datetime | None
+    is_copy: Annotated[bool, Field(description="True for a Cc address.")]
+    subject: str | None
+    cover_note: str | None
+
+
+class SentEmail(ResponseModel):
+    """The deliveries that one email started: one for each address."""
+
+    deliveries: list[Delivery]
 
 
 class LetterResponse(ResponseModel):
@@ -149,8 +180,12 @@ class Inquiry(ResponseModel):
 def _load_correspondence(
     session: Session, act: Actor, campaign_id: str, house: Installation
 ) -> correspondence.CorrespondenceView:
-    today = act.at.astimezone(ZoneInfo(members.get_time_zone(session, house.settings))).date()
+    today = _get_today(session, act, house)
     return correspondence.get_correspondence(session, act, campaign_id=campaign_id, today=today)
+
+
+def _get_today(session: Session, act: Actor, house: Installation) -> date:
+    return act.at.astimezone(ZoneInfo(members.get_time_zone(session, house.settings))).date()
 
 
 def _store_attachment(upload: Upload | None, house: Installation) -> correspondence.Attachment | None:
@@ -166,9 +201,51 @@ def list_deliveries(
     return paging.page(Delivery.of(delivery) for issue in issues for delivery in issue.deliveries)
 
 
+@api.at("GET /issues/{issue_id}/deliveries", READ, msg("List a letter’s deliveries"))
+def list_letter_deliveries(
+    session: Session, act: Actor, issue_id: Id, paging: Paging, house: Installation
+) -> Page[Delivery]:
+    """List the deliveries of one issued letter, oldest first."""
+    today = _get_today(session, act, house)
+    letter = correspondence.get_issue_correspondence(session, act, issue_id=issue_id, today=today)
+    return paging.page(map(Delivery.of, letter.deliveries))
+
+
+@api.at("POST /issues/{issue_id}/send", SEND, msg("Send to recipient"))
+def send_to_recipient(
+    session: Session, act: Actor, issue_id: Id, body: OutgoingLetter, house: Installation
+) -> SentEmail:
+    """Email the recipient edition and its supplements.
+
+    Each address gets a `queued` delivery. It becomes `dispatched` when the mail server accepts the email,
+    `failed` if the email is refused or bounces, or `test_inbox` if no mail server is set. Returns 409 if the
+    letter is not in force, is too large for email, or has already been emailed to one of the addresses.
+    """
+    email = letter_email.LetterEmail(**body.model_dump())
+    sent = letter_email.send_letter(session, act, issue_id=issue_id, email=email, house=house)
+    return SentEmail(deliveries=[*map(Delivery.of, sent)])
+
+
+@api.at(
+    "POST /issues/{issue_id}/sent",
+    SEND,
+    msg("Record a letter sent another way"),
+    creates="/deliveries/{id}",
+    most_bytes=MAX_UPLOAD_REQUEST_BYTES,
+)
+def record_delivery(
+    session: Session, act: Actor, issue_id: Id, body: ManualDelivery, house: Installation
+) -> Delivery:
+    """Record in one step that the letter was sent outside the portal. Returns 409 until it is sealed."""
+    require_permission(act, Permission.delivery_record)  # Check before storing the file.
+    values = body.model_dump() | {"at": body.at or act.at, "slip": _store_attachment(body.slip, house)}
+    sent = correspondence.ManualDelivery(**values)
+    return Delivery.of(correspondence.record_delivery(session, act, issue_id=issue_id, sent=sent))
+
+
 @api.at("POST /issues/{issue_id}/deliveries", WRITE, msg("Prepare delivery"), creates="/deliveries/{id}")
 def prepare_delivery(session: Session, act: Actor, issue_id: Id, body: Preparing) -> Delivery:
-    """Record a planned delivery; the portal itself sends nothing. Returns 409 until the letter is sealed."""
+    """Record a planned delivery, without sending anything. Returns 409 until the letter is sealed."""
     return Delivery.of(correspondence.prepare_delivery(session, act, issue_id=issue_id, **body.model_dump()))
 
 

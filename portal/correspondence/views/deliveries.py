@@ -5,32 +5,40 @@ from __future__ import annotations
 from flask import Response, render_template, request
 from flask.typing import ResponseReturnValue
 from werkzeug.datastructures import FileStorage
+from wtforms.validators import Optional
 
 from portal import db
 from portal.core.errors import NotFound, ValidationError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
-from portal.correspondence import forms, service
+from portal.correspondence import email_outcomes, forms, service
 from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState, MemberAccess
 from portal.correspondence.service import Attachment
 from portal.correspondence.views.base import (
+    FormRedisplay,
     bp,
     form_time_to_utc,
     get_association_date,
     make_download_response,
+    submit_form,
 )
 from portal.identity import service as identity
+from portal.letters.service import IssueView
 from portal.letters.views.base import current_installation
 from portal.members import service as members
+from portal.notifications import outbox
 from portal.web.access import route
-from portal.web.context import current_actor
+from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
+from portal.web.jinja.filters import get_user_timezone
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect
 
 STATE_TONES = {
     DeliveryState.prepared: "plain",
-    DeliveryState.dispatched: "wait",
+    DeliveryState.queued: "wait",
+    DeliveryState.test_inbox: "plain",
+    DeliveryState.dispatched: "good",
     DeliveryState.confirmed: "good",
     DeliveryState.failed: "bad",
     InquiryState.open: "wait",
@@ -39,6 +47,8 @@ STATE_TONES = {
 }
 STATE_LABELS = {
     DeliveryState.prepared: msg("Prepared"),
+    DeliveryState.queued: msg("Queued"),
+    DeliveryState.test_inbox: msg("In the test inbox only"),
     DeliveryState.dispatched: msg("Dispatched"),
     DeliveryState.confirmed: msg("Delivery confirmed"),
     DeliveryState.failed: msg("Delivery failed"),
@@ -46,6 +56,33 @@ STATE_LABELS = {
     InquiryState.forwarded: msg("Forwarded"),
     InquiryState.answered: msg("Answered"),
 }
+_FAILURE_REASONS = {
+    outbox.WITHDRAWN: msg("The email was not sent because the letter or a supplement was withdrawn."),
+    outbox.RESTORED: msg(
+        "The email was cancelled when the portal was restored from a backup. It may have been sent before "
+        "that, so check with the recipient."
+    ),
+    email_outcomes.DELETED: msg("The email was deleted before the portal could record whether it was sent."),
+}
+
+
+@bp.app_template_global()
+def describe_delivery(view: service.DeliveryView) -> dict[str, object]:
+    """Return a delivery's ``method``, its ``state`` with a ``tone``, and its ``note``, for display."""
+    return {
+        "method": forms.CHANNEL_LABELS[view.channel],
+        "state": STATE_LABELS[view.state],
+        "tone": STATE_TONES[view.state],
+        "note": _FAILURE_REASONS.get(view.note or "", view.note),
+    }
+
+
+@bp.app_template_global()
+def get_letter_deliveries(issue_id: str) -> service.IssueCorrespondence:
+    """Return a letter with its deliveries, for ``correspondence/issued.html``."""
+    return db.read(
+        service.get_issue_correspondence, current_actor(), issue_id=issue_id, today=get_association_date()
+    )
 
 
 def _get_form_status(form: Form, problems: tuple[object, ...] = ()) -> int:
@@ -85,7 +122,6 @@ def index(campaign_id: str) -> ResponseReturnValue:
         act=current_actor(),
         tones=STATE_TONES,
         words=STATE_LABELS,
-        channels=forms.CHANNEL_LABELS,
         assessments=forms.ASSESSMENT_LABELS,
         P=Permission,
         sight_form=forms.MemberAccessForm(sight=view.sight.value),
@@ -107,33 +143,43 @@ def sight(campaign_id: str) -> ResponseReturnValue:
     return flash_and_redirect(msg("Visibility setting saved."), ".index", campaign_id=campaign_id)
 
 
-@route(bp, "/issues/<issue_id>/send", Permission.delivery_record, methods=("GET", "POST"))
-def send(issue_id: str) -> ResponseReturnValue:
-    """Deliver a sealed letter to its recipient."""
-    return prepare(issue_id)
-
-
 @route(bp, "/issues/<issue_id>/deliveries/new", Permission.delivery_record, methods=("GET", "POST"))
 def prepare(issue_id: str) -> ResponseReturnValue:
-    """Prepare a delivery of a sealed letter."""
-    issue = db.read(service.get_correspondence_issue, current_actor(), issue_id=issue_id)
-    form = forms.DeliveryForm()
-    problems: tuple[object, ...] = ()
-    if form.validate_on_submit():
-        try:
-            created = db.run(
-                service.prepare_delivery,
-                current_actor(),
-                issue_id=issue_id,
-                channel=DeliveryChannel(form.channel.data),
-                to_text=form.to_text.data or "",
-                note=form.note.data,
-            )
-            return flash_and_redirect(msg("Delivery prepared."), ".delivery", delivery_id=created.id)
-        except ValidationError as error:
-            problems = error.problems
-    page = render_template("correspondence/prepare.html", form=form, issue=issue, problems=problems)
-    return page, _get_form_status(form, problems)
+    """Record that staff sent the letter themselves. A POST without ``at`` only prepares the delivery."""
+    act = current_actor()
+    issue = db.read(service.get_correspondence_issue, act, issue_id=issue_id)
+    form = forms.DeliveryForm(at=act.at.astimezone(get_user_timezone()), to_text=_format_addressee(issue))
+    if request.method == "POST" and "at" not in request.form:
+        form.at.validators = [Optional()]
+    result = submit_form(form, lambda: _save_delivery(issue, form))
+    if not isinstance(result, FormRedisplay):
+        return result
+    page = render_template("correspondence/record.html", form=form, issue=issue, problems=result.problems)
+    return page, result.status
+
+
+def _format_addressee(issue: IssueView) -> str:
+    if not issue.editions:
+        return ""
+    addressee, language = issue.editions[0].projection["addressee"], current_language()
+    lines = get_localized_text(addressee.get("address"), language) or ()
+    return "\n".join([get_localized_text(addressee["names"], language), *lines])
+
+
+def _save_delivery(issue: IssueView, form: forms.DeliveryForm) -> ResponseReturnValue:
+    act = current_actor()
+    details = {
+        "channel": DeliveryChannel(form.channel.data),
+        "to_text": form.to_text.data,
+        "note": form.note.data,
+    }
+    if not form.at.raw_data:
+        created = db.run(service.prepare_delivery, act, issue_id=issue.id, **details)
+        return flash_and_redirect(msg("Delivery prepared."), ".delivery", delivery_id=created.id)
+    at, slip = form_time_to_utc(form.at.data), _store_upload(form.slip.data)
+    sent = service.ManualDelivery(at=at, tracking=form.tracking.data, slip=slip, **details)
+    db.run(service.record_delivery, act, issue_id=issue.id, sent=sent)
+    return flash_and_redirect(msg("Dispatch recorded."), "signoffs.show", round_id=issue.round_id)
 
 
 @route(bp, "/deliveries/<delivery_id>", Permission.delivery_record)
@@ -155,6 +201,7 @@ def _render_delivery_page(
     senders = db.read(
         lambda s, _a: identity.get_people(s, filter(None, [view.dispatched_by])), current_actor()
     )
+    now = current_actor().at.astimezone(get_user_timezone())
     submitted = [form for form in (dispatch_form, confirm_form, fail_form) if form is not None]
     page = render_template(
         "correspondence/delivery.html",
@@ -162,12 +209,9 @@ def _render_delivery_page(
         issue=issue,
         problems=problems,
         senders=senders,
-        dispatch_form=dispatch_form or forms.DispatchForm(formdata=None),
+        dispatch_form=dispatch_form or forms.DispatchForm(formdata=None, at=now),
         confirm_form=confirm_form or forms.ConfirmDeliveryForm(formdata=None),
         fail_form=fail_form or forms.FailDeliveryForm(formdata=None),
-        tones=STATE_TONES,
-        words=STATE_LABELS,
-        channels=forms.CHANNEL_LABELS,
     )
     return page, 422 if submitted else 200
 

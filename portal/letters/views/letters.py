@@ -169,7 +169,6 @@ def _render_issue_page(
         for edition in issue.editions
         if db.read(service.may_read_edition, act, issue_id, edition.edition)
     ]
-    sealing = db.read(lambda s, _a: tasks.find_task_by_key(s, issuance.get_seal_job_key(issue_id)), act)
     gone, holds = (
         db.read(withdrawals.list_withdrawal_details, act, issue_id=issue_id) if act.is_staff else ((), True)
     )
@@ -190,14 +189,27 @@ def _render_issue_page(
         gone=gone,
         holds=holds,
         **(_get_addenda_context(issue_id) if issue.editions else {}),
-        sealing=sealing if issue.state == "reserved" else None,
-        now=act.at,
-        timestamp_wait_prefix=issuance.TIMESTAMP_WAIT_PREFIX,
-        timestamp_grace_minutes=int(issuance.TIMESTAMP_GRACE.total_seconds() // 60),
-        seal_error=db.read(cancellation.find_sealing_error, act, issue_id=issue_id)
-        if issue.state == "reserved" and act.is_staff
-        else None,
     )
+
+
+@bp.app_template_global()
+def get_sealing_status(issue_id: str) -> dict[str, object]:
+    """Return the progress of sealing and, for staff, the last error, for ``letters/sealing.html``."""
+    act = current_actor()
+    error = db.read(cancellation.find_sealing_error, act, issue_id=issue_id) if act.is_staff else None
+    return {
+        "task": db.read(lambda s, _a: tasks.find_task_by_key(s, issuance.get_seal_job_key(issue_id)), act),
+        "now": act.at,
+        "error": error,
+        "awaits_timestamp": (error or "").startswith(issuance.TIMESTAMP_WAIT_PREFIX),
+        "grace_minutes": int(issuance.TIMESTAMP_GRACE.total_seconds() // 60),
+    }
+
+
+@bp.app_template_global()
+def get_embargo_end(issue_id: str) -> datetime | None:
+    """Return the scheduled publication time of a letter that the page already shows."""
+    return db.read(lambda session, _act: service.get_embargo_end(session, issue_id), current_actor())
 
 
 def _get_addenda_context(issue_id: str) -> dict[str, object]:
@@ -223,9 +235,8 @@ def publish(issue_id: str) -> ResponseReturnValue:
     except Conflict as error:
         form = WithdrawForm(formdata=None).binds(issue_id)
         return _render_issue_page(issue_id, form, refusal=error.sentence), error.status
-    return flash_and_redirect(
-        msg("%(reference)s has been published.", reference=issue.reference), "letters.show", issue_id=issue_id
-    )
+    message = msg("%(reference)s has been published.", reference=issue.reference)
+    return flash_and_redirect(message, "signoffs.show", round_id=issue.round_id)
 
 
 @route(bp, "/issues/<issue_id>/withdraw", Permission.letter_withdraw, methods=("POST",))

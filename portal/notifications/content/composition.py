@@ -10,6 +10,7 @@ from email.headerregistry import Address
 from email.message import EmailMessage
 from email.utils import format_datetime
 from functools import lru_cache
+from itertools import chain
 from typing import Final
 
 from portal.core.errors import NotFound
@@ -21,9 +22,9 @@ from portal.notifications import headers
 from portal.notifications.content.mime import OutgoingEmail
 from portal.notifications.content.rendering import LOGO_CONTENT_ID, RenderedEmail, render_message
 from portal.notifications.dsn import ID_HEADER
-from portal.notifications.mailer import Branding, Mailer, TemporaryMailError
+from portal.notifications.mailer import Branding, Mailer, PermanentMailError, TemporaryMailError
 from portal.notifications.models import Message
-from portal.notifications.outbox import ATTACHMENTS_KEY, MailAttachment
+from portal.notifications.outbox import ATTACHMENTS_KEY, COVER_NOTE, MailAttachment
 
 log = logging.getLogger(__name__)
 
@@ -36,14 +37,17 @@ _LOGO_SIZE: Final = (400, 96)
 def compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
     """Render *due* and return it ready to send.
 
-    Raises `PermanentMailError` if it cannot be rendered, and `TemporaryMailError` if it has attachments and
-    the file store is unavailable.
+    Raises `PermanentMailError` if it cannot be rendered or is a cover note whose attachment is missing, and
+    `TemporaryMailError` if it has attachments and the file store is unavailable.
     """
     values = {**due.context, **(mail.decrypt(due.secret) if due.secret else {})}
     if due.template in mail.later:
         values |= mail.later[due.template](values)
     requested = [MailAttachment(**fields) for fields in values.pop(ATTACHMENTS_KEY, ())]
     files = _load_attachments(requested, mail.files)
+    is_cover_note = due.template == COVER_NOTE
+    if is_cover_note and len(files) < len(requested):
+        raise PermanentMailError("the letter's file is missing from the file store")
     branding = mail.branding()
     rendered = render_message(
         due.template,
@@ -55,8 +59,11 @@ def compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
         omitted_files=[attachment.name for attachment in requested if attachment not in files],
     )
     recipient, sender = headers.to_ascii_address(due.recipient), mail.sender_address
-    ascii_only = recipient.isascii() and sender.isascii()
+    listed = {"To": values["to"], "Cc": values["cc"]} if is_cover_note else {"To": [recipient]}
+    listed = {name: [*map(headers.to_ascii_address, group)] for name, group in listed.items() if group}
+    ascii_only = all(address.isascii() for address in chain([sender], *listed.values()))
     message = OutgoingEmail(policy=headers.ASCII_POLICY if ascii_only else headers.UTF8_POLICY)
+    message.envelope_recipient = recipient if is_cover_note else None
     _set_body(message, rendered, _find_logo(branding, mail.files))
     for attachment, data in files.items():
         message.attach_file(data, attachment.mimetype, headers.to_attachment_name(attachment.name))
@@ -65,23 +72,29 @@ def compose_email(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
         filename = headers.to_attachment_name(name)
         message.add_attachment(text.encode(), "text", "plain", filename=filename, params={"charset": "utf-8"})
 
-    local, _, domain = recipient.rpartition("@")
     _set_sender(message, mail.sender_name or (rendered.association if branding.names else ""), sender)
     contact = headers.to_ascii_address(branding.contact)
     if contact and contact.isascii():
         message["Reply-To"] = contact
-    message["To"] = Address(username=local, domain=domain)
+    for name, group in listed.items():
+        message[name] = ", ".join(map(_quote_address, group))
     message["Subject"] = rendered.subject
     # Our own ASCII values are set raw, which avoids parsing and refolding them.
     message.set_raw("Date", format_datetime(at))
     # A stable id lets recipients detect a duplicate and lets us match bounces.
-    message.set_raw("Message-ID", f"<{due.id}@{mail.domain}>")
+    message.set_raw("Message-ID", mail.format_message_id(due.id))
     message.set_raw(ID_HEADER, due.id)  # Amazon SES replaces the Message-ID.
     if due.request_id:
         message.set_raw("X-Request-Id", due.request_id)  # Links the email to its request in the logs.
-    message.set_raw("Auto-Submitted", "auto-generated")  # RFC 3834: suppress auto-replies.
+    if not is_cover_note:  # A person sends that one, and wants its acknowledgement.
+        message.set_raw("Auto-Submitted", "auto-generated")  # RFC 3834: suppress auto-replies.
     message["Content-Language"] = due.language
     return message
+
+
+def _quote_address(address: str) -> str:
+    local, _, domain = address.rpartition("@")
+    return str(Address(username=local, domain=domain))
 
 
 def _set_sender(message: EmailMessage, name: str, address: str) -> None:

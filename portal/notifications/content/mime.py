@@ -20,6 +20,9 @@ _BOUNDARY_PREFIX: Final = "=_part_"
 class OutgoingEmail(EmailMessage):
     """An `EmailMessage` that produces the same bytes, apart from its boundaries, in less time."""
 
+    envelope_recipient: str | None = None
+    """The one address that gets this copy, when the headers may name others too."""
+
     def attach_file(self, data: bytes, mimetype: str, filename: str) -> None:
         """Attach *data* in base64."""
         maintype, _, subtype = mimetype.partition("/")

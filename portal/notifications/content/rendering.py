@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import lru_cache, partial
 from itertools import groupby
@@ -32,7 +32,7 @@ from portal.core.i18n.salutations import build_salutation, join_names
 from portal.core.paths import TEMPLATES_DIR
 from portal.notifications.content.blocks import Block, Button, Code, Facts, Link, Paragraph, Quotation
 from portal.notifications.mailer import Branding, Mailer, PermanentMailError, RecipientPreferences
-from portal.notifications.outbox import PERSONAL_LINK_KEY
+from portal.notifications.outbox import COVER_NOTE, PERSONAL_LINK_KEY
 
 TEMPLATES: Final = TEMPLATES_DIR / "mail"
 LOGO_CONTENT_ID: Final = "logo@rensho.invalid"
@@ -175,16 +175,15 @@ def render_message(
         msg("%(name)s could not be attached. Download it using the link above.", name=name)
         for name in omitted_files
     ]
-    if association:
+    if association and template != COVER_NOTE:
         notes.append(msg("Kind regards,"))
-    address = get_localized_text(branding.address, language) or ()
     return RenderedEmail(
         # Collapse whitespace, so that a line break in a name cannot inject a header.
         subject=" ".join(first.removeprefix("Subject: ").replace(_URL_MARKER, mail.base_url).split()),
         language=language,
         association=association,
         blocks=(*_parse_blocks(body, helpers), *(Paragraph((note.render(language),)) for note in notes)),
-        signature=tuple(line for line in (association, *address, branding.contact) if line),
+        signature=replace(branding, names={language: association}).format_signature(language),
         text_files=helpers.text_files,
     )
 

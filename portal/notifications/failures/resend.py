@@ -65,6 +65,7 @@ def is_unhandled_failure(since: datetime) -> sa.ColumnElement[bool]:
         Message.state == MessageState.failed,
         Message.next_at >= since,
         Message.handled_at.is_(None),
+        Message.template != outbox.COVER_NOTE,  # Reported, and sent again, on the letter's own pages.
         Message.last_error.is_distinct_from(outbox.WITHDRAWN),
         ~has_copy,
     )

@@ -10,6 +10,7 @@ from email.message import EmailMessage
 from email.utils import getaddresses
 
 from portal.lib.http_client import EgressPolicy, open_socket
+from portal.notifications.content.mime import OutgoingEmail
 from portal.notifications.mailer import MailFailure, MailServerError, PermanentMailError, TemporaryMailError
 from portal.notifications.smtp.replies import classify_reply, format_reply
 
@@ -46,7 +47,9 @@ class SmtpConnection(smtplib.SMTP):
         `OSError` if the server cannot be used and has certainly not accepted it.
         """
         sender, recipient = (getaddresses([str(message[name])])[0][1] for name in ("From", "To"))
-        needs_utf8 = not (sender + recipient).isascii()
+        if isinstance(message, OutgoingEmail):
+            recipient = message.envelope_recipient or recipient
+        needs_utf8 = not f"{sender}{message['To']}{message.get('Cc', '')}".isascii()
         if needs_utf8 and not self.has_extn("smtputf8"):
             if not sender.isascii():
                 raise MailServerError("the sender's address requires SMTPUTF8", MailFailure.sender)

@@ -131,6 +131,8 @@ def _start_new_log(
     log.append(session, act, LOG_RECOVERED, payload["series"], payload)
     cleanup.revoke_temporary_credentials(session, act)
     outbox.cancel_messages(session, act, templates=_ONE_TIME_TEMPLATES)
+    # Since the backup, the letter may have been sent or withdrawn.
+    outbox.cancel_messages(session, act, templates=[outbox.COVER_NOTE], reason=outbox.RESTORED)
     letters.cancel_unsealed_issues(session, act)
     unscheduled = letters.cancel_imminent_publications(session, act)
     votes = resume_open_rounds(session, act, backup_at=backup_at)

@@ -345,6 +345,7 @@ BODIES: Mapping[str, BodySource] = {
     "correspondence.supplements": {"kind": "correction", "text_en": "Read 2 for 3."},
     "correspondence.withdraw_name": {},
     "correspondence.inquire": {"text": "Our hero."},
+    "correspondence.send": {"to": "legal@recipient.example", "subject": "Our letter", "note": "Attached."},
     "correspondence.prepare": {"channel": "courier", "to_text": "1 Model Way"},
     "correspondence.respond": _respond,
     "desk.ask_erasure": {},

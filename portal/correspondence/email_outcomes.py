@@ -1,0 +1,85 @@
+"""Copy the outcome of each emailed letter from the outbox to its delivery, and report failures to staff.
+
+The outbox forgets a message after its retention period, whereas a delivery is permanent evidence. Comparing
+the two catches every way in which a message can end, including an outage, a restore and an erasure.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.i18n.messages import msg
+from portal.core.state_machine import transition
+from portal.correspondence.models import DELIVERY_TRANSITIONS, Delivery, DeliveryState
+from portal.correspondence.service import log_delivery
+from portal.letters import service as letters
+from portal.members import service as members
+from portal.notifications import outbox
+
+DELETED: Final = "deleted from the outbox"
+"""Stored as the reason if the message was erased before its outcome was recorded. The pages translate it."""
+
+
+def _select_outdated() -> sa.Select[Delivery]:
+    message_state = outbox.select_message_state(Delivery.message_key)
+    has_left = Delivery.state.in_([DeliveryState.dispatched, DeliveryState.test_inbox])
+    return sa.select(Delivery).where(
+        sa.or_(
+            sa.and_(Delivery.state == DeliveryState.queued, message_state.is_distinct_from("queued")),
+            sa.and_(has_left, message_state == "bounced"),
+        )
+    )
+
+
+def has_new_outcome(session: Session, _act: Actor) -> bool:
+    return bool(session.scalar(sa.select(_select_outdated().exists())))
+
+
+def record_outcomes(session: Session, act: Actor) -> bool:
+    """Update the deliveries whose email was sent, refused or returned. Return whether there were any."""
+    rows = session.scalars(_select_outdated().order_by(Delivery.id).with_for_update(of=Delivery)).all()
+    statuses = outbox.get_message_statuses(session, keys={row.message_key or "" for row in rows})
+    for row in rows:
+        status = statuses.get(row.message_key or "", outbox.MessageStatus("failed", DELETED))
+        if row.state is DeliveryState.queued and status.accepted_as:
+            row.dispatched_at, row.dispatched_by = status.sent_at, row.prepared_by
+            row.tracking = status.accepted_as[:200]
+            _change_state(session, act, row, DeliveryState.dispatched)
+        elif status.state == "sent":
+            _change_state(session, act, row, DeliveryState.test_inbox)
+        if status.state != "sent":
+            row.failed_at, row.note = act.at, status.error
+            _change_state(session, act, row, DeliveryState.failed)
+            _notify_staff(session, act, row)
+    return bool(rows)
+
+
+def _change_state(session: Session, act: Actor, row: Delivery, state: DeliveryState) -> None:
+    row.state = transition(DELIVERY_TRANSITIONS, row.state, state, msg("This delivery"))
+    log_delivery(session, act, row, state.value)
+
+
+def _notify_staff(session: Session, act: Actor, row: Delivery) -> None:
+    """Email each member of staff once per failed email, however many letters it had attached."""
+    issue = letters.get_issue(session, act, row.issue_id)
+    context = {
+        "reference": issue.reference,
+        "subject": issue.editions[0].projection["subject"],
+        "address": row.to_text,
+        "reply": None if row.note in {outbox.WITHDRAWN, outbox.RESTORED, DELETED} else row.note,
+        "page": f"/campaigns/{issue.campaign_id}/correspondence",
+    }
+    for seat in members.list_active_seats(session, None):
+        outbox.enqueue_message(
+            session,
+            act,
+            key=f"undelivered:{row.message_key}:{seat.id}",
+            to=seat.email,
+            language=seat.language,
+            template="correspondence/undelivered",
+            context={**context, "reader": seat.person_name},
+        )

@@ -1,0 +1,282 @@
+"""Email an issued letter to its recipient.
+
+Every address gets its own copy of one email, with the same To and Cc headers, so that a refusal or a bounce
+concerns exactly one delivery. `portal.correspondence.email_outcomes` records what becomes of each copy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import UTC, date, datetime
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor, require_permission, system_actor
+from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.i18n.dates import lazy_date
+from portal.core.i18n.messages import (
+    SOURCE_LANGUAGE,
+    get_localized_text,
+    match_language,
+    msg,
+    multilingual_message,
+)
+from portal.core.i18n.salutations import build_salutation
+from portal.core.ids import new_id
+from portal.core.permissions import Permission
+from portal.correspondence import validators
+from portal.correspondence.dto import DeliveryView, build_delivery_view
+from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryState
+from portal.correspondence.service import log_delivery
+from portal.identity.people.email_addresses import address_key
+from portal.letters import service as letters
+from portal.letters.installation import Installation
+from portal.letters.register.addenda import LetterAddenda
+from portal.letters.service import IssueView
+from portal.notifications import headers, outbox
+from portal.notifications.content.composition import MAX_ATTACHMENT_BYTES
+from portal.notifications.mailer import PermanentMailError
+
+MAX_ADDRESSES: Final = 20
+"""The limit for To and Cc together."""
+_MAX_SUBJECT_LENGTH: Final = 500
+
+
+@dataclass(frozen=True)
+class LetterEmail:
+    """What staff write. An item of ``to`` or ``cc`` may hold several addresses. None selects the default."""
+
+    to: Sequence[str]
+    cc: Sequence[str] = ()
+    subject: str | None = None
+    note: str | None = None
+
+
+@dataclass(frozen=True)
+class Enclosure:
+    """The recipient edition of a letter or supplement. ``size`` is in bytes."""
+
+    issue_id: str
+    file: outbox.MailAttachment
+    size: int
+
+
+@dataclass(frozen=True)
+class EmailDraft:
+    """The email that the portal proposes for a letter, and whatever stands in its way."""
+
+    issue: IssueView
+    language: str
+    to: str
+    subject: str
+    note: str
+    enclosures: tuple[Enclosure, ...]
+    earlier: tuple[DeliveryView, ...]
+    is_rehearsal: bool
+    has_mail_server: bool
+
+    @property
+    def version(self) -> str:
+        """A value that changes when someone else sends the letter or the attachments change."""
+        return f"{len(self.earlier)}:{','.join(enclosure.issue_id for enclosure in self.enclosures)}"
+
+    @property
+    def size_error(self) -> Conflict | None:
+        size = sum(enclosure.size for enclosure in self.enclosures)
+        sentence = msg(
+            "This letter is too large to email: it is %(size)s KB, and the limit is %(limit)s KB. "
+            "Download it and send it another way.",
+            size=-(-size // 1_000),
+            limit=MAX_ATTACHMENT_BYTES // 1_000,
+        )
+        return Conflict(sentence) if size > MAX_ATTACHMENT_BYTES else None
+
+
+def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installation) -> EmailDraft:
+    """Return the default email for a letter. Raise `Conflict` unless the letter is in force."""
+    require_permission(act, Permission.delivery_record)
+    issue = letters.get_issue(session, act, issue_id)
+    addenda = _require_in_force(session, act, issue)
+    record = issue.editions[0].projection
+    language = match_language(record.get("prevails") or record["languages"][0]) or SOURCE_LANGUAGE
+    supplements = [
+        later
+        for later in letters.list_campaign_issues(session, issue.campaign_id)
+        if later.reference in addenda.joined
+    ]
+    earlier = session.scalars(sa.select(Delivery).where(Delivery.issue_id == issue_id).order_by(Delivery.id))
+    settings = house.current().settings
+    return EmailDraft(
+        issue=issue,
+        language=language,
+        to=campaigns.get_campaign(session, act, issue.campaign_id).addressee.get("email") or "",
+        subject=f"{get_localized_text(record['subject'], language)} ({issue.reference})",
+        note=_build_cover_note(record, addenda, language),
+        enclosures=tuple(map(_build_enclosure, (issue, *supplements))),
+        earlier=tuple(build_delivery_view(act, row) for row in earlier),
+        is_rehearsal=record["rehearsal"] or settings.rehearsal,
+        has_mail_server=settings.mail != "inbox",
+    )
+
+
+def _require_in_force(session: Session, act: Actor, issue: IssueView) -> LetterAddenda:
+    """Return the addenda. Raise `Conflict` unless the letter, and any that it supplements, is in force."""
+    letters.require_in_force(issue)
+    addenda = letters.get_addenda(session, act, issue_id=issue.id, name="addressee")
+    if not addenda.stands:
+        raise Conflict(msg("%(reference)s is no longer in effect.", reference=issue.supplements))
+    return addenda
+
+
+def _build_enclosure(issue: IssueView) -> Enclosure:
+    edition = next(edition for edition in issue.editions if edition.edition == "addressee")
+    file = outbox.MailAttachment(f"{issue.reference}.pdf", "application/pdf", edition.file_digest)
+    return Enclosure(issue.id, file, edition.size)
+
+
+def _build_cover_note(record: Mapping[str, Any], addenda: LetterAddenda, language: str) -> str:
+    company, person = (
+        get_localized_text(record["addressee"].get(key), language) for key in ("names", "person")
+    )
+    paragraphs = [
+        build_salutation(company, person),
+        msg(
+            "Please find attached the letter “%(subject)s” from %(association)s, dated %(day)s. Its "
+            "reference number is %(reference)s.",
+            subject=multilingual_message(record["subject"]),
+            association=multilingual_message(record["association"]["names"]),
+            day=lazy_date(date.fromisoformat(record["date"])),
+            reference=record["reference"],
+        ),
+        *addenda.sentences(withdrawals=True),
+        msg("You can verify that the letter is genuine at:\n%(url)s", url=record["verify_url"]),
+        msg("Kind regards,"),
+    ]
+    return "\n\n".join(paragraph.render(language) for paragraph in paragraphs if paragraph)
+
+
+def send_letter(
+    session: Session,
+    act: Actor,
+    *,
+    issue_id: str,
+    email: LetterEmail,
+    house: Installation,
+    seen: str | None = None,
+) -> tuple[DeliveryView, ...]:
+    """Queue the letter and its supplements for each address, and return the letter's new deliveries.
+
+    *seen* is the `EmailDraft.version` that the user reviewed. Raise `Conflict` if that is out of date, or if
+    the letter is not in force, is too large, or has been emailed to one of the addresses without failing.
+    """
+    require_permission(act, Permission.delivery_record)
+    campaigns.lock_campaign(session, letters.get_issue(session, act, issue_id).campaign_id)
+    draft = build_draft(session, act, issue_id=issue_id, house=house)
+    if draft.size_error:
+        raise draft.size_error
+    if seen not in {None, draft.version}:
+        raise Conflict(
+            msg(
+                "Nothing was sent, because this letter’s deliveries or attachments have changed since you "
+                "opened the page. Check them before you send."
+            )
+        )
+    to, cc = _validate_recipients(email)
+    _require_unsent(draft, [*to, *cc])
+    subject = headers.to_single_line(draft.subject if email.subject is None else email.subject)
+    subject = validators.validate_required_text("subject", subject, _MAX_SUBJECT_LENGTH)
+    note = validators.validate_required_text("note", draft.note if email.note is None else email.note)
+    context = {
+        "to": to,
+        "cc": cc,
+        "subject": subject,
+        "note": note,
+        "is_rehearsal": draft.is_rehearsal,
+        "issue_ids": [enclosure.issue_id for enclosure in draft.enclosures],
+    }
+    rows = [row for address in (*to, *cc) for row in _queue_copy(session, act, draft, address, context)]
+    for row in rows:
+        log_delivery(session, act, row, "queued")
+    return tuple(build_delivery_view(act, row) for row in rows if row.issue_id == issue_id)
+
+
+def _validate_recipients(email: LetterEmail) -> tuple[list[str], list[str]]:
+    """Return the To and Cc addresses. An address that is given twice keeps its first place."""
+    to = {address_key(address): address for address in validators.validate_addresses("to", email.to)}
+    cc = {address_key(address): address for address in validators.validate_addresses("cc", email.cc)}
+    if not to:
+        raise ValidationError([FieldError("to", msg("Enter the recipient’s email address."))])
+    if len(to | cc) > MAX_ADDRESSES:
+        sentence = msg("Enter no more than %(n)s addresses in To and Cc together.", n=MAX_ADDRESSES)
+        raise ValidationError([FieldError("to", sentence)])
+    return list(to.values()), [address for key, address in cc.items() if key not in to]
+
+
+def _require_unsent(draft: EmailDraft, addresses: Sequence[str]) -> None:
+    repeatable = {DeliveryState.failed, *([DeliveryState.test_inbox] if draft.has_mail_server else [])}
+    sent = {
+        address_key(delivery.to_text)
+        for delivery in draft.earlier
+        if delivery.subject and delivery.state not in repeatable
+    }
+    if repeated := [address for address in addresses if address_key(address) in sent]:
+        raise Conflict(
+            msg(
+                "Nothing was sent, because this letter has already been emailed to %(addresses)s. If it did "
+                "not arrive, first record that delivery as failed.",
+                addresses=", ".join(repeated),
+            )
+        )
+
+
+def _queue_copy(
+    session: Session, act: Actor, draft: EmailDraft, address: str, context: Mapping[str, Any]
+) -> list[Delivery]:
+    key = f"{outbox.COVER_NOTE}:{new_id()}"
+    outbox.enqueue_message(
+        session,
+        act,
+        key=key,
+        to=address,
+        language=draft.language,
+        template=outbox.COVER_NOTE,
+        context=context,
+        attachments=[enclosure.file for enclosure in draft.enclosures],
+    )
+    rows = [
+        Delivery(
+            id=new_id(),
+            issue_id=enclosure.issue_id,
+            channel=DeliveryChannel.email,
+            state=DeliveryState.queued,
+            to_text=address,
+            prepared_at=act.at,
+            prepared_by=act.person_id,
+            message_key=key,
+            is_copy=address in context["cc"],
+            subject=context["subject"],
+            cover_note=context["note"],
+        )
+        for enclosure in draft.enclosures
+    ]
+    session.add_all(rows)
+    return rows
+
+
+def check_before_sending(context: Mapping[str, Any]) -> dict[str, Any]:
+    """Stop a queued email if one of its letters has been withdrawn since. For `Mailer.later`."""
+
+    def check(session: Session, act: Actor) -> None:
+        for issue_id in context["issue_ids"]:
+            _require_in_force(session, act, letters.get_issue(session, act, issue_id))
+
+    try:
+        db.read(check, system_actor(datetime.now(UTC)))
+    except Conflict as error:
+        raise PermanentMailError(outbox.WITHDRAWN) from error
+    return {}

@@ -1,0 +1,322 @@
+"""Sending an issued letter to its recipient, through the pages, the API, the worker and an SMTP server."""
+
+import email
+import io
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+from email import policy
+from functools import partial
+
+import lxml.html
+import pytest
+import sqlalchemy as sa
+from flask import Flask
+
+from portal import db
+from portal.api.auth import tokens
+from portal.api.rest.scopes import Scope
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, NotFound, ValidationError
+from portal.correspondence import email_outcomes, letter_email, service
+from portal.correspondence.letter_email import LetterEmail
+from portal.letters import service as letters
+from portal.notifications import bounces, mailer, outbox
+from portal.notifications.delivery import InboxMailer, deliver_due
+from portal.notifications.failures.warning import get_mail_warning
+from portal.notifications.models import Message
+from tests.application.html_checks import page, text_of
+from tests.application.small_app import client_of, small_app
+from tests.correspondence.issued_letter import IssuedLetterFixture
+from tests.correspondence.test_races import run_in_race
+from tests.notifications.relay import Relay
+from tests.notifications.test_bounces import make_report
+
+TO, CC = "legal@recipient.example", "counsel@firm.example"
+
+
+def now():
+    return system_actor(datetime.now(UTC))
+
+
+@dataclass
+class Office:
+    """An application with an issued letter and a mail server."""
+
+    app: Flask
+    issued: IssuedLetterFixture
+    relay: Relay
+
+    def __post_init__(self):
+        self.letter, self.house = self.issued.letter, self.issued.installation
+        self.path, self.status = f"/issues/{self.letter.id}/send", f"/rounds/{self.letter.round_id}"
+        self.client = client_of(self.app, self.issued.scenario.staff)
+        self.discard_other_mail()
+
+    @property
+    def staff(self):
+        return self.issued.scenario.staff
+
+    def discard_other_mail(self):
+        others = sa.delete(Message).where(Message.template != outbox.COVER_NOTE)
+        db.run(lambda session, _act: session.execute(others), now())
+
+    def send(self, *to, cc=(), house=None, **arguments):
+        act = replace(self.staff, at=now().at)
+        message = LetterEmail(to or [TO], cc)
+        return self.issued.run(
+            letter_email.send_letter, act, email=message, house=house or self.house, **arguments
+        )
+
+    def work(self):
+        """Do what the worker does, until staff have been told of any failure."""
+        while deliver_due(now().at) + db.run(email_outcomes.record_outcomes, now()):
+            pass
+
+    def received(self, address=TO):
+        contents = (content for recipient, content in self.relay.messages if recipient == address)
+        return [email.message_from_bytes(content, policy=policy.default) for content in contents]
+
+    def correspondence(self, act=None, **arguments):
+        return self.issued.run(service.get_issue_correspondence, act, today=now().at.date(), **arguments)
+
+    def states(self):
+        return [delivery.state for delivery in self.correspondence().deliveries]
+
+    def read(self, path):
+        return text_of(page(self.client.get(path, follow_redirects=True).text))
+
+    def open_form(self, path=None):
+        (form,) = lxml.html.fromstring(self.client.get(path or self.path).text).xpath("//main//form")
+        return dict(form.form_values())
+
+    def edition(self, issue):
+        (edition,) = (edition for edition in issue.editions if edition.edition == "addressee")
+        return self.house.files.get(edition.file_digest)
+
+
+@pytest.fixture
+def office(tmp_path, database, make_scenario):
+    relay = Relay()
+    with small_app(tmp_path, database, mail=relay.url, mail_from="portal@alliance.example") as app:
+        yield Office(
+            app, IssuedLetterFixture(make_scenario(4, officers=1), app.extensions["rensho-house"]), relay
+        )
+    relay.stop()
+
+
+def attachments(message):
+    return {part.get_filename(): part.get_content() for part in message.iter_attachments()}
+
+
+@pytest.mark.both_databases
+def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reported(office):
+    reference, form = office.letter.reference, office.open_form()
+    other_tab = {**office.open_form(), "to": "press@recipient.example"}
+    assert f"/verify/{reference}" in form["note"]
+    form |= {"to": f'"Doe, Jane" <{TO}>', "cc": f"{CC}; {TO.upper()}", "subject": "Ours\r\nBcc: x@y.example"}
+    form["note"] += "\n<b>{{ 1 + 1 }}</b>"
+    assert [office.client.post(office.path, data=form).status_code for _ in range(2)] == [303, 303]
+    late = office.client.post(office.path, data=other_tab)
+    assert late.status_code == 409
+    assert "press@recipient.example" in late.text
+    assert office.states() == ["queued", "queued"]
+    assert not office.correspondence().is_delivered
+
+    office.work()
+    assert office.relay.recipients == [TO, CC]
+    for message, delivery in zip(
+        office.received() + office.received(CC), office.correspondence().deliveries, strict=True
+    ):
+        assert attachments(message) == {f"{reference}.pdf": office.edition(office.letter)}
+        assert (message["To"], message["Cc"], message["Bcc"], message["Auto-Submitted"]) == (
+            TO,
+            CC,
+            None,
+            None,
+        )
+        assert (delivery.state, delivery.tracking) == ("dispatched", message["Message-ID"])
+    branding = mailer.get_mailer().branding()
+    assert message["Reply-To"] == branding.contact
+    signature = "\n".join(branding.format_signature(message["Content-Language"]))
+    body = message.get_body(("plain",)).get_content()
+    assert body.split() == f"{form['note']} {'-' * 30} {signature}".split()
+    assert office.correspondence().is_delivered
+
+    report = make_report(office.received()[0]["Message-ID"], TO)
+    for _ in range(2):
+        bounces.process_bounces(now(), report)
+        office.work()
+    assert office.states() == ["failed", "dispatched"]
+    assert office.correspondence().needs_sending
+    for path in (office.status, f"/campaigns/{office.letter.campaign_id}/correspondence"):
+        assert f"Not delivered to {TO}. 5.1.1 550 5.1.1 no such user" in office.read(path)
+    notices = office.relay.recipients[2:]
+    assert len(notices) == len(set(notices)) > 0
+    assert "no such user" in office.received(notices[0])[0].get_body(("plain",)).get_content()
+
+    retry = office.open_form()
+    assert (retry["to"], retry["note"].split()) == (TO, form["note"].split())
+    assert office.client.post(office.path, data=retry).status_code == 303
+    office.work()
+    assert (len(office.received()), office.correspondence().failures) == (2, ())
+
+
+@pytest.mark.both_databases
+def test_concurrent_requests_send_once(office):
+    results = run_in_race(office.send, office.send)
+    assert sum(isinstance(result, Conflict) for result in results) == 1
+    assert office.states() == ["queued"]
+
+
+def test_refused_copy_fails_alone_and_is_hidden_from_members_and_the_email_log(office):
+    office.relay.replies[f"RCPT TO:<{CC}>"] = "550 5.7.1 blocked"
+    _, copy = office.send(cc=[CC])
+    office.work()
+    letter = office.correspondence()
+    assert letter.is_delivered
+    assert [(failed.to_text, failed.note) for failed in letter.failures] == [(CC, "550 5.7.1 blocked")]
+
+    member = office.issued.member(0)
+    assert [(seen.to_text, seen.cover_note) for seen in office.correspondence(member).deliveries] == [
+        (TO, None)
+    ]
+    with pytest.raises(NotFound):
+        db.read(service.get_delivery, member, delivery_id=copy.id)
+
+    (logged,), _ = db.read(outbox.list_messages, office.staff, state="failed")
+    assert (logged.repeatable, db.read(get_mail_warning, now()).failed) == (False, 0)
+    with pytest.raises(Conflict, match="Delivery tab"):
+        db.run(outbox.resend_message, office.staff, message_id=logged.id)
+
+
+def test_invalid_addresses_and_oversized_letter_are_rejected(office, monkeypatch):
+    too_many = [f"user{number}@recipient.example" for number in range(letter_email.MAX_ADDRESSES + 1)]
+    for to in (["legal"], [" , "], [f"{TO}\r\nBcc: {CC}"], [f"{TO} {CC}"], too_many):
+        with pytest.raises(ValidationError):
+            office.send(*to)
+    rejected = office.client.post(
+        office.path, data={**office.open_form(), "to": TO, "cc": "firm", "note": "Mine"}
+    )
+    assert rejected.status_code == 422
+    assert "“firm” is not a valid email address" in rejected.text
+    assert "Mine</textarea>" in rejected.text
+
+    monkeypatch.setattr(letter_email, "MAX_ATTACHMENT_BYTES", len(office.edition(office.letter)) - 1)
+    assert "too large to email" in office.read(office.path)
+    with pytest.raises(Conflict, match="too large"):
+        office.send()
+    assert office.states() == []
+
+
+def test_supplement_is_attached_and_withdrawal_stops_queued_and_new_emails(office):
+    supplement = office.issued.issue_supplement(3)
+    office.discard_other_mail()
+    office.send()
+    office.work()
+    expected = {f"{issue.reference}.pdf": office.edition(issue) for issue in (office.letter, supplement)}
+    assert attachments(office.received()[0]) == expected
+    assert office.correspondence(issue_id=supplement.id).is_delivered
+
+    office.send(CC)
+    office.send("third@firm.example", issue_id=supplement.id)
+    office.issued.run(letters.withdraw_issue, reason="Settled.")
+    office.discard_other_mail()
+    office.work()
+    assert office.received(CC) == office.received("third@firm.example") == []
+    assert "not sent because the letter or a supplement was withdrawn" in office.read(office.status)
+    for issue in (office.letter, supplement):
+        with pytest.raises(Conflict, match=f"{office.letter.reference} is no longer in effect"):
+            office.send("fourth@firm.example", issue_id=issue.id)
+
+
+def test_unsealed_letter_cannot_be_sent(scenario):
+    with pytest.raises(Conflict, match="not been sealed"):
+        db.run(
+            letter_email.send_letter,
+            scenario.staff,
+            issue_id=scenario.reserved_id,
+            email=LetterEmail([TO]),
+            house=None,
+        )
+
+
+def test_test_inbox_is_not_a_delivery_and_rehearsal_is_marked(office, tmp_path):
+    configured = mailer.get_mailer()
+    mailer.configure_mailer(
+        replace(configured, backend=InboxMailer(tmp_path / "inbox"), apply_stored_settings=None)
+    )
+    settings = office.house.settings
+    without_server = replace(office.house, settings=replace(settings, mail="inbox"))
+    office.app.extensions["rensho-house"] = without_server
+    assert "would not reach the recipient" in office.read(office.path)
+    office.send(house=without_server)
+    office.work()
+    (delivery,) = office.correspondence().deliveries
+    assert (delivery.state, delivery.dispatched_at, delivery.tracking) == ("test_inbox", None, None)
+    assert office.correspondence().needs_sending
+    with pytest.raises(Conflict, match="already been emailed"):
+        office.send(house=without_server)
+
+    mailer.configure_mailer(configured)
+    office.send(house=replace(office.house, settings=replace(settings, rehearsal=True)))
+    office.work()
+    assert office.received()[0]["Subject"].startswith("[予行 / REHEARSAL] ")
+
+
+def test_delivery_stays_queued_until_accepted_and_fails_without_its_file_or_message(office, monkeypatch):
+    office.relay.replies[f"RCPT TO:<{TO}>"] = "451 4.7.1 greylisted"
+    (delivery,) = office.send()
+    office.work()
+    assert office.states() == ["queued"]
+    with pytest.raises(Conflict, match="records the outcome"):
+        db.run(
+            service.dispatch_delivery, office.staff, delivery_id=delivery.id, at=office.staff.at, tracking="1"
+        )
+
+    db.run(lambda session, _act: outbox.delete_messages_to(session, [TO]), now())
+    mailer.configure_mailer(replace(mailer.get_mailer(), files=None))
+    office.send(CC)
+    office.work()
+    assert office.states() == ["failed", "failed"]
+    assert office.received(CC) == []
+
+
+def test_sent_another_way_is_one_submission_dated_now_with_optional_proof(office):
+    path = f"/issues/{office.letter.id}/deliveries/new"
+    form = office.open_form(path)
+    for at in ("", "2099-01-01T10:00"):
+        assert office.client.post(path, data={**form, "at": at}).status_code == 422
+    assert office.client.post(path, data={**form, "channel": "by_hand"}).status_code == 303
+    proof = {"channel": "post", "tracking": "12-34", "slip": (io.BytesIO(b"slip"), "slip.txt")}
+    assert office.client.post(path, data={**form, **proof}).status_code == 303
+    by_hand, by_post = office.correspondence().deliveries
+    assert (by_hand.channel, by_hand.state, by_hand.slip) == ("by_hand", "dispatched", None)
+    assert now().at - by_hand.dispatched_at < timedelta(minutes=3)
+    assert (by_post.tracking, by_post.slip.name) == ("12-34", "slip.txt")
+
+
+def test_api_sends_once_and_records_only_under_its_own_scope(office):
+    def call(scope, path, body=None):
+        headers = {"Authorization": f"Bearer {secrets[scope]}"}
+        url = f"/api/v1/issues/{office.letter.id}/{path}"
+        return office.app.test_client().open(
+            url, method="POST" if body else "GET", json=body, headers=headers
+        )
+
+    create = partial(
+        db.run,
+        tokens.create_token,
+        replace(office.staff, at=now().at, proof=replace(office.staff.proof, at=now().at)),
+        name="CRM",
+        valid_for=timedelta(days=1),
+    )
+    send, read, write = Scope.deliveries_send, Scope.deliveries_read, Scope.deliveries_write
+    secrets = {scope: create(scopes=[scope]).secret for scope in (send, read, write)}
+    letter, manual = {"to": [TO], "cc": [CC]}, {"channel": "by_hand", "to_text": "Front desk"}
+    assert [call(write, "send", letter).status_code, call(write, "sent", manual).status_code] == [403, 403]
+    assert [call(send, "send", letter).status_code for _ in range(2)] == [200, 409]
+    assert call(send, "sent", manual).status_code == 201
+    listed = [
+        (item["to_text"], item["state"], item["is_copy"]) for item in call(read, "deliveries").json["items"]
+    ]
+    assert listed == [(TO, "queued", False), (CC, "queued", True), ("Front desk", "dispatched", False)]
