@@ -20,7 +20,9 @@ __all__ = ["app_and_letter"]
 
 
 def add_campaign(staff, title):
-    return db.run(campaigns.create_campaign, staff, title={"en": title}, addressee={"names": {"en": "Labs"}})
+    return db.run(
+        campaigns.create_campaign, staff, title={"en": title}, summary={}, addressee={"names": {"en": "Labs"}}
+    )
 
 
 def list_rows(client, path="/"):

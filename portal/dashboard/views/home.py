@@ -32,7 +32,7 @@ from portal.web.jinja.filters import format_deadline_text
 from portal.web.parameters import get_int_parameter
 from portal.works.formats.spreadsheet_export import write_safe_csv
 
-_LETTERS_PER_PAGE: Final = 30
+_LETTERS_PER_PAGE: Final = 20
 
 
 @public(bp, "/")
