@@ -131,7 +131,7 @@ class InviteForm(Form):
 class BulkInviteForm(Form):
     """Selection of the campaign to invite already selected members to."""
 
-    campaign = SelectField(_l("Campaign"), validators=[DataRequired()])
+    campaign = SelectField(_l("Letter"), validators=[DataRequired()])
 
 
 class InvitationResponseForm(Form):

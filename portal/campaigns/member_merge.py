@@ -43,7 +43,7 @@ def plan_participation_merge(session: Session, *, twin_id: str, kept_id: str) ->
             refusals.append(
                 msg(
                     "One record shows that the company is taking part in “%(title)s” and the other that "
-                    "it declined. Ask the company to leave or join the campaign so that the records "
+                    "it declined. Ask the company to join or to stop taking part, so that the records "
                     "match.",
                     title=title,
                 )
@@ -51,7 +51,7 @@ def plan_participation_merge(session: Session, *, twin_id: str, kept_id: str) ->
         elif duplicate.state not in _ACTIVE_STATES:
             stays.append(msg("Response to the invitation to join “%(title)s”", title=title))
         else:
-            moves.append(msg("Participation in the campaign “%(title)s”", title=title))
+            moves.append(msg("Participation in “%(title)s”", title=title))
     return MergePlan(tuple(refusals), tuple(moves), tuple(stays))
 
 

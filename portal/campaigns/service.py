@@ -512,7 +512,7 @@ def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
     """Raise `NotFound` if the member was not invited, or `Conflict` if it does not take part."""
     if get_participant(session, campaign_id, member_id).state is not ParticipationState.joined:
         raise Conflict(
-            msg("Your company is not taking part in this campaign. Open the campaign page to take part.")
+            msg("Your company is not taking part in this letter. Open the invitation to take part.")
         )
 
 
@@ -541,7 +541,7 @@ def count_participants_by_state(session: Session, campaign_ids: Iterable[str]) -
 def _validate_campaign(title: Text, addressee: Mapping[str, Any], order_rule: str) -> None:
     problems = []
     if not any(text.strip() for text in title.values()):
-        problems.append(FieldError("title_en", msg("Enter a campaign title.")))
+        problems.append(FieldError("title_en", msg("Enter a title for the letter.")))
     if not any(text.strip() for text in addressee.get("names", {}).values()):
         problems.append(FieldError("addressee_en", msg("Enter the recipient’s name.")))
     problems += list_addressee_errors(addressee) + list_recipient_errors(addressee)

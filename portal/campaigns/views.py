@@ -77,7 +77,7 @@ def new() -> ResponseReturnValue:
             problems = error.problems
         else:
             return flash_and_redirect(
-                msg("Campaign created. Next, invite members to take part."),
+                msg("Saved. Next, invite members to take part."),
                 "campaigns.invite",
                 campaign_id=campaign.id,
             )
@@ -99,7 +99,7 @@ def edit(campaign_id: str) -> ResponseReturnValue:
         except ValidationError as error:
             problems = error.problems
         else:
-            return flash_and_redirect(msg("Campaign updated."), "desk.status", campaign_id=campaign_id)
+            return flash_and_redirect(msg("Letter settings saved."), "desk.status", campaign_id=campaign_id)
     page = render_template("campaigns/edit.html", form=form, campaign=campaign, problems=problems)
     return page, _get_status_code(form, problems)
 

@@ -12,7 +12,7 @@ from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.db import Id
 
-NO_WORKS_MESSAGE: Final = msg("This campaign does not collect works lists.")
+NO_WORKS_MESSAGE: Final = msg("Works lists are not collected for this letter.")
 
 # These tables belong to higher layers, whose models cannot be imported here. They are only read.
 _LISTS: Final = sa.table("works_list", sa.column("campaign_id", Id))
@@ -38,13 +38,13 @@ def check_setting_can_change(session: Session, campaign_id: str) -> None:
     )
     if session.scalar(sa.select(has_vote)):
         message = msg(
-            "You cannot change “Collect works lists” while a vote is open or after a vote has passed. "
-            "Cancel the open vote or create a new campaign."
+            "You cannot change “Collect works lists” while the letter is out for signature or after it "
+            "has been approved. Cancel signing or start a new letter."
         )
     elif session.scalar(sa.select(sa.exists().where(_LISTS.c.campaign_id == campaign_id))):
         message = msg(
-            "You cannot turn off “Collect works lists” because a member has started a list. Create a "
-            "new campaign instead."
+            "You cannot turn off “Collect works lists” because a member has started a list. Start a new "
+            "letter instead."
         )
     else:
         return

@@ -168,8 +168,8 @@ def _report_recovery(result: RecoveryResult) -> None:
     )
     print_message(
         msg(
-            "New reference numbers include %(series)s. All users have been signed out. Open votes whose "
-            "members will be asked to check their answers: %(votes)s.",
+            "New reference numbers include %(series)s. All users have been signed out. Letters out for "
+            "signature whose companies will be asked to check their answers: %(votes)s.",
             series=result.recovery.series,
             votes=result.votes,
         )
@@ -194,7 +194,7 @@ def _report_recovery(result: RecoveryResult) -> None:
         msg(
             "Repeat any of these changes made since the backup: removing users or signers, changing "
             "passwords or two-step verification, revoking API tokens, erasing personal data, withdrawing "
-            "approvals or letters, objecting to corrections, and closing or cancelling votes."
+            "signatures or letters, objecting to corrections, and closing or cancelling signing."
         )
     )
 

@@ -62,7 +62,7 @@ def build_quorum_chart(vote: VoteStats | None) -> ChartFigure:
                 meters,
                 said=labels,
                 have=gettext("Current"),
-                possible=gettext("If all remaining members approve"),
+                possible=gettext("If all remaining companies sign"),
                 need=gettext("Threshold (minimum required or maximum allowed)"),
                 width=width,
             )
@@ -78,7 +78,7 @@ def build_quorum_chart(vote: VoteStats | None) -> ChartFigure:
             ],
             [(meter.label, meter.have, meter.need, meter.possible) for meter in meters],
         ),
-        gettext("No vote has been opened yet."),
+        gettext("The letter has not been sent for signature yet."),
     )
 
 
@@ -101,7 +101,7 @@ def build_approvals_chart(vote: VoteStats | None, now: datetime) -> ChartFigure:
     """Chart the approvals over time, with the deadline and the quorum."""
     title = gettext("Approvals over time")
     head = [gettext("Time"), gettext("Approvals")]
-    nothing = gettext("No vote has been opened yet.")
+    nothing = gettext("The letter has not been sent for signature yet.")
     if vote is None:
         return ChartFigure("approvals", title, (), build_chart_table(head, ()), nothing)
     tally, round_ = vote.verdict.tally, vote.round
@@ -119,12 +119,12 @@ def build_approvals_chart(vote: VoteStats | None, now: datetime) -> ChartFigure:
         roll=tally.roll,
     )
     captions = ApprovalCaptions(
-        approvals=ngettext("%(num)s approval", "%(num)s approvals", count),
+        approvals=ngettext("%(num)s signature", "%(num)s signatures", count),
         quorum=gettext("Quorum: %(n)s", n=needed),
         deadline=gettext("Deadline: %(date)s", date=_format_month_day(round_.deadline)),
         day=_format_month_day,
     )
-    sentence = gettext("%(have)s of %(roll)s eligible members have approved.", have=count, roll=tally.roll)
+    sentence = gettext("%(have)s of %(roll)s companies have signed.", have=count, roll=tally.roll)
     labels = ChartLabels("approvals", title, f"{sentence} {captions.deadline}.")
     draw = _make_approvals_renderer(series, labels, captions)
     return ChartFigure(
@@ -153,7 +153,7 @@ def _format_date(at: datetime) -> str:
 
 def _get_answer_labels() -> tuple[str, str, str, str]:
     return (
-        gettext("Approved"),
+        gettext("Signed"),
         gettext("Other answers"),
         gettext("Not answered"),
         gettext("Not taking part"),
@@ -189,7 +189,7 @@ def _join_counts(names: Sequence[str], parts: Sequence[int]) -> str:
 
 def build_tally_chart(tally: Tally) -> ChartFigure:
     """Chart the totals that members may see of a vote whose count is visible."""
-    title = gettext("Vote progress")
+    title = gettext("Signing progress")
     names = _get_answer_labels()[:3]
     parts = (tally.approved + tally.held, tally.declined + tally.abstained, tally.unanswered)
     stacks = [StackedBar(gettext("Members"), parts)]

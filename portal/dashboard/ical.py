@@ -82,7 +82,7 @@ def build_round_event(round_: RoundView, moved: Sequence[DeadlineExtension]) -> 
         dtstamp=moved[-1].at if moved else round_.opened_at,
         sequence=len(moved),
         dtstart=round_.deadline,
-        summary=gettext("Vote deadline: %(subject)s", subject=subject),
+        summary=gettext("Deadline to sign: %(subject)s", subject=subject),
         description="\n".join(history) or None,
     )
 

@@ -147,7 +147,7 @@ def _list_events(
     participants: Iterable[Participant],
     rounds: Iterable[signoffs.RoundView],
 ) -> tuple[CampaignEvent, ...]:
-    events = timeline.list_campaign_events(session, act, campaign, participants, rounds)
+    events = timeline.list_campaign_events(session, act, campaign, participants, rounds, timeline.PAGE_LABELS)
     for issue in letters.list_campaign_issues(session, campaign.id):
         events += _list_issue_events(issue)
     today = act.at.date()  # The time zone is irrelevant: only responses are used, not overdue deadlines.

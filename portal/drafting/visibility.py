@@ -79,7 +79,7 @@ def get_initial_sharing(audience: Audience, when: SharingMode, *, by_staff: bool
         [
             FieldError(
                 "audience",
-                msg("Sharing with other members is turned off for this campaign."),
+                msg("Sharing with other members is turned off for this letter."),
             )
         ]
     )

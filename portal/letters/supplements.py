@@ -157,8 +157,8 @@ def add_notice(session: Session, act: Actor, *, issue_id: str, kind: str, text: 
         if not (withdrawn := list_unrecorded_withdrawals(session, view)):
             raise Conflict(
                 msg(
-                    "There are no withdrawals to record. An approval can be withdrawn only by the "
-                    "member that gave it."
+                    "There are no withdrawals to record. Only a company that signed can withdraw its "
+                    "signature."
                 )
             )
         _append_notice(session, act, row, NoticeKind.withdrawal, texts, withdrawn)

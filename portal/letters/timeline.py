@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Final
 
 from sqlalchemy.orm import Session
 
@@ -15,6 +16,22 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
+
+_CERTIFICATE_LABELS: Final[Mapping[str, LazyMessage]] = {
+    "created": msg("Campaign created"),
+    "open": msg("Vote %(n)s opened"),
+    "carried": msg("Vote %(n)s passed"),
+    "lapsed": msg("Vote %(n)s failed (not enough approvals)"),
+    "cancelled": msg("Vote %(n)s cancelled"),
+}
+"""The certificate's labels for the campaign's creation and for each state of a round."""
+PAGE_LABELS: Final[Mapping[str, LazyMessage]] = {
+    "created": msg("Letter created"),
+    "open": msg("Signing round %(n)s opened"),
+    "carried": msg("Signing round %(n)s closed with enough signatures"),
+    "lapsed": msg("Signing round %(n)s closed without enough signatures"),
+    "cancelled": msg("Signing round %(n)s cancelled"),
+}
 
 
 @dataclass(frozen=True)
@@ -43,9 +60,10 @@ def list_campaign_events(
     campaign: CampaignView,
     asked: Iterable[Participant],
     rounds: Iterable[signoffs.RoundView],
+    labels: Mapping[str, LazyMessage] = _CERTIFICATE_LABELS,
 ) -> list[CampaignEvent]:
     """Return the campaign's creation, invitations, revisions, votes and countersignatures, oldest first."""
-    events = [CampaignEvent(campaign.created_at, msg("Campaign created"))]
+    events = [CampaignEvent(campaign.created_at, labels["created"])]
     events += [
         CampaignEvent(at, msg_plural("%(n)s member invited", "%(n)s members invited", n))
         for at, n in Counter(participant.invited_at for participant in asked).items()
@@ -56,21 +74,16 @@ def list_campaign_events(
             for revision in letter.revisions
         ]
     for round_ in rounds:
-        events += _iter_round_events(round_)
+        events += _iter_round_events(round_, labels)
     return sorted(events, key=lambda event: event.at)
 
 
-_CLOSED: Mapping[str, LazyMessage] = {
-    "carried": msg("Vote %(n)s passed"),
-    "lapsed": msg("Vote %(n)s failed (not enough approvals)"),
-    "cancelled": msg("Vote %(n)s cancelled"),
-}
-
-
-def _iter_round_events(round_: signoffs.RoundView) -> Iterator[CampaignEvent]:
-    yield CampaignEvent(round_.opened_at, msg("Vote %(n)s opened", n=round_.number))
+def _iter_round_events(
+    round_: signoffs.RoundView, labels: Mapping[str, LazyMessage]
+) -> Iterator[CampaignEvent]:
+    yield CampaignEvent(round_.opened_at, msg(labels["open"].msgid, n=round_.number))
     if round_.closed_at:
-        closed = _CLOSED[round_.state.value]
+        closed = labels[round_.state.value]
         yield CampaignEvent(round_.closed_at, msg(closed.msgid, n=round_.number))
     part = round_.countersigning
     if part and part.signatures:

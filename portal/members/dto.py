@@ -24,9 +24,9 @@ from portal.members.authority_rules import (
 ROLE_LABELS: Final[Mapping[Role, tuple[LazyMessage, LazyMessage]]] = {
     Role.viewer: (msg("Viewer"), msg("views drafts and letters")),
     Role.contributor: (msg("Contributor"), msg("adds comments and edits works lists")),
-    Role.signatory: (msg("Signer"), msg("gives the company’s binding approval")),
+    Role.signatory: (msg("Signer"), msg("signs letters on the company’s behalf, which binds it")),
     Role.manager: (msg("Company admin"), msg("invites and removes the company’s users")),
-    Role.case_manager: (msg("Campaign manager"), msg("runs campaigns")),
+    Role.case_manager: (msg("Letter manager"), msg("prepares letters and collects signatures")),
     Role.counsel: (msg("Counsel"), msg("approves wording and monitors compliance with competition law")),
     Role.officer: (msg("Officer"), msg("countersigns letters for the association")),
     Role.auditor: (msg("Auditor"), msg("has read-only access to everything")),

@@ -44,7 +44,7 @@ RETENTION_RULES: Final = (
             "Records of answers and countersignatures: name, job title, signing authority and "
             "supporting documents, time, IP address and browser"
         ),
-        msg("To prove that a letter was approved, in the event of a legal claim"),
+        msg("To prove who signed a letter, in the event of a legal claim"),
         until=msg("For as long as the letter may be relied on, even if the account is erased"),
     ),
     RetentionRule(
@@ -63,7 +63,7 @@ RETENTION_RULES: Final = (
         "contributions",
         msg("Author names on comments, proposals and drafts"),
         msg("To show who requested each change to a draft"),
-        until=msg("Until the account is erased (the text remains in the campaign)"),
+        until=msg("Until the account is erased (the text remains with the letter)"),
     ),
     RetentionRule(
         "sessions",
@@ -89,8 +89,8 @@ RETENTION_RULES: Final = (
     RetentionRule(
         "mails",
         msg(
-            "Sent emails: email address and content (for emails about a campaign, the retention period "
-            "starts when the last one is sent)"
+            "Sent emails: email address and content (for emails about a letter, the retention period "
+            "starts when the last one about that letter or its follow-ups is sent)"
         ),
         msg("To let staff check that a company was notified in time"),
         days=365,

@@ -213,7 +213,7 @@ def _read_quorum_rule(text: str, codes: list[str]) -> dict[str, Any]:
     """Parse a quorum rule, given inline or as a file name, and check that its members are in *codes*."""
     path = Path(text)
     is_file = path.suffix in {".toml", ".json"}
-    unusable = msg("The approval rule is invalid. The rehearsal was not run.")
+    unusable = msg("The quorum rule is invalid. The rehearsal was not run.")
     data = _read_bytes(path) if is_file else b""
     try:
         rule = evaluation.parse_rule_file(data, str(path)) if is_file else evaluation.parse_rule(text)

@@ -270,7 +270,7 @@ def _create_campaign_and_draft(
         rehearsal_input.lists is not None,
     )
     addressee, imported = rehearsal_input.addressee, rehearsal_input.letter
-    with context.report.phase(msg("Campaign and draft"), 2) as step:
+    with context.report.phase(msg("Letter and draft"), 2) as step:
         if imported is None:
             campaign = scenario.set_up_campaign(
                 staff, brief, invited, order, addressee=addressee, collects_works=collects_works

@@ -168,7 +168,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
     seen = HiddenField()
     shown = HiddenField()
     threshold = RadioField(
-        _l("Approvals required"), choices=list(THRESHOLD_LABELS.items()), default="two thirds"
+        _l("Signatures required"), choices=list(THRESHOLD_LABELS.items()), default="two thirds"
     )
     message = TextAreaField(_l("Personal message (optional)"), validators=[Length(max=2_000)])
     note = TextAreaField(_l("Changes and reasons"), validators=[Length(max=MAX_NOTE)])

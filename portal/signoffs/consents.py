@@ -65,10 +65,10 @@ def parse_consents(value: Mapping[str, Any], *, with_listing: bool = True) -> Co
     """
     problems: list[FieldError] = []
     for key, sentence in (
-        ("text", msg("To approve, you must agree to the text.")),
+        ("text", msg("To sign, you must approve the text.")),
         (
             "mandate",
-            msg("To approve, you must authorise the association to send the letter."),
+            msg("To sign, you must authorise the association to send the letter."),
         ),
     ):
         if value.get(key) is not True:

@@ -22,8 +22,8 @@ def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
     running = [row for row in rounds if tally.build_round_view(session, row).leads_to_letter]
     refusals = tuple(
         msg(
-            "This member is included in an ongoing vote on revision %(number)s of “%(subject)s”. Before "
-            "merging, close the vote, or issue or discard the letter.",
+            "This member has been asked to sign revision %(number)s of “%(subject)s”, which is still in "
+            "progress. Before merging, close signing, or issue or discard the letter.",
             number=drafting.load_revision(session, row.revision_id).number,
             subject=get_localized_text(drafting.load_letter(session, row.letter_id).title, "ja"),
         )

@@ -26,7 +26,7 @@ from portal.works import service as works
 MAX_REASON: Final = 2_000
 """Maximum length of a reason, a reservation or its answer, in characters."""
 
-CLOSED_MESSAGE: Final = msg("This vote is no longer accepting answers.")
+CLOSED_MESSAGE: Final = msg("Signing has closed, so answers are no longer accepted.")
 
 STALE_CONTENT_MESSAGES: Final = {
     "revision": msg("The text has changed. Read it again before answering."),
@@ -80,7 +80,7 @@ def lock_roll_entry(session: Session, act: Actor, row: Round) -> RollEntry:
         raise Forbidden(msg("Only members can answer. The association cannot sign for them."))
     line = db.lock_row_readonly(session, RollEntry, row.id, act.member_id)
     if line is None or (act.grant is not None and act.grant.round_id != row.id):
-        raise NotFound(msg("Your company is not eligible for this vote."))
+        raise NotFound(msg("Your company was not asked to sign this letter."))
     return line
 
 
@@ -94,7 +94,7 @@ def parse_decision(value: Decision | str) -> Decision:
 def require_open(view: RoundView, act: Actor) -> None:
     """Raise `Conflict` if the round no longer accepts answers, or `StaleDataError` if superseded."""
     if view.superseded and view.state is RoundState.open:
-        raise StaleDataError(msg("This vote has ended because a newer revision was published."))
+        raise StaleDataError(msg("Signing has ended because a newer revision was published."))
     if not view.takes_acts(act.at):
         raise Conflict(CLOSED_MESSAGE)
 
@@ -127,8 +127,8 @@ def get_withdrawal_effect(view: RoundView, at: datetime) -> WithdrawalEffect:
 def get_removal_error(view: RoundView) -> LazyMessage | None:
     """Return the reason that staff can no longer void an approval or record a withdrawal, if any."""
     if view.frozen_at is not None:
-        return msg("The letter already has a reference number, so its approvals cannot be changed.")
-    return None if view.leads_to_letter else msg("This vote ended without a letter being issued.")
+        return msg("The letter already has a reference number, so its signatures cannot be changed.")
+    return None if view.leads_to_letter else msg("Signing ended without the letter being issued.")
 
 
 def get_current_digests(view: RoundView, submission: str | None) -> DisplayedDigests:

@@ -155,12 +155,12 @@ __all__ = [
 
 CANNOT_LEAVE_MESSAGES: Final = {
     RoundState.open: msg(
-        "Your company is included in an open vote. To leave the campaign, answer “Decline” and wait for "
-        "the vote to end."
+        "Your company has been asked to sign, and signing is still open. To stop taking part, answer "
+        "“Decline” and wait for signing to close."
     ),
     RoundState.carried: msg(
-        "The vote has passed. Withdraw your approval before leaving the campaign. Otherwise, the letter "
-        "will be sent in your company’s name."
+        "The letter has been approved. Withdraw your signature before you stop taking part. "
+        "Otherwise, the letter will be sent in your company’s name."
     ),
 }
 """The reason that a member cannot leave its campaign, by the state of the blocking round."""

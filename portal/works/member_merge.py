@@ -59,8 +59,8 @@ def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str
         if new:
             moves.append(
                 msg_plural(
-                    "%(n)s work in the campaign “%(title)s” (the list must be resubmitted)",
-                    "%(n)s works in the campaign “%(title)s” (the list must be resubmitted)",
+                    "%(n)s work for “%(title)s” (the list must be resubmitted)",
+                    "%(n)s works for “%(title)s” (the list must be resubmitted)",
                     new,
                     title=title,
                 )
@@ -68,8 +68,8 @@ def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str
         if waiting := count_invalid_rows(session, row.id):
             moves.append(
                 msg_plural(
-                    "%(n)s row with errors in the campaign “%(title)s” (the list must be resubmitted)",
-                    "%(n)s rows with errors in the campaign “%(title)s” (the list must be resubmitted)",
+                    "%(n)s row with errors for “%(title)s” (the list must be resubmitted)",
+                    "%(n)s rows with errors for “%(title)s” (the list must be resubmitted)",
                     waiting,
                     title=title,
                 )

@@ -105,7 +105,7 @@ def test_missing_translations_fail_only_a_catalogue_declared_complete(
     ("other", "term"),
     [
         ("重み", "議決権数"),
-        ("投票", "承認手続"),
+        ("投票", "署名受付"),
         ("催促", "リマインダー"),
         ("督促", "リマインダー"),
         ("リマインド", "リマインダー"),

@@ -40,10 +40,10 @@ def test_collects_works_setting_is_locked_by_started_list_or_open_vote(database)
     member_id = scenario.member_ids[0]
     start_list = (open_list_for_editing, scenario.signatories[member_id], scenario.campaign_id, member_id)
     assert not set_collects_works(scenario, False).collects_works
-    with pytest.raises(Conflict, match="does not collect"):
+    with pytest.raises(Conflict, match="are not collected"):
         db.run(*start_list)
     for operation in (works_api.list_submissions, works_api.list_claims):
-        with pytest.raises(Conflict, match="does not collect"):
+        with pytest.raises(Conflict, match="are not collected"):
             db.read(operation, scenario.staff, scenario.campaign_id, Paging())
     assert not list(exports._iter_table_items(scenario.staff, "submissions", None)), (
         "exports skip the campaign"
@@ -51,7 +51,7 @@ def test_collects_works_setting_is_locked_by_started_list_or_open_vote(database)
     scenario.open()
     with pytest.raises(ValidationError) as error:
         set_collects_works(scenario, True)
-    assert "vote is open" in str(error.value.problems[0].sentence)
+    assert "out for signature" in str(error.value.problems[0].sentence)
     db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Lists are needed.")
     set_collects_works(scenario, True)
     db.run(*start_list)

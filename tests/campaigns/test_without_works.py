@@ -141,7 +141,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
                 deadline=now.date() + timedelta(days=9),
                 **today,
             )
-        with pytest.raises(Conflict, match="does not collect"):
+        with pytest.raises(Conflict, match="are not collected"):
             db.read(escalation.build_escalation_draft, scenario.staff, purpose="terms", **today)
-        with pytest.raises(Conflict, match="does not collect"):
+        with pytest.raises(Conflict, match="are not collected"):
             db.run(mandates.set_mandate, signatory, campaign_id=scenario.campaign_id, given=True)

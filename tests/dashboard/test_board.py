@@ -90,7 +90,7 @@ def test_last_contact_is_the_later_of_email_and_member_action(voting):
     contacts = voting.contacts()
     assert [contact.code for contact in contacts] == ["approved", "signoffs/reminder", "signoffs/opened"]
     assert [len(contact.reminders) for contact in contacts] == [0, 1, 0]
-    assert "Vote reminder" in voting.text()
+    assert "Reminder to sign" in voting.text()
 
 
 def test_bounced_email_is_flagged_until_another_is_sent(voting):
@@ -145,8 +145,8 @@ def test_lapsed_vote_still_shows_missing_approvals_after_new_vote_opens(voting):
     assert "The vote closed without enough approvals" not in voting.text()
     text = voting.client.get(votes).text
     assert text.index("Vote 2") < text.index("Vote 1")
-    assert "1 more approval" in text.split("Vote 1")[1]
-    assert "1 more approval" in voting.client.get(f"/rounds/{first}").text
+    assert "1 more signature" in text.split("Vote 1")[1]
+    assert "1 more signature" in voting.client.get(f"/rounds/{first}").text
 
 
 def test_board_csv_export_applies_the_current_filter(voting):

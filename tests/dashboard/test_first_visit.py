@@ -49,7 +49,7 @@ def test_invited_member_sees_steps_and_can_open_every_link(app):
     ("state", "message"),
     [
         ("declined", "Your company has declined the invitation but can still take part."),
-        ("left", "Your company has left this campaign."),
+        ("left", "Your company is no longer taking part in this letter."),
     ],
 )
 def test_home_page_works_for_member_that_declined_or_left(app, state, message):

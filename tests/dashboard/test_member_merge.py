@@ -270,9 +270,7 @@ def test_merge_moves_submitted_works_list_as_draft(scenario):
     kept, duplicate = merge_ids(scenario).values()
     fill(scenario, 2, "星空", "宙", submit=WorkListing.addressee)
     before = preview(scenario).moving
-    assert "2 works in the campaign “Fable Video 2” (the list must be resubmitted)" in join_messages(
-        before.moves
-    )
+    assert "2 works for “Fable Video 2” (the list must be resubmitted)" in join_messages(before.moves)
     assert "1 submitted works list" in join_messages(before.stays)
     merge(scenario)
     assert get_list(scenario, 2) is None
@@ -290,7 +288,7 @@ def test_merge_moves_submitted_works_list_as_draft(scenario):
 def test_merge_combines_works_lists_without_duplicates(scenario):
     fill(scenario, 1, "星空", "海", submit=WorkListing.addressee)
     fill(scenario, 2, "星 空", "宙", submit=WorkListing.public)
-    assert "1 work in the campaign" in join_messages(preview(scenario).moving.moves)
+    assert "1 work for" in join_messages(preview(scenario).moving.moves)
     merge(scenario)
     row = get_list(scenario, 1)
     assert (row.state, get_titles(row)) == ("draft", ["星空", "海", "宙"])
@@ -359,7 +357,7 @@ def test_merge_moves_invalid_rows_and_reopens_the_list(scenario):
     db.run(works.submit_list, act, **where, consent=WorkListing.public, shown=get_list(scenario, 1).version)
     fill(scenario, 2, "星空")
     add_invalid_row(scenario, 2)
-    message = "1 row with errors in the campaign “Fable Video 2” (the list must be resubmitted)"
+    message = "1 row with errors for “Fable Video 2” (the list must be resubmitted)"
     assert message in join_messages(preview(scenario).moving.moves)
     merge(scenario)
     row = get_list(scenario, 1)
@@ -462,14 +460,14 @@ def test_conflicting_participation_answers_block_merge(scenario):
 
 def test_open_vote_blocks_merge(scenario):
     scenario.open()
-    assert_merge_blocked(scenario, "is included in an ongoing vote on revision 1")
+    assert_merge_blocked(scenario, "has been asked to sign revision 1")
 
 
 def test_carried_vote_blocks_merge_until_letter_is_frozen(scenario):
     scenario.submissions.clear()
     scenario.open()
     scenario.carry()
-    assert_merge_blocked(scenario, "is included in an ongoing vote on revision 1")
+    assert_merge_blocked(scenario, "has been asked to sign revision 1")
     scenario.countersign(0)
     scenario.freeze()
     merge(scenario)

@@ -106,8 +106,8 @@ def test_stats_count_answers_conditions_stages_and_timeline(database):
     assert [count for _, count in result.vote.approvals] == [1, 1]
     assert dict(result.reached) == {"outreach": AT, "letter": AT + timedelta(days=1)}
     messages = [str(item.what) for item in result.happenings]
-    assert messages[0] == "Campaign created"
-    assert {"4 members invited", "Revision 1 published", "Vote 1 opened"} <= set(messages)
+    assert messages[0] == "Letter created"
+    assert {"4 members invited", "Revision 1 published", "Signing round 1 opened"} <= set(messages)
     assert [item.at for item in result.happenings] == sorted(item.at for item in result.happenings)
 
 
@@ -188,7 +188,7 @@ def test_stats_page_shows_empty_states_for_new_campaign(app):
     text = text_of(
         page(client_with_new_seat(app, scenario.staff).get(f"/campaigns/{scenario.campaign_id}/figures").text)
     )
-    assert "No vote has been opened yet." in text
+    assert "The letter has not been sent for signature yet." in text
     assert "No works have been submitted yet." in text
 
 
@@ -236,7 +236,7 @@ def test_vote_progress_shown_to_member_follows_round_visibility(app, visibility)
             .text
         )
     )
-    is_visible = "Vote progress" in text
+    is_visible = "Signing progress" in text
     assert is_visible == (visibility is not Visibility.nothing)
     assert "Company 1" not in text
 
@@ -263,7 +263,7 @@ def test_board_shows_approval_count_and_links_to_stats(app):
     scenario = open_vote()
     scenario.sign(0)
     response = client_for_actor(app, scenario.staff).get(f"/campaigns/{scenario.campaign_id}/board")
-    assert "1 approval" in response.text
+    assert "1 signature" in response.text
     assert f"/campaigns/{scenario.campaign_id}/figures" in response.text
 
 

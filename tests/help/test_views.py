@@ -173,7 +173,7 @@ def test_roles_help_page_shows_that_only_signers_answer_for_company(app):
     (row,) = [
         element
         for element in root.iter("tr")
-        if text_of(element).strip().startswith("Give the company’s answer")
+        if text_of(element).strip().startswith("Sign, decline or abstain for the company")
     ]
     assert [bool(text_of(cell).strip()) for cell in row.iter("td")] == [False, False, True, False]
 

@@ -133,7 +133,7 @@ def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[s
     vote, joiners = staff.page.url, [coalition.signatory(act) for act in coalition.late]
     for joiner in joiners:
         joiner.opens(f"{vote}/sign")
-        joiner.page.get_by_text("About this vote").click()
+        joiner.page.get_by_text("How signing works").click()
         joiner.sees("Original letter")
         joiner.enters_password()
         joiner.clicks("Approve and sign")
@@ -153,7 +153,7 @@ def close_and_countersign(coalition: Coalition, vote: str) -> None:
 def issue_follow_up(coalition: Coalition, draft: str) -> Path:
     """Return the public PDF. Approvals skip the browser, which the supplement has already covered."""
     coalition.staff.opens(f"{draft}/rounds/new")
-    coalition.staff.clicks("Open vote")
+    coalition.staff.clicks("Send for signature")
     vote = coalition.staff.page.url
     for act in _signatories():
         if act.member_id in {item.member_id for item in (*coalition.early, *coalition.late)} - {

@@ -181,7 +181,7 @@ def create_campaign_and_invite_member(sakura: Person) -> None:
     sakura.fills("Postal address (optional)", "100 Invention Way\nSample City, CA 90000")
     sakura.chooses("Collect works lists")
     sakura.clicks("Save")
-    sakura.sees("Campaign created. Next, invite members to take part.")
+    sakura.sees("Saved. Next, invite members to take part.")
     sakura.chooses("Takahashi Eizo Inc.", begins=True)
     sakura.clicks("Invite selected members")
     sakura.sees("Participants", "Invited")
@@ -219,7 +219,7 @@ def close_vote(sakura: Person) -> None:
     sakura.sees("Enough members have signed")
     sakura.clicks("View status")
     sakura.clicks("Overview")
-    sakura.sees("Approved")
+    sakura.sees("Signed")
     sakura.clicks("Status")
     sakura.clicks("Close vote now")
     sakura.sees("The vote passed. Officers have been asked to countersign.")
@@ -251,7 +251,7 @@ def accept_member_invitation(naoko: Person) -> None:
     naoko.follows_email_link("/invitation/")
     naoko.sees("Takahashi Eizo Inc.", "Signer")
     naoko.accepts_invitation()
-    naoko.sees("No campaigns yet. We will email you")
+    naoko.sees("No letters yet. We will email you")
 
 
 def join_campaign(naoko: Person) -> None:
@@ -303,7 +303,7 @@ def mark_revision_as_read(naoko: Person) -> None:
 def sign_letter(naoko: Person) -> None:
     naoko.opens_email("Please review and sign")
     naoko.follows_email_link("/rounds/")
-    naoko.page.get_by_text(naoko.translate("About this vote")).click()
+    naoko.page.get_by_text(naoko.translate("How signing works")).click()
     naoko.sees(
         "Takahashi Eizo Inc.", "髙橋映像株式会社", "General Counsel, power of attorney of 1 April 2026"
     )
@@ -312,7 +312,7 @@ def sign_letter(naoko: Person) -> None:
     naoko.sees("Your answer was not sent.")
     naoko.enters_password()  # the other fields are preserved
     naoko.clicks("Approve and sign")
-    naoko.sees("This is your receipt.", "髙橋映像株式会社", "Approved")
+    naoko.sees("This is your receipt.", "髙橋映像株式会社", "Signed")
 
 
 def download_public_letter(naoko: Person, folder: Path) -> Path:

@@ -194,5 +194,5 @@ def publish_draft(staff: User, campaign: str) -> str:
 def open_vote(staff: User, draft: str) -> str:
     deadline = f"{datetime.now(UTC) + timedelta(days=14):%Y-%m-%dT%H:%M}"
     staff.open_page(f"{draft}/rounds/new").submit_form(deadline=deadline, check="1").submit_form(open="1")
-    assert "Vote opened." in staff.text
+    assert "Letter sent for signature." in staff.text
     return staff.path

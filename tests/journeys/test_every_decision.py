@@ -45,8 +45,8 @@ def open_keyboard_user(
 @pytest.mark.parametrize(
     ("decision", "receipt", "width", "language"),
     [
-        ("Approve", "Approved", pages.NARROW, "en"),
-        ("Approve with a reservation", "Approved with a reservation", pages.DESKTOP, "ja"),
+        ("Sign", "Signed", pages.NARROW, "en"),
+        ("Sign with a reservation", "Signed with a reservation", pages.DESKTOP, "ja"),
         ("Abstain", "Abstained", pages.NARROW, "ja"),
         ("Decline", "Declined", pages.DESKTOP, "en"),
     ],
@@ -56,7 +56,7 @@ def test_each_voting_decision_can_be_submitted_by_keyboard(
 ) -> None:
     user = open_keyboard_user(browser, voting, width, language)
     user.opens(voting.path("/rounds/*") + "/sign")
-    if decision == "Approve":
+    if decision == "Sign":
         user.ticks("Name us to the recipients only")
     else:
         user.goes_to(
@@ -64,7 +64,7 @@ def test_each_voting_decision_can_be_submitted_by_keyboard(
         )
         user.page.keyboard.press("Enter")
         user.ticks(decision)
-    approves = receipt.startswith("Approved")
+    approves = receipt.startswith("Signed")
     assert user.page.get_by_label(user.translate("Name us publicly"), exact=True).is_visible() == approves
     if "reservation" in receipt:
         user.types("Your reservation", "「穏やかに」")

@@ -146,7 +146,7 @@ def sign_letter(naoko: KeyboardUser) -> None:
     naoko.assert_error_summary_is_first()
     naoko.types("Your password", PASSWORD)
     naoko.presses("Approve and sign")
-    naoko.sees("This is your receipt.", "髙橋映像株式会社", "Approved")
+    naoko.sees("This is your receipt.", "髙橋映像株式会社", "Signed")
 
 
 def switch_language_and_sign_out(naoko: KeyboardUser) -> None:

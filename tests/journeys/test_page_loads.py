@@ -106,7 +106,7 @@ def sign_letter(naoko: Person) -> None:
     naoko.sees("Example Motion Labs", "髙橋映像株式会社")
     naoko.enters_password()
     naoko.clicks("Approve and sign")
-    naoko.sees("This is your receipt.", "Approved")
+    naoko.sees("This is your receipt.", "Signed")
 
 
 # --- the secretariat ------------------------------------------------------------------------------

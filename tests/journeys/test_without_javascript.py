@@ -98,7 +98,7 @@ def read_and_sign_letter(naoko: Person) -> None:
     naoko.clicks("Review and sign")
     naoko.enters_password()
     naoko.clicks("Approve and sign")
-    naoko.sees("This is your receipt.", "Approved")
+    naoko.sees("This is your receipt.", "Signed")
 
 
 def assert_quorum_is_shown(sakura: Person) -> None:
@@ -106,4 +106,4 @@ def assert_quorum_is_shown(sakura: Person) -> None:
     sakura.sees("Enough members have signed")
     sakura.clicks("View status")
     sakura.clicks("Overview")
-    sakura.sees("Approved")
+    sakura.sees("Signed")

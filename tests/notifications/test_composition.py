@@ -126,7 +126,7 @@ def test_a_signature_request_has_only_the_personal_link(compose, variant):
 def test_japanese_mail_follows_business_form(compose):
     message = compose(language="ja")
     text = get_body(message)
-    assert message["Subject"].startswith("【ご承認のお願い】")
+    assert message["Subject"].startswith("【ご署名のお願い】")
     assert text.startswith("株式会社青葉\nAya Mizuki 様\n\nいつもお世話になっております。")
     assert re.search(r"よろしくお願い申し上げます。\n\n-+\n一般社団法人架空コンテンツ連合会\n", text)
     assert "団体" not in text

@@ -185,4 +185,4 @@ def test_unsent_edit_is_shown_on_status_and_can_be_discarded(vote):
 
 def test_counsel_is_advised_who_can_send_material_change(vote):
     response = vote.edit("14", "21", vote.add_user(None, Role.counsel))
-    assert "Ask a campaign manager to send the letter again" in response.text
+    assert "Ask a letter manager to send the letter again" in response.text

@@ -39,11 +39,11 @@ def publishes(scenario):
 
 
 def opens(scenario):
-    return "opened this vote"
+    return "sent this letter for signature"
 
 
 def answers(scenario):
-    return "replied to a member’s reservation"
+    return "replied to a company’s reservation"
 
 
 @pytest.mark.parametrize("action", [publishes, opens, answers])
@@ -94,12 +94,12 @@ def extends(scenario, staff_officer):
 def records(scenario, staff_officer):
     scenario.files = MemoryFileStore()
     record_answer(scenario, 0, act=replace(staff_officer, at=RECORDED_AT, person_name="First"))
-    return "recorded a member’s answer"
+    return "recorded a company’s answer"
 
 
 def closes(scenario, staff_officer):
     scenario.staff = staff_officer
-    return "closed this vote"
+    return "closed signing"
 
 
 @pytest.mark.parametrize("action", [extends, records, closes])

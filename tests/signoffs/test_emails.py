@@ -117,7 +117,7 @@ def test_rejected_signoff_queues_no_email(scenario):
 
 @pytest.mark.parametrize(
     ("by", "expected"),
-    [("officer", "did not countersign the approved letter"), ("member", "quorum is no longer met")],
+    [("officer", "did not countersign. The letter"), ("member", "quorum is no longer met")],
 )
 def test_whole_roll_is_emailed_when_carried_letter_returns_to_drafting(scenario, by, expected):
     scenario.open("2/3")

@@ -199,7 +199,7 @@ def test_later_signoff_does_not_overtake_waiting_cancellation(scenario, paused):
     )
     late = paused.start_blocking_job(lambda: scenario.sign(1))
     paused.resume.set()
-    with pytest.raises(Conflict, match="no longer accepting answers"):
+    with pytest.raises(Conflict, match="answers are no longer accepted"):
         late.result()
 
 
@@ -361,7 +361,7 @@ class LastSecond:
             stored
         )  # what was acknowledged, and only that
         for item in self.rejections:  # The only valid reason is that the vote has ended.
-            assert "no longer accepting answers" in str(item), item
+            assert "answers are no longer accepted" in str(item), item
         with db.get_database().readers() as session:
             entries = session.execute(
                 sa.select(LogEntry.kind, LogEntry.subject).order_by(LogEntry.position)

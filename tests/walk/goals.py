@@ -72,9 +72,7 @@ ADD_COMPANY = Goal("add a company", _SECRETARY, ("^Add company", *_TO_STATUS))
 CLOSE = Goal("close the vote", _SECRETARY, ("^Close vote", *_TO_STATUS))
 COUNTERSIGN = Goal("countersign", _STAFF, ("^Countersign", *_TO_STATUS))
 PUBLISH = Goal("publish", _STAFF, ("^Publish( letter| now)?$", *_TO_ISSUE))
-SUPPLEMENT = Goal(
-    "add signers", _SECRETARY, (f"{_SEND}|^Open vote", "(?i)supplement|^Add signers", _CODE, *_TO_ISSUE)
-)
+SUPPLEMENT = Goal("add signers", _SECRETARY, (_SEND, "(?i)supplement|^Add signers", _CODE, *_TO_ISSUE))
 WITHDRAW_LETTER = Goal("withdraw the letter", _STAFF, ("^Withdraw letter", *_TO_ISSUE))
 LOOK_AROUND = Goal("look around", _STAFF)
 
@@ -121,9 +119,9 @@ DISRUPTIVE = {CHANGE, CORRECT}
 """These matter once someone has signed, and would keep the letter from being approved if they went on."""
 
 _STAGE_CUES = {
-    "draft": "^(Vote (cancelled|failed)|Letter (returned|sent back))",
+    "draft": "^(Signing cancelled|Not enough signatures|Letter (returned|sent back))",
     "out for comments": "^Draft circulated",
-    "out for signature": "^(Letter sent for signature|Vote opened)|[Pp]lease sign again",
+    "out for signature": "^Letter sent for signature|[Pp]lease sign again",
     "approved": "(?i)^(please )?countersign|^Letter approved|^The vote passed",
     "issued": "^(Letter issued|Issued)",
     "published": "has been published|^Published",

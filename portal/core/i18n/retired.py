@@ -12,7 +12,7 @@ from portal.core.i18n.messages import msg
 RETIRED_MESSAGES: Final = (
     msg("The file could not be read. Upload it again."),
     msg(
-        "The letter mentions %(name)s, but that company has not agreed to be named. Remove the name and "
-        "hold a new vote."
+        "The letter mentions %(name)s, but that company has not agreed to be named. Remove the name "
+        "and send the letter for signature again."
     ),
 )

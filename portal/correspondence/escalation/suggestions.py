@@ -27,7 +27,7 @@ def suggest_escalation_steps(
     stage: str, demands: Sequence[DemandStatus]
 ) -> dict[EscalationStep, LazyMessage]:
     """Return the suitable steps with their reasons. *stage* is a `portal.campaigns.service.Stage` value."""
-    reached = msg("This step is appropriate at this stage of the campaign.")
+    reached = msg("This step is appropriate at the current stage.")
     if stage == "settlement":
         return {EscalationStep.terms: reached}
     if stage == "litigation":

@@ -44,7 +44,7 @@ def joining(issue_id: str) -> ResponseReturnValue:
     """Start a supplement through which more members can join the letter."""
     letter_id = db.run(letter_supplements.start_supplement, current_actor(), issue_id=issue_id)
     return flash_and_redirect(
-        msg("The supplement is ready for a vote."), "sending.review", letter_id=letter_id
+        msg("The supplement is ready to send for signature."), "sending.review", letter_id=letter_id
     )
 
 

@@ -206,7 +206,7 @@ def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
             msg("Your company has declined the invitation but can still take part."),
             msg("View or change answer"),
         ),
-        "left": (msg("Your company has left this campaign."), None),
+        "left": (msg("Your company is no longer taking part in this letter."), None),
     }
     text, action = labels[state]
     return {
@@ -261,10 +261,10 @@ def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
     ballot = steps.ballot
     task: dict[str, Any] = {"title": msg("Sign the letter"), "state": "later", "href": None, "action": None}
     if ballot is None:
-        return {**task, "text": msg("We will email you when the vote opens.")}
+        return {**task, "text": msg("We will email you when the letter is ready to sign.")}
     href = url_for("signoffs.sign", round_id=ballot.round.id)
     if ballot.round.sent_back:
-        text = msg("The letter is being revised. We will contact you about the next vote.")
+        text = msg("The letter is being revised. We will contact you when it is ready to sign.")
         return {**task, "href": href, "action": msg("View"), "text": text}
     if ballot.has_unsigned_list:
         text = msg("Your works list has changed since your company signed. Review the list and sign again.")
@@ -280,12 +280,12 @@ def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
             "text": msg("Your company has answered."),
         }
     if ballot.round.takes_acts(datetime.now(UTC)):
-        text = msg("The vote is open until %(date)s.", date=format_deadline_text(ballot.round.deadline))
+        text = msg("Signing is open until %(date)s.", date=format_deadline_text(ballot.round.deadline))
         return {**task, "state": "now", "href": href, "action": msg("Review and sign"), "text": text}
     return {
         **task,
         "href": url_for("signoffs.show", round_id=ballot.round.id),
-        "text": msg("The vote has closed."),
+        "text": msg("Signing has closed."),
     }
 
 

@@ -62,7 +62,7 @@ def _find_problem(match: re.Match[str], given: ReadinessInput) -> tuple[LazyMess
         message = msg("The text cites “%(cited)s”. Change it to “%(correct)s”.", cited=cited, correct=correct)
         return message, "text"
     if kind == "exhibits":
-        return msg("The text cites “%(cited)s”, but the campaign has no exhibits.", cited=cited), "exhibits"
+        return msg("The text cites “%(cited)s”, but the letter has no exhibits.", cited=cited), "exhibits"
     return msg(
-        "The text cites “%(cited)s”, but the campaign does not collect works lists.", cited=cited
+        "The text cites “%(cited)s”, but works lists are not collected for this letter.", cited=cited
     ), "text"

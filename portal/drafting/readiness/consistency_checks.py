@@ -55,7 +55,7 @@ def check_exhibits(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that every cited exhibit exists."""
     for passage in reading.passages:
         for number in sorted(passage.exhibits - reading.given.exhibits):
-            sentence = msg("Exhibit %(n)s is not in this campaign.", n=number)
+            sentence = msg("The letter has no exhibit %(n)s.", n=number)
             yield passage.item("exhibits", Severity.mind, sentence, "exhibits")
 
 
@@ -179,7 +179,7 @@ def check_deadlines(reading: CheckContext) -> Iterator[CheckResult]:
             )
             yield passage.item("deadlines", Severity.mind, sentence)
         elif inputs.due is not None and day <= inputs.due:
-            sentence = msg("The deadline (%(day)s) falls before the vote closes.", day=lazy_date(day))
+            sentence = msg("The deadline (%(day)s) falls before signing closes.", day=lazy_date(day))
             yield passage.item("deadlines", Severity.mind, sentence)
         elif not is_working_day(day, inputs.country):
             sentence = msg(

@@ -29,7 +29,7 @@ _MISSING_ANSWERS: Final[Mapping[str, LazyMessage]] = {
 _PARSER_ERRORS: Final[Mapping[str, LazyMessage]] = {
     "prevails": msg("Select one of the letter’s languages."),
     "addressee.address": msg(
-        "To name an agent for service, first add the recipient’s postal address to the campaign details."
+        "To name an agent for service, first add the recipient’s postal address to the letter settings."
     ),
     "facts": msg("Add at least one fact."),
     "demands": msg("Add at least one demand."),
@@ -41,7 +41,7 @@ _PARSER_ERRORS: Final[Mapping[str, LazyMessage]] = {
 """Messages that replace any error at a path. Row numbers are omitted."""
 
 _CAMPAIGN_FIELDS: Final[Mapping[str, LazyMessage]] = {
-    "title": msg("Campaign title"),
+    "title": msg("Letter title"),
     "addressee.names": msg("Company"),
     "addressee.office": msg("Office or department"),
     "addressee.person": msg("Contact person"),

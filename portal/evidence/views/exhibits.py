@@ -89,7 +89,7 @@ def edit(exhibit_id: str) -> ResponseReturnValue:
             problems = error.problems
         else:
             message = msg(
-                "Exhibit %(n)s saved. Votes opened before this change still use the earlier version of "
+                "Exhibit %(n)s saved. Letters already sent for signature still use the earlier version of "
                 "the exhibit.",
                 n=exhibit.number,
             )
@@ -103,7 +103,7 @@ def remove(exhibit_id: str) -> ResponseReturnValue:
     """Remove an exhibit."""
     exhibit = db.run(service.remove_exhibit, current_actor(), exhibit_id=exhibit_id)
     message = msg(
-        "Exhibit %(n)s removed. Votes opened before this change still include the exhibit.",
+        "Exhibit %(n)s removed. Letters already sent for signature still include the exhibit.",
         n=exhibit.number,
     )
     return flash_and_redirect(message, "evidence.index", campaign_id=exhibit.campaign_id)

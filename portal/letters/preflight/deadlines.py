@@ -28,7 +28,7 @@ def check_deadlines(full: Mapping[str, Any], opened_on: date) -> Iterator[Findin
             day = date.fromisoformat(due)
             message = msg(
                 "One of the letter’s demands has a deadline (%(day)s) before the date of the letter. "
-                "Change the deadline and hold a new vote, or issue the letter anyway.",
+                "Change the deadline and send the letter for signature again, or issue it anyway.",
                 day=lazy_date(day),
             )
             yield Finding(OVERDUE, message, day >= opened_on, "text")

@@ -55,8 +55,8 @@ def _describe_risk(found: Disclosure) -> LazyMessage:
         )
     if found.kind is TermKind.company:
         return msg(
-            "The letter mentions %(name)s, so it can be issued only if that member approves the letter "
-            "and agrees to be named publicly.",
+            "The letter mentions %(name)s, so it can be issued only if that company signs and agrees to "
+            "be named publicly.",
             name=found.term,
         )
     return msg(

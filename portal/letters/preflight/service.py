@@ -175,8 +175,8 @@ def _check_withdrawals(session: Session, round_id: str) -> Iterator[Finding]:
 def _check_recovery(session: Session, round_id: str) -> Iterator[Finding]:
     if recovery.find_recovery_since(session, signoffs.get_round_unchecked(session, round_id).opened_at):
         message = msg(
-            "This vote was restored from a backup. Check that the letter has not already been issued and "
-            "that no member has withdrawn its approval."
+            "This letter was restored from a backup. Check that it has not already been issued and that "
+            "no company has withdrawn its signature."
         )
         yield Finding("recovery", message)
 

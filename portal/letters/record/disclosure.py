@@ -64,12 +64,12 @@ class Disclosure:
         if self.kind is TermKind.company:
             return msg(
                 "%(name)s has not agreed to be named in %(edition)s, but its name appears in this text: "
-                "“%(passage)s”. Remove the name in a new revision and hold a new vote.",
+                "“%(passage)s”. Remove the name in a new revision and send that for signature.",
                 **params,
             )
         return msg(
             "The work “%(name)s” cannot be listed in %(edition)s, but its title appears in this text: "
-            "“%(passage)s”. Remove the title in a new revision and hold a new vote.",
+            "“%(passage)s”. Remove the title in a new revision and send that for signature.",
             **params,
         )
 

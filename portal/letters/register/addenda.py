@@ -18,8 +18,8 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural, multilingual
 def describe_withdrawals(n: int) -> LazyMessage:
     """Return the message that *n* members have withdrawn since the letter was numbered."""
     return msg_plural(
-        "%(n)s member has withdrawn its approval since the reference number was assigned.",
-        "%(n)s members have withdrawn their approval since the reference number was assigned.",
+        "%(n)s member has withdrawn its signature since the reference number was assigned.",
+        "%(n)s members have withdrawn their signatures since the reference number was assigned.",
         n,
     )
 
@@ -58,7 +58,7 @@ class RegisterNotice:
             ),
             "unnaming": msg(
                 "A member’s name has been removed from the public page at that member’s request. The "
-                "member’s approval and the sealed file are unchanged."
+                "member’s signature and the sealed file are unchanged."
             ),
         }[self.kind]
         return msg(

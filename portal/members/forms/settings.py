@@ -125,7 +125,7 @@ class ReminderSettingsForm(SettingsForm):
         default=_format_days(members.get_vote_reminder_days({})),
     )
     vote_reminders_most = IntegerField(
-        _l("Maximum reminders per company per vote"),
+        _l("Maximum reminders per company per signing round"),
         [Optional(), NumberRange(min=0, max=20)],
         default=members.get_max_vote_reminders({}),
     )
@@ -167,7 +167,7 @@ class SigningRulesForm(SettingsForm):
     """Optional rules that apply in addition to the assurance level."""
 
     two_people = BooleanField(_l("Require one person to prepare an answer and another to sign it"))
-    officers_apart = BooleanField(_l("Prevent officers from countersigning letters for campaigns they ran"))
+    officers_apart = BooleanField(_l("Prevent officers from countersigning letters that they managed"))
     second_factor_for_all = BooleanField(_l("Require two-step verification for all users"))
     addressee_edition = BooleanField(_l("Let members download the recipient edition of letters they signed"))
 

@@ -96,7 +96,10 @@ def _check_seal(house: Installation, act: Actor) -> LazyMessage | None:
         return problem
     deadline = db.read(vote_metrics.get_last_open_deadline, act)
     if deadline is not None and sealer.not_after < deadline:
-        return msg("The seal certificate will expire while a vote is still open. Renew the certificate.")
+        return msg(
+            "The seal certificate will expire while a letter is still out for signature. Renew the "
+            "certificate."
+        )
     return None
 
 
@@ -124,7 +127,9 @@ HEALTH_CHECKS: Final = (
     HealthCheck("migrations", _check_migrations, msg("All database migrations have been applied.")),
     HealthCheck("files", _check_file_store, msg("File storage is working.")),
     HealthCheck(
-        "seal", _check_seal, msg("The seal certificate will not expire before any open vote closes.")
+        "seal",
+        _check_seal,
+        msg("The seal certificate will not expire while any letter is out for signature."),
     ),
     HealthCheck("clock", _check_clock, msg("The server clock is consistent with the database and the log.")),
     HealthCheck("log", _check_log, msg("The log is consistent with the last signed checkpoint.")),

@@ -187,11 +187,13 @@ def withdraw_signoff(
     close_if_past_deadline(session, act, row)
     view = tally.build_round_view(session, row)
     if view.state not in {RoundState.open, RoundState.carried}:
-        raise Conflict(msg("This vote did not pass, so there is nothing to withdraw."))
+        raise Conflict(
+            msg("Signing ended without the letter being approved, so there is nothing to withdraw.")
+        )
     latest = tally.get_latest_answers_for(session, round_id, [line.member_id for line in lines])
     answered = [(line, latest[line.member_id]) for line in lines if line.member_id in latest]
     if not answered:
-        raise Conflict(msg("Your company has no answer to withdraw in this vote."))
+        raise Conflict(msg("Your company has no answer to withdraw."))
     if shown is not None and shown != get_withdrawal_effect(view, act.at):
         raise StaleDataError(WITHDRAWAL_CHANGED_MESSAGE)
     if row.frozen_at is not None:
@@ -211,7 +213,7 @@ def _select_approvals(answered: list[tuple[RollEntry, SignoffView]]) -> list[tup
     """Return the approvals among the answers. Raises `Conflict` if there is none."""
     approvals = [(line, current) for line, current in answered if current.approves]
     if not approvals:
-        raise Conflict(msg("The vote has closed. Only approvals can be withdrawn now."))
+        raise Conflict(msg("Signing has closed. Only signatures can be withdrawn now."))
     return approvals
 
 
@@ -268,7 +270,7 @@ def _select_signed(
         return signed
     if any(line.member_id in gone for line, _ in answered):
         raise Conflict(msg("Your company has already withdrawn from this letter."))
-    raise Conflict(msg("Your company has no approval to withdraw for this letter."))
+    raise Conflict(msg("Your company has no signature to withdraw from this letter."))
 
 
 # --- Reservations ---
@@ -287,7 +289,7 @@ def answer_reservation(
     close_if_past_deadline(session, act, row)
     view = tally.build_round_view(session, row)
     if not view.settles:
-        raise Conflict(msg("This vote has ended, so the reservation cannot be changed."))
+        raise Conflict(msg("Signing has ended, so the reservation cannot be changed."))
     error = check_text(" ".join(answer.split()), MAX_REASON)
     if error is not None:
         raise ValidationError([FieldError("answer", error)])
@@ -330,7 +332,7 @@ def lift_reservation(
     row = session.get_one(Round, signoff.round_id)
     close_if_past_deadline(session, act, row)
     if not tally.build_round_view(session, row).settles:
-        raise Conflict(msg("This vote has ended, so the reservation cannot be changed."))
+        raise Conflict(msg("Signing has ended, so the reservation cannot be changed."))
     current = tally.get_latest_answers_for(session, signoff.round_id, [signoff.member_id]).get(
         signoff.member_id
     )

@@ -109,7 +109,7 @@ def object_to_amendments(
     if not view.takes_acts(act.at):
         raise Conflict(
             msg(
-                "This vote has ended. You can still withdraw your answer until the letter is given a "
+                "Signing has ended. You can still withdraw your answer until the letter is given a "
                 "reference number."
             )
         )
@@ -118,7 +118,7 @@ def object_to_amendments(
     if status is None or status.bearing is AnswerValidity.stale or not status.answer.approves:
         raise Conflict(
             msg(
-                "You do not need to object, because your company has no approval that would carry over "
+                "You do not need to object, because your company has no signature that would carry over "
                 "to the corrected text."
             )
         )

@@ -414,7 +414,7 @@ def _truncate(text: str) -> str:
 
 def _require_open(view: RoundView, act: Actor) -> None:
     if not view.takes_acts(act.at):
-        raise Conflict(msg("This vote has ended, so the text of the letter cannot be corrected."))
+        raise Conflict(msg("Signing has ended, so the text of the letter cannot be corrected."))
 
 
 def _require_person_id(act: Actor) -> str:

@@ -29,17 +29,17 @@ from portal.signoffs.requests.grants import MAX_TITLE
 from portal.web.forms import Form, StepUpForm, validate_year
 
 DECISION_LABELS: Final[Mapping[Decision, tuple[LazyMessage, str]]] = {
-    Decision.approve: (ANSWER_LABELS["approve"], "good"),
-    Decision.approve_with_reservation: (ANSWER_LABELS["approve_with_reservation"], "wait"),
+    Decision.approve: (msg("Signed"), "good"),
+    Decision.approve_with_reservation: (msg("Signed with a reservation"), "wait"),
     Decision.abstain: (ANSWER_LABELS["abstain"], "plain"),
     Decision.decline: (ANSWER_LABELS["decline"], "bad"),
     Decision.withdraw: (ANSWER_LABELS["withdraw"], "plain"),
 }
 ROUND_STATE_LABELS: Final[Mapping[RoundState, tuple[LazyMessage, str]]] = {
     RoundState.open: (msg("In progress"), "info"),
-    RoundState.carried: (msg("Vote passed"), "good"),
-    RoundState.lapsed: (msg("Vote failed (quorum not met)"), "bad"),
-    RoundState.cancelled: (msg("Vote cancelled"), "plain"),
+    RoundState.carried: (msg("Approved"), "good"),
+    RoundState.lapsed: (msg("Not enough signatures"), "bad"),
+    RoundState.cancelled: (msg("Signing cancelled"), "plain"),
 }
 CLOSE_CODE_LABELS: Final[Mapping[CloseCode, LazyMessage]] = {
     CloseCode.superseded: msg("A newer revision of the letter was published."),
@@ -47,8 +47,8 @@ CLOSE_CODE_LABELS: Final[Mapping[CloseCode, LazyMessage]] = {
 }
 VISIBILITY_LABELS: Final[Mapping[Visibility, LazyMessage]] = {
     Visibility.nothing: msg("No information"),
-    Visibility.counts: msg("Number of approvals"),
-    Visibility.names: msg("Names of approving members (only those that agree to be named publicly)"),
+    Visibility.counts: msg("Number of signatures"),
+    Visibility.names: msg("Names of companies that have signed (only those that agree to be named publicly)"),
 }
 LIKE_NAMING: Final = "same"
 """The default listing choice: works are shown wherever the member's name is."""
@@ -76,8 +76,8 @@ class SignoffForm(StepUpForm):
     decision = RadioField(
         _l("Your company’s answer"),
         choices=[
-            (Decision.approve.value, _l("Approve")),
-            (Decision.approve_with_reservation.value, _l("Approve with a reservation")),
+            (Decision.approve.value, _l("Sign")),
+            (Decision.approve_with_reservation.value, _l("Sign with a reservation")),
             (Decision.abstain.value, _l("Abstain")),
             (Decision.decline.value, _l("Decline")),
         ],

@@ -85,8 +85,8 @@ class OfflineAnswerForm(OfflineSourceForm):
     decision = RadioField(
         _l("Company’s answer"),
         choices=[
-            (Decision.approve.value, _l("Approve")),
-            (Decision.approve_with_reservation.value, _l("Approve with a reservation")),
+            (Decision.approve.value, _l("Sign")),
+            (Decision.approve_with_reservation.value, _l("Sign with a reservation")),
             (Decision.abstain.value, _l("Abstain")),
             (Decision.decline.value, _l("Decline")),
         ],

@@ -36,14 +36,14 @@ PRESET_LABELS: Final[Mapping[str, LazyMessage]] = {
     "simple majority": msg("Simple majority"),
     "two thirds": msg("Two-thirds"),
     "unanimity": msg("Unanimity"),
-    "each category": msg("Majority, with an approval from every category"),
+    "each category": msg("Majority, with a signature from every category"),
 }
 """Labels for the quorum rule presets."""
 CONDITION_KIND_LABELS: Final[Mapping[str, LazyMessage]] = {
     "share": msg("Proportion of members"),
-    "count": msg("Number of approvals"),
-    "category_at_least": msg("Approvals from one category"),
-    "must_include": msg("Members that must approve"),
+    "count": msg("Number of signatures"),
+    "category_at_least": msg("Signatures from one category"),
+    "must_include": msg("Companies that must sign"),
     "declines_at_most": msg("Maximum number of members declining"),
     "works_at_least": msg("Number of works"),
     "all": msg("Group (all conditions)"),
@@ -61,12 +61,12 @@ class RoundTermsForm(Form):
         default="against",
     )
     reservations = RadioField(
-        _l("Approvals with a reservation"),
+        _l("Signatures with a reservation"),
         choices=[("count", _l("Count immediately")), ("hold", _l("Count once the reservation is lifted"))],
         default="count",
     )
     own = TextAreaField(
-        _l("Approval rule (JSON)"),
+        _l("Quorum rule (JSON)"),
         description=_l("Overrides the conditions above."),
         validators=[Optional(), Length(max=20_000)],
         render_kw={"spellcheck": "false"},
@@ -80,10 +80,10 @@ class RoundTermsForm(Form):
         _l("What members see about each other before the letter is issued"),
         choices=[
             (Visibility.nothing.value, _l("No information")),
-            (Visibility.counts.value, _l("Number of approvals")),
+            (Visibility.counts.value, _l("Number of signatures")),
             (
                 Visibility.names.value,
-                _l("Names of approving members (only those that agree to be named publicly)"),
+                _l("Names of companies that have signed (only those that agree to be named publicly)"),
             ),
         ],
         default=Visibility.nothing.value,

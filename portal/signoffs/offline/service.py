@@ -137,7 +137,7 @@ def record_offline_answer(
     row = db.lock_row(session, Round, round_id)
     line = session.get(RollEntry, (round_id, member_id))
     if line is None:
-        raise NotFound(msg("This company is not eligible for this vote."))
+        raise NotFound(msg("This company was not asked to sign this letter."))
     existing = session.scalar(
         sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, OfflineAnswer.key == key)
     )

@@ -66,7 +66,7 @@ def validate_answer_source(
         yield FieldError("channel", msg("Select how the company answered."))
     # The time is entered to the minute, and the round may have opened during that minute.
     if heard.at < opened_at.replace(second=0, microsecond=0):
-        yield FieldError("at", msg("The time must be after the vote opened."))
+        yield FieldError("at", msg("The time must be after the letter was sent for signature."))
     if heard.at > now:
         yield FieldError("at", msg("The time cannot be in the future."))
 

@@ -37,7 +37,7 @@ def get_withdrawable_approval(session: Session, view: RoundView, member_id: str)
         raise Conflict(error)
     history = tally.list_signoff_history(session, view.id, member_id)
     if not history or not history[-1].approves:
-        raise Conflict(msg("This company has no approval to withdraw."))
+        raise Conflict(msg("This company has no signature to withdraw."))
     return history[-1]
 
 

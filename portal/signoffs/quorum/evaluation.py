@@ -269,7 +269,7 @@ def _evaluate_condition(count: _GroupedVotes, condition: Json) -> ConditionResul
             None
             if have >= need
             else msg_plural(
-                "approvals covering %(n)s more work", "approvals covering %(n)s more works", need - have
+                "signatures covering %(n)s more work", "signatures covering %(n)s more works", need - have
             )
         )
         return ConditionResult(kind, have >= need, have, need, describe_condition(condition, {}), missing)
@@ -283,8 +283,8 @@ def _evaluate_condition(count: _GroupedVotes, condition: Json) -> ConditionResul
             _describe_more_approvals(need - have)
             if kind == "count"
             else msg_plural(
-                "%(n)s more approval from “%(category)s”",
-                "%(n)s more approvals from “%(category)s”",
+                "%(n)s more signature from “%(category)s”",
+                "%(n)s more signatures from “%(category)s”",
                 need - have,
                 category=get_category_label(condition["category"]),
             )
@@ -293,7 +293,7 @@ def _evaluate_condition(count: _GroupedVotes, condition: Json) -> ConditionResul
 
 
 def _describe_more_approvals(n: int) -> LazyMessage:
-    return msg_plural("%(n)s more approval", "%(n)s more approvals", n)
+    return msg_plural("%(n)s more signature", "%(n)s more signatures", n)
 
 
 def _evaluate_group(count: _GroupedVotes, condition: Json) -> ConditionResult:
@@ -323,7 +323,7 @@ def _evaluate_must_include(count: _GroupedVotes, condition: Json) -> ConditionRe
     missing = None
     if absent:
         missing = msg(
-            "approval from %(members)s",
+            "the signature of %(members)s",
             members=join_clauses([format_member_name(member, names) for member in absent], together=True),
         )
     return ConditionResult(
@@ -376,12 +376,12 @@ def _describe_share_shortfall(count: _GroupedVotes, condition: Json, have: int, 
         return have + extra >= _compute_threshold(condition, base + grown)
 
     if most == 0 or not enough(most):
-        return msg("approvals from members that have already given a different answer")
+        return msg("signatures from companies that have already given a different answer")
     more = bisect_left(range(1, most + 1), True, key=enough) + 1
     if weighted:
         return msg_plural(
-            "more approvals with a total voting weight of %(n)s",
-            "more approvals with a total voting weight of %(n)s",
+            "more signatures with a total voting weight of %(n)s",
+            "more signatures with a total voting weight of %(n)s",
             more,
         )
     return _describe_more_approvals(more)

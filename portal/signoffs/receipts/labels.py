@@ -10,10 +10,11 @@ from datetime import datetime
 from typing import Any, Final
 
 from portal.core.i18n.dates import DateStyle, format_instant
-from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, multilingual_message
 
 ANSWER_LABELS: Final[Mapping[str, LazyMessage]] = {
-    "approve": msg("Approved"),
+    # The certificate prints this. In the catalogue, "Approved" is a letter's stage, translated differently.
+    "approve": multilingual_message({"en": "Approved", "ja": "承認"}),
     "approve_with_reservation": msg("Approved with a reservation"),
     "abstain": msg("Abstained"),
     "decline": msg("Declined"),

@@ -45,7 +45,7 @@ class Stage:
     def closed_message(self) -> LazyMessage:
         """The error for an action that needs the stage to be open."""
         if self.round:
-            return msg("This vote is no longer accepting answers.")
+            return msg("Signing has closed, so answers are no longer accepted.")
         return msg("This draft is no longer open for comments.")
 
     def is_open(self, at: datetime) -> bool:

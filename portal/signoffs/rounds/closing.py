@@ -93,7 +93,7 @@ def _require_objection_period_over(session: Session, act: Actor, view: RoundView
         )
         if AnswerValidity.waits in validities.values():
             raise Conflict(
-                msg("Members can still object to a correction. Close the vote after the objection period.")
+                msg("Companies can still object to a correction. Close signing after the objection period.")
             )
 
 
@@ -178,7 +178,7 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
     take_snapshot(session, act, row, SnapshotEvent.closed)
     verdict = tally.get_verdict(session, row.id, act.at)
     if not verdict.reached:  # Editing a works list does not take the round's lock.
-        raise Conflict(msg("A works list changed while the vote was closing. Try again."))
+        raise Conflict(msg("A works list changed while signing was being closed. Try again."))
     counted = verdict.tally.as_json()
     log.append(session, act, "signoffs:round:carried", row.id, {"tally": counted})
     emails.notify_members(
@@ -253,7 +253,7 @@ def take_snapshot(session: Session, act: Actor, row: Round, event: SnapshotEvent
 
 
 def _set_closed_state(row: Round, act: Actor, state: RoundState) -> None:
-    row.state = transition(ROUND_TRANSITIONS, row.state, state, msg("This vote"))
+    row.state = transition(ROUND_TRANSITIONS, row.state, state, msg("This signing round"))
     row.closed_at, row.closed_by = act.at, act.person_id
 
 
@@ -424,7 +424,7 @@ def preview_issuance(session: Session, act: Actor, *, round_id: str) -> Issuance
         raise Conflict(msg("The letter already has a reference number, so the draft is no longer available."))
     sent_back = view.countersigning is not None and view.countersigning.state is CountersigningState.refused
     if view.state not in {RoundState.open, RoundState.carried} or view.superseded or sent_back:
-        raise Conflict(msg("No letter will be issued from this vote. See the latest revision."))
+        raise Conflict(msg("This revision will not be issued. See the latest revision."))
     return _build_snapshot(session, act.at, row, view, tally.get_verdict(session, row.id, act.at))
 
 
@@ -458,7 +458,7 @@ def _build_snapshot(
 
 def _require_issuable(view: RoundView) -> None:
     if view.state is not RoundState.carried or view.countersigning is None:
-        raise Conflict(msg("The letter has not been approved in a vote."))
+        raise Conflict(msg("The letter has not been approved."))
     if view.countersigning.state is not CountersigningState.complete:
         raise Conflict(msg("The letter does not yet have all the required countersignatures."))
     if view.superseded:

@@ -79,13 +79,13 @@ def extend_round(
 
 def _require_running(view: RoundView, act: Actor) -> None:
     if view.state is not RoundState.open:
-        raise Conflict(msg("This vote has ended."))
+        raise Conflict(msg("Signing has ended."))
     if act.at >= view.deadline:
-        raise Conflict(msg("The deadline has passed and cannot be extended. Open a new vote."))
-    if view.superseded:
         raise Conflict(
-            msg("This vote is no longer accepting answers because a newer revision was published.")
+            msg("The deadline has passed and cannot be extended. Send the letter for signature again.")
         )
+    if view.superseded:
+        raise Conflict(msg("Signing has ended because a newer revision was published."))
 
 
 def _validate_extension(current: datetime, requested: datetime, reason: str) -> None:
@@ -140,7 +140,9 @@ def restrict_visibility(session: Session, act: Actor, *, round_id: str, visibili
     drafting.lock_letter(session, row.letter_id)
     _require_running(tally.build_round_view(session, row), act)
     if VISIBILITY_ORDER.index(visibility) < VISIBILITY_ORDER.index(row.visibility):
-        raise Conflict(msg("During a vote, you can let members see less about each other, but not more."))
+        raise Conflict(
+            msg("While signing is open, you can let companies see less about each other, but not more.")
+        )
     if visibility is not row.visibility:
         row.visibility = visibility
         session.flush()

@@ -44,7 +44,7 @@ MAX_REASON: Final = 2_000
 STALE_PREVIEW_MESSAGES: Final[Mapping[str, LazyMessage]] = {
     "revision": msg("A newer revision has been published. Review it first."),
     "roll": msg("The eligible members or their details have changed. Review the list again."),
-    "rule": msg("The approval rule has changed. Review the rule before opening the vote."),
+    "rule": msg("The quorum rule has changed. Review it before sending the letter for signature."),
     "frame": msg("The recipient, exhibits or other letter details have changed. Review them again."),
     "consents": msg("The consent wording has changed. Read it again."),
     "terms": msg(
@@ -156,7 +156,7 @@ def add_to_roll(
     row = db.lock_row(session, Round, round_id)
     before = tally.build_round_view(session, row)
     if not before.takes_acts(act.at):
-        raise Conflict(msg("This vote has ended, so companies cannot be added."))
+        raise Conflict(msg("Signing has ended, so companies cannot be added."))
     if session.get(RollEntry, (round_id, member_id)) is not None:
         name = LocalizedName("—", names=members.load_member(session, member_id).names)
         raise Conflict(msg("%(company)s has already been asked to sign.", company=name))
@@ -196,7 +196,7 @@ def find_roll_obstacles(
         if member.left_at is not None:
             obstacles[member.id] = msg("%(company)s is no longer a member.", company=name)
         elif member.id in left:
-            obstacles[member.id] = msg("%(company)s has left this campaign.", company=name)
+            obstacles[member.id] = msg("%(company)s is no longer taking part in this letter.", company=name)
         elif member.id in signed:
             obstacles[member.id] = msg("%(company)s has already signed this letter.", company=name)
     return obstacles

@@ -221,7 +221,7 @@ def _list_member_warnings(facts: RollFacts, *, collects_works: bool = True) -> t
 _INELIGIBILITY_REASONS = {
     "invited": msg("has not replied to the invitation"),
     "declined": msg("declined to take part"),
-    "left": msg("left the campaign"),
+    "left": msg("no longer taking part"),
 }
 
 

@@ -84,10 +84,10 @@ def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     if facts.abandoned:
         return (CheckResult("letter", Severity.stop, msg("The letter was discarded."), "letter"),)
     if facts.revision is None:
-        sentence = msg("There is no published revision to vote on.")
+        sentence = msg("There is no published revision to sign.")
         return (CheckResult("revision", Severity.stop, sentence, "letter"),)
     revision = CheckResult(
-        "revision", Severity.good, msg("Members will vote on revision %(n)s.", n=facts.revision)
+        "revision", Severity.good, msg("Companies will be asked to sign revision %(n)s.", n=facts.revision)
     )
     problems = tuple(
         result
@@ -103,7 +103,7 @@ def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
 
 def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     if not facts.roll:
-        sentence = msg("A vote cannot be held until members join the campaign.")
+        sentence = msg("No companies are taking part yet, so there is nobody to ask to sign.")
         return (CheckResult("roll", Severity.stop, sentence, "campaign"),)
     items = [
         CheckResult(
@@ -163,7 +163,9 @@ def _check_round(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
     items: list[CheckResult] = []
     if facts.open_round:
         items.append(
-            CheckResult("open-round", Severity.stop, msg("A vote on this letter is already open."), "round")
+            CheckResult(
+                "open-round", Severity.stop, msg("This letter is already out for signature."), "round"
+            )
         )
     if facts.carried_round:
         sentence = msg("The letter has already been approved.")
@@ -172,7 +174,7 @@ def _check_round(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
         sentence = msg("Set a deadline at least one hour from now.")
         items.append(CheckResult("deadline", Severity.stop, sentence, "round"))
     if facts.roll and not facts.reachable:
-        sentence = msg("The approval rule cannot be met even if every member approves.")
+        sentence = msg("The quorum cannot be met even if every company signs.")
         items.append(CheckResult("rule", Severity.stop, sentence, "round"))
     return (*items, *_check_officers(facts), *_check_seal(facts))
 
@@ -207,8 +209,8 @@ def _check_officers(facts: RoundReadinessFacts) -> Iterator[CheckResult]:
     elif facts.officers_free < facts.officers_needed:
         sentence = msg(
             "Too few officers can countersign (%(n)s available, %(needed)s required). An officer who "
-            "publishes the text or opens the vote cannot countersign. Add an officer or ask a colleague "
-            "to open the vote.",
+            "publishes the text or sends it for signature cannot countersign. Add an officer or ask a "
+            "colleague to send it.",
             needed=facts.officers_needed,
             n=facts.officers_free,
         )

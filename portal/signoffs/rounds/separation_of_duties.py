@@ -35,7 +35,7 @@ def find_duty_conflict(session: Session, act: Actor, row: Round) -> LazyMessage 
     if involvement is None:
         return None
     return msg(
-        "%(part)s An officer who did not help run the campaign must countersign instead.",
+        "%(part)s An officer who did not help manage the letter must countersign instead.",
         part=involvement,
     )
 
@@ -60,9 +60,9 @@ def _describe_involvement(session: Session, person_id: str | None, row: Round) -
     if drafting.load_publisher_id(session, row.revision_id) == person_id:
         return msg("You published this text.")
     if row.opened_by == person_id:
-        return msg("You opened this vote.")
+        return msg("You sent this letter for signature.")
     if row.closed_by == person_id:
-        return msg("You closed this vote.")
+        return msg("You closed signing.")
     for query, message in _build_involvement_queries(row.id, person_id):
         if session.scalar(sa.select(query.exists())):
             return message
@@ -85,7 +85,7 @@ def _build_involvement_queries(
             sa.select(DeadlineChange.round_id).where(
                 DeadlineChange.round_id == round_id, DeadlineChange.person_id == person_id
             ),
-            msg("You extended the deadline for this vote."),
+            msg("You extended the deadline."),
         ),
         (
             sa.select(OfflineAnswer.round_id)
@@ -94,12 +94,12 @@ def _build_involvement_queries(
                 OfflineAnswer.round_id == round_id,
                 sa.or_(OfflineAnswer.person_id == person_id, OfflineAnswerOutcome.person_id == person_id),
             ),
-            msg("You recorded a member’s answer in this vote."),
+            msg("You recorded a company’s answer."),
         ),
         (
             sa.select(Signoff.round_id)
             .join(Reservation, Reservation.signoff_id == Signoff.id)
             .where(Signoff.round_id == round_id, Reservation.answered_by == person_id),
-            msg("You replied to a member’s reservation in this vote."),
+            msg("You replied to a company’s reservation."),
         ),
     )

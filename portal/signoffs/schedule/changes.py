@@ -22,7 +22,7 @@ from portal.signoffs.schedule import snapshots
 from portal.works import service as works
 
 LETTER_CHANGED_MESSAGE: Final = msg(
-    "A company has withdrawn its approval or removed works. Review the changes and try again."
+    "A company has withdrawn its signature or removed works. Review the changes and try again."
 )
 
 

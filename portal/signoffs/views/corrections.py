@@ -360,7 +360,7 @@ def object_to(round_id: str) -> ResponseReturnValue:
                 reason=form.reason.data or "",
             )
             sentence = msg(
-                "Objection recorded. Your company’s approval does not apply to the corrected text."
+                "Objection recorded. Your company’s signature does not apply to the corrected text."
             )
             return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
         except PortalError as error:

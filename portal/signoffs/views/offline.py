@@ -141,7 +141,7 @@ def _get_roll_line(act: Actor, round_id: str, member_id: str) -> service.RollLin
     lines = db.read(lambda session, _act: service.get_roll(session, round_id), act)
     line = next((entry for entry in lines if entry.member_id == member_id), None)
     if line is None:
-        raise NotFound(msg("This company is not eligible for this vote."))
+        raise NotFound(msg("This company was not asked to sign this letter."))
     return line
 
 

@@ -78,9 +78,7 @@ def open_(letter_id: str) -> ResponseReturnValue:
                 seal=_get_seal_facts(act),
                 **terms,
             )
-            return flash_and_redirect(
-                msg("Vote opened. Members will be notified."), "signoffs.show", round_id=view.id
-            )
+            return flash_and_redirect(msg("Letter sent for signature."), "signoffs.show", round_id=view.id)
         except PortalError as error:
             editor.problems, editor.status = to_form_errors(error), error.status
     return _render_opening_page(act, letter, form, editor)

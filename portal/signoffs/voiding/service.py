@@ -94,14 +94,14 @@ def get_void_error(session: Session, view: RoundView, signoff: SignoffView) -> L
     if (error := get_removal_error(view)) is not None:
         return error
     if not signoff.approves:
-        return msg("Only an approval can be voided.")
+        return msg("Only a signature can be voided.")
     if tally.list_signoff_history(session, view.id, signoff.member_id)[-1].id != signoff.id:
-        return msg("This approval is no longer the company’s current answer.")
+        return msg("This signature is no longer the company’s current answer.")
     is_held = signoff.voice is VoteChoice.reserve and view.rule["reservations"] == "hold"
     if is_held and _counts_share_of_answers(view.rule["condition"]):
         return msg(
-            "This approval can be voided only after its reservation is lifted. Voiding it now would "
-            "raise the approval rate."
+            "This signature can be voided only after its reservation is lifted. Voiding it now would "
+            "raise the proportion of companies that have signed."
         )
     return None
 

@@ -67,7 +67,7 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
         except PortalError as error:
             problems = to_form_errors(error)
         else:
-            return flash_and_redirect(msg("Approval voided."), "signoffs.show", round_id=round_id)
+            return flash_and_redirect(msg("Signature voided."), "signoffs.show", round_id=round_id)
     refusal, replaced, keeps_quorum = db.read(
         lambda session, _act: (
             service.get_void_error(session, view, approval),

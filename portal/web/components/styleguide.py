@@ -58,13 +58,13 @@ class SampleForm(Form):
         option_widget=CheckboxInput(),
         widget=ListWidget(prefix_label=False),
     )
-    which = RadioField(_l("Decision"), choices=[("yes", _l("Approve")), ("no", _l("Decline"))])
+    which = RadioField(_l("Decision"), choices=[("yes", _l("Sign")), ("no", _l("Decline"))])
     start = RadioField(
         _l("How do you want to start?"),
         choices=[("paste", _l("Paste text")), ("upload", _l("Upload a file"))],
     )
     decision = RadioField(
-        _l("Decision"), choices=[("approve", _l("Approve")), ("abstain", _l("Abstain"))], default="approve"
+        _l("Decision"), choices=[("approve", _l("Sign")), ("abstain", _l("Abstain"))], default="approve"
     )
     agreed = BooleanField(_l("We approve the text."))
     file = FileField(_l("File"))
@@ -138,7 +138,7 @@ def _build_sample_letter() -> dict[str, Any]:
 
 def _build_sample_chart() -> ChartFigure:
     """Return a sample chart with its data table."""
-    names = [gettext("Approved"), gettext("Other answers"), gettext("Not answered")]
+    names = [gettext("Signed"), gettext("Other answers"), gettext("Not answered")]
     stacks = [bars.StackedBar("animation", (9, 1, 4)), bars.StackedBar("publishing", (3, 0, 2))]
     title = gettext("Participation by category")
     labels = ChartLabels("sample", title, "; ".join(f"{stack.label} {stack.total}" for stack in stacks))
@@ -183,8 +183,8 @@ def styleguide() -> ResponseReturnValue:
     form = SampleForm(formdata=None, one="JP", which="yes", agreed=True, some=["a"])
     form.wrong.errors = [_l("This field is required.")]
     todo = SimpleNamespace(
-        sentence=msg("Open a vote on the latest revision."),
-        label=msg("Open vote"),
+        sentence=msg("Send the latest revision for signature."),
+        label=msg("Send for signature"),
         endpoint="desk.home",
         values={},
         permission=Permission.desk_open.value,

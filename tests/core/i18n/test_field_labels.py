@@ -24,7 +24,7 @@ from portal.core.i18n.messages import LazyMessage, msg
         ("ja/line 12", "Japanese, line 12"),
         ("demand 2", "demand 2"),
         ("brief.toml, line 31, facts[2].exhibits", "brief.toml, line 31, Facts (facts[2].exhibits)"),
-        ("condition.of[2].at_least", "Approval rule (condition.of[2].at_least)"),
+        ("condition.of[2].at_least", "Signatures required (condition.of[2].at_least)"),
         ("works/a.csv, line 2, column name", "works/a.csv, line 2, column name"),
         ("jp-output", "jp-output"),
     ],

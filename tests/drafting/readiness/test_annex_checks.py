@@ -28,7 +28,7 @@ def check(text, **changes):
         (
             "We object.^[See *Annex B* (Schedule of Works).]",
             {"has_schedule": False},
-            "does not collect works lists",
+            "are not collected for this letter",
         ),
         ("See Annex C.", {}, "no such annex"),
         ("See Annex A to this letter.", OWN, "no such annex"),

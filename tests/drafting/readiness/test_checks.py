@@ -161,7 +161,7 @@ BROKEN = {
     "no hedge": (with_text_replaced(" unless an exception applies", "", "en"), {"hedges"}),
     "no hedge, Japanese": (with_text_replaced("権利制限規定が適用される場合を除き、", "", "ja"), {"hedges"}),
     "due before it is sent": (with_deadline(date(2026, 11, 21)), {"deadlines"}),
-    "due before the vote ends": (with_deadline(date(2026, 12, 4)), {"deadlines"}),
+    "due before signing closes": (with_deadline(date(2026, 12, 4)), {"deadlines"}),
     "due on a Sunday": (with_deadline(date(2026, 12, 20)), {"deadlines"}),
     "due on Christmas": (with_deadline(date(2026, 12, 25)), {"deadlines"}),
     "without prejudice": (with_paragraph("rights", "This letter is written without prejudice.", "本書は和解協議用の書面です。"), {"admits"}),

@@ -102,7 +102,7 @@ def test_missing_library_clause_is_reported_on_its_step(
 def test_errors_in_campaign_data_are_reported_on_related_step(parts: Parts) -> None:
     answers = {step: parts[step] for step in (WizardStep.addressee, WizardStep.facts)}
     errors = list_errors(answers, replace(CONTEXT, title={"en": "x" * 201}, exhibits=()))
-    assert errors[0].startswith("addressee Campaign title: ")
+    assert errors[0].startswith("addressee Letter title: ")
     assert errors[1].startswith("facts facts[1].basis: Add or select an exhibit")
 
 

@@ -144,7 +144,7 @@ def test_preview_is_rejected_for_ended_votes_unknown_editions_and_members(scenar
         round_id=scenario.round.id,
         reason="The second demand is too wide.",
     )
-    with pytest.raises(Conflict, match="No letter will be issued from this vote"):
+    with pytest.raises(Conflict, match="This revision will not be issued"):
         render_preview(scenario, installation)
     scenario.open("2/3")
     with pytest.raises(NotFound):

@@ -201,7 +201,7 @@ def test_withdrawal_ends_the_vote_on_a_supplement(issued, is_carried):
     ]
     officer = client_of(issued.app, scenario.officers[0])
     for page in (issued.open_link(token), officer.get(f"/rounds/{scenario.round.id}").text):
-        assert "The vote on its supplement has ended" in page
+        assert "Signing of its supplement has ended" in page
         assert "newer revision" not in page
     assert "countersign" not in officer.get("/").text.lower()
 

@@ -116,7 +116,7 @@ def test_staff_are_notified_of_withdrawals_and_see_whether_the_quorum_holds(scen
 
 def test_member_without_a_current_approval_cannot_withdraw(scenario, installation):
     reserve_letter(scenario, installation)
-    with pytest.raises(Conflict, match="no approval to withdraw"):
+    with pytest.raises(Conflict, match="no signature to withdraw"):
         scenario.withdraw(4, at=LATER)
     scenario.withdraw(0, at=LATER)
     with pytest.raises(Conflict, match="already"):

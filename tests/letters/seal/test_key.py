@@ -79,4 +79,4 @@ def test_missing_seal_file_is_reported_before_a_vote_opens(site, tmp_path):  # n
     (tmp_path / "data/keys/seal.p12").unlink()
     page = site.get(site.scenario.staff, path)
     assert "not found" in page
-    assert "The vote cannot be opened yet." in page
+    assert "The letter cannot be sent for signature yet." in page

@@ -97,7 +97,7 @@ def test_reservation_cannot_be_lifted_after_deadline(scenario):
     scenario.open(HOLD_RULE)
     scenario.sign(0)
     reservation = reply(scenario, reserve(scenario, 1))
-    with pytest.raises(Conflict, match="vote has ended"):
+    with pytest.raises(Conflict, match="Signing has ended"):
         lift(scenario, 1, reservation, LATE)
     assert (
         db.run(signoffs.close_round_if_due, scenario.at(scenario.staff, LATE), scenario.round.id).state
@@ -124,7 +124,7 @@ def test_reservation_cannot_be_lifted_or_answered_after_countersigning(scenario)
     assert scenario.now().settles
     scenario.countersign()
     for act in (lambda: lift(scenario, 2, reservation), lambda: reply(scenario, reservation, "Again.")):
-        with pytest.raises(Conflict, match="vote has ended"):
+        with pytest.raises(Conflict, match="Signing has ended"):
             act()
 
 
@@ -136,7 +136,7 @@ def test_reservation_cannot_be_answered_after_vote_lapses(scenario):
         db.run(signoffs.close_round_if_due, scenario.at(scenario.staff, LATE), scenario.round.id).state
         == "lapsed"
     )
-    with pytest.raises(Conflict, match="vote has ended"):
+    with pytest.raises(Conflict, match="Signing has ended"):
         reply(scenario, reservation)
 
 

@@ -286,7 +286,7 @@ def test_confirming_correction_needs_open_vote_that_outlasts_objection_period(sc
     with pytest.raises(Conflict, match="Extend the deadline"):
         confirm(scenario, correction, colleague, window=DEADLINE - AT + TICK)
     db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="A mistake.")
-    with pytest.raises(Conflict, match="vote has ended"):
+    with pytest.raises(Conflict, match="Signing has ended"):
         confirm(scenario, correction, colleague)
 
 

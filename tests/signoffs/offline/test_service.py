@@ -297,14 +297,14 @@ def test_incomplete_invalid_or_duplicate_offline_answer_is_rejected(voting):
 
 def test_offline_answer_for_member_not_on_roll_is_rejected(voting):
     voting.member_ids.append(new_id())
-    with pytest.raises(NotFound, match="not eligible for this vote"):
+    with pytest.raises(NotFound, match="not asked to sign this letter"):
         record_answer(voting, 3)
 
 
 def test_offline_answer_cannot_be_confirmed_after_vote_is_cancelled(voting):
     entry = record_answer(voting)
     db.run(signoffs.cancel_round, voting.staff, round_id=voting.round.id, reason="x")
-    with pytest.raises(Conflict, match="no longer accepting answers"):
+    with pytest.raises(Conflict, match="answers are no longer accepted"):
         confirm(voting, entry)
 
 

@@ -98,7 +98,7 @@ def test_offline_withdrawal_dated_in_minute_of_approval_is_accepted(voting):
 def test_offline_withdrawal_needs_approval_and_evidence(voting):
     voting.sign(1, "decline", reason="No.")
     for member in (0, 1):
-        with pytest.raises(Conflict, match="no approval"):
+        with pytest.raises(Conflict, match="no signature"):
             record_withdrawal(voting, member)
     voting.sign(0)
     with pytest.raises(ValidationError) as error:
@@ -132,4 +132,4 @@ def test_offline_withdrawal_is_recorded_and_confirmed_from_status_page(site):
     receipt = site.post(second, f"{entered}/confirm", page=entered).location
     assert "Staff recorded this answer" in site.get(site.member(0), receipt)
     assert scenario.member_ids[0] not in get_current_signoffs(scenario)
-    assert "no approval to withdraw" in site.get(scenario.staff, path)
+    assert "no signature to withdraw" in site.get(scenario.staff, path)

@@ -213,7 +213,7 @@ def test_quorum_threshold_is_exact_at_boundary(rule, size, least):
     assert evaluate_quorum(parsed, roll, approvals(least)).reached
     short = evaluate_quorum(parsed, roll, approvals(least - 1))
     assert not short.reached
-    assert [str(message) for message in short.missing] == ["1 more approval"]
+    assert [str(message) for message in short.missing] == ["1 more signature"]
     condition = short.conditions[0]
     assert (condition.have, condition.need) == (least - 1, least)
 
@@ -272,9 +272,9 @@ def test_verdict_describes_each_missing_condition():
     )
     verdict = evaluate_quorum(rule, roll, {"m0": VoteChoice.approve, "m1": VoteChoice.decline})
     assert [str(message) for message in verdict.missing] == [
-        "2 more approvals",
-        "1 more approval from “music”",
-        "approval from Foo Music K.K.",
+        "2 more signatures",
+        "1 more signature from “music”",
+        "the signature of Foo Music K.K.",
         "1 fewer member declining",
     ]
     assert "フー音楽株式会社" in verdict.missing[2].render("ja")
@@ -282,8 +282,8 @@ def test_verdict_describes_each_missing_condition():
 
 def test_rule_description_states_threshold_and_named_members():
     assert str(describe_quorum_rule(parse_rule("2/3"))) == (
-        "The vote passes if at least 2/3 of all eligible members approve. Members that abstain are counted as "
-        "declining. Approvals with a reservation are counted."
+        "The vote passes if at least 2/3 of all eligible members approve. Members that abstain are "
+        "counted as declining. Approvals with a reservation are counted."
     )
     rule = bind_members(parse_rule({"kind": "must_include", "members": ["foo"]}), {"foo": "m2"})
     assert list_named_members(rule) == ("m2",)
@@ -312,7 +312,7 @@ def test_nested_conditions_are_described_with_parentheses():
         describe_quorum_rule(rule, {voter.member_id: voter.names for voter in roll})
     )
     assert [str(message) for message in verdict.missing] == [
-        "9 more approvals or (2 more approvals and approval from A Inc. and B Inc.)"
+        "9 more signatures or (2 more signatures and the signature of A Inc. and B Inc.)"
     ]
 
 

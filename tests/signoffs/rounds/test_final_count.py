@@ -38,7 +38,7 @@ def test_only_an_approval_can_be_withdrawn_from_a_carried_round(site, decision):
     scenario.sign(1, decision, reason="No.")
     scenario.carry(*((0,) if decision == "abstain" else (0, 2)))
     scenario.countersign()
-    with pytest.raises(Conflict, match="Only approvals can be withdrawn"):
+    with pytest.raises(Conflict, match="Only signatures can be withdrawn"):
         scenario.withdraw(1)
     assert scenario.now().countersigning.state == "complete"
     assert "/withdraw" not in site.get(site.member(1), f"/rounds/{scenario.round.id}/sign")

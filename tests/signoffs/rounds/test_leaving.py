@@ -23,7 +23,7 @@ def test_member_cannot_leave_while_its_approval_backs_unnumbered_letter(scenario
     scenario.open("1/3")
     scenario.sign(1, "decline", reason="No.")
     scenario.carry(0, 2)
-    with pytest.raises(Conflict, match="Withdraw your approval before leaving"):
+    with pytest.raises(Conflict, match="Withdraw your signature before you stop"):
         leave(scenario)
     assert leave(scenario, 1) == "left"  # It declined.
     scenario.countersign()
@@ -62,17 +62,17 @@ def assert_links_work(site, signatory, *pages):
 def test_campaign_page_directs_leaving_member_to_withdraw_first(site):
     round_id, signatory, home = open_vote(site), site.member(0), f"/campaigns/{site.scenario.campaign_id}"
     page = site.get(signatory, home)
-    assert "To leave the campaign, answer “Decline” and wait for the vote to end." in page
+    assert "To stop taking part, answer “Decline” and wait for signing to close." in page
     assert f'href="/rounds/{round_id}/sign"' in page
     for n in range(3):
         site.post(site.member(n), f"/rounds/{round_id}/sign", **SIGN)
     site.post(site.scenario.staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     page = site.get(signatory, home)
-    assert "Withdraw your approval before leaving" in page
+    assert "Withdraw your signature before you stop" in page
     assert f'href="/rounds/{round_id}/withdraw"' in page
     assert f'action="{home}/leave"' not in page
     error_page = site.post(signatory, f"{home}/leave", 409, page=home).text
-    assert "Withdraw your approval before leaving" in error_page
+    assert "Withdraw your signature before you stop" in error_page
     site.post(signatory, f"/rounds/{round_id}/withdraw")
     site.post(signatory, f"{home}/leave", page=home)
 
@@ -88,7 +88,7 @@ def test_departed_member_keeps_text_answer_and_receipt_and_can_withdraw(site):
     site.post(signatory, f"{home}/leave", page=home)
     page = site.get(signatory, f"{round_path}/sign")
     assert "Example Motion Labs" in page
-    assert "answer: </strong>Approved" in page
+    assert "answer: </strong>Signed" in page
     assert f'href="{round_path}/withdraw"' in page
     steps = site.get(signatory, f"{home}/steps")
     assert "Your company has answered." in steps

@@ -36,7 +36,7 @@ def test_round_is_opened_signed_closed_countersigned_and_frozen(scenario):
     scenario.open("2/3", officers_needed=2)
     assert scenario.round.state is RoundState.open
     scenario.sign(0)
-    with pytest.raises(Conflict, match="1 more approval"):
+    with pytest.raises(Conflict, match="1 more signature"):
         db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     scenario.sign(1)
     scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
@@ -158,7 +158,7 @@ def test_new_revision_after_countersigning_blocks_issue(scenario):
 
 def test_vote_cannot_open_while_another_is_open_or_carried(scenario):
     scenario.open()
-    with pytest.raises(Conflict, match="already open"):
+    with pytest.raises(Conflict, match="already out for signature"):
         scenario.open()
     scenario.carry()
     with pytest.raises(Conflict, match="already been approved"):
@@ -536,7 +536,7 @@ def test_member_cannot_leave_campaign_during_open_vote(scenario):
     signatory = replace(
         scenario.signatories[scenario.member_ids[0]], roles=frozenset({Role.signatory, Role.manager})
     )
-    with pytest.raises(Conflict, match="open vote"):
+    with pytest.raises(Conflict, match="signing is still open"):
         db.run(signoffs.leave_campaign, signatory, campaign_id=scenario.campaign_id)
     db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="Done.")
     assert db.run(signoffs.leave_campaign, signatory, campaign_id=scenario.campaign_id).state == "left"

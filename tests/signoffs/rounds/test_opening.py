@@ -79,8 +79,8 @@ def test_round_preview_lists_ineligible_invitees_with_reasons(scenario):
     assert [line.member_id for line in preview.lines] == [third]
     absent = {str(entry.names["en"]): (str(entry.why), entry.reason) for entry in preview.absent}
     assert absent == {
-        "Company 0, Inc.": ("left the campaign", None),
-        "Company 1, Inc.": ("left the campaign", "We settled alone."),
+        "Company 0, Inc.": ("no longer taking part", None),
+        "Company 1, Inc.": ("no longer taking part", "We settled alone."),
         "Late Company, Inc.": ("has not replied to the invitation", None),
     }
 
@@ -340,7 +340,7 @@ def test_open_vote_page_requires_review_of_changed_roll_or_rule(site):  # noqa: 
         r'<th scope="row">(.*?)</th>', again.split("Invited but not eligible</caption>")[1], re.DOTALL
     )[0].count("Changed")
     changed = press(site, again, 409, open="1", **{"rule.1.at_least": "1/2"})
-    assert "The approval rule has changed." in changed
+    assert "The quorum rule has changed." in changed
     press(site, changed, 303, open="1")
 
 
@@ -350,17 +350,17 @@ def test_open_vote_page_reports_changed_roll_on_check_button(site):  # noqa: F81
     remove_member(site.scenario)
     again = press(site, page, 409, check="1")
     assert "The eligible members or their details have changed." in again
-    assert "The approval rule has changed." not in press(site, again, check="1", **{"rule.1.at_least": "1/2"})
+    assert "The quorum rule has changed." not in press(site, again, check="1", **{"rule.1.at_least": "1/2"})
 
 
 def test_open_vote_page_simulates_approvals_without_creating_round(site):  # noqa: F811
     page = site.get(site.scenario.staff, path(site))
-    assert "Minimum additional approvals needed: 2." in page
+    assert "Minimum additional signatures needed: 2." in page
     page = press(site, page, count="1", approves=site.scenario.member_ids[:1])
-    assert "Minimum additional approvals needed: 1." in page
+    assert "Minimum additional signatures needed: 1." in page
     assert len(re.findall(r'name="approves"[^>]* checked', page)) == 1
     page = press(site, page, count="1", approves=site.scenario.member_ids[:2])
-    assert "Minimum additional approvals" not in page
+    assert "Minimum additional signatures" not in page
     assert not db.read(
         lambda session, _act: signoffs.list_letter_rounds(session, site.scenario.letter_id),
         site.scenario.staff,
@@ -412,11 +412,11 @@ def test_what_if_page_shows_approvals_still_needed(site):  # noqa: F811
     url = press(site, site.get(site.scenario.staff, path(site)), 303, open="1")
     assert "/what-if" in site.get(site.scenario.staff, url)
     page = site.get(site.scenario.staff, f"{url}/what-if")
-    assert "Minimum additional approvals needed: 2." in page
+    assert "Minimum additional signatures needed: 2." in page
     query = "&".join(f"approves={member}" for member in site.scenario.member_ids[:2])
     page = site.get(site.scenario.staff, f"{url}/what-if?{query}")
-    assert "If the 2 selected members approve:" in page
-    assert "Minimum additional approvals" not in page
+    assert "If the 2 selected companies sign:" in page
+    assert "Minimum additional signatures" not in page
 
 
 def test_open_vote_page_shows_deadline_in_association_and_user_time_zones(site):  # noqa: F811

@@ -192,7 +192,7 @@ def test_removed_works_count_for_the_quorum_only_if_removed_after_closing(site, 
     scenario.carry(0)
     submit(scenario, 0, OLD)
     assert list(schedule()) == [OLD.title]
-    assert "fewer works than the approval rule requires" in site.get(
+    assert "fewer works than the quorum rule requires" in site.get(
         scenario.officers[0], f"/rounds/{scenario.round.id}/countersign"
     )
     scenario.countersign()
@@ -248,7 +248,7 @@ def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_iss
     scenario.withdraw(2)
     for target in (path, f"/rounds/{scenario.round.id}/issue"):
         response = site.client(officer).post(target, data=outdated)
-        assert "withdrawn its approval or removed works" in response.text
+        assert "withdrawn its signature or removed works" in response.text
         assert "no longer a signatory" in response.text
     site.post(officer, path)
     path = f"/letters/{scenario.letter_id}/issue"
@@ -256,7 +256,7 @@ def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_iss
     assert "Changes since countersigning" not in page
     edit(scenario, 0, OLD)
     response = site.client(scenario.staff).post(path, data=hidden_fields(page))
-    assert "withdrawn its approval or removed works" in response.text
+    assert "withdrawn its signature or removed works" in response.text
     assert SECRET.title in response.text.partition("Changes since countersigning")[2]
     assert SECRET.title in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     with pytest.raises(StaleDataError):

@@ -90,7 +90,7 @@ def test_signing_page_shows_changes_since_revision_last_read_approved_or_request
     assert "The letter has been revised" in page
     assert "since you read revision 1" in page
     assert "<ins>Newcomer</ins>" in page
-    assert "since your company approved revision 1" in site.get(site.member(1), path)
+    assert "since your company signed revision 1" in site.get(site.member(1), path)
     assert "since your company was asked to sign revision 1" in site.get(site.member(2), path)
 
 
@@ -177,7 +177,7 @@ def test_ballot_shows_other_members_only_publicly_named_approvers(site):
     [
         ("nothing", "Other members cannot see your answer or how many members have answered."),
         ("counts", "have yet to answer. No names are shown"),
-        ("names", "name only if you approve and agree to be named publicly"),
+        ("names", "name only if you sign and agree to be named publicly"),
     ],
 )
 def test_signing_page_explains_visibility_before_sign_button(site, visibility, expected):
@@ -196,10 +196,10 @@ def test_signing_page_explains_until_when_answer_can_be_changed_or_withdrawn(sit
     path, signatory, staff = f"/rounds/{round_id}/sign", site.member(0), site.scenario.staff
     page = site.get(signatory, path)
     assert "can change or withdraw" not in page
-    assert "You can change your answer until the vote closes, and withdraw it until the letter" in page
+    assert "You can change your answer until signing closes, and withdraw it until the letter" in page
     site.post(signatory, path, **SIGN)
     page = site.get(signatory, path)
-    assert "You can change your answer below until the vote closes." in page
+    assert "You can change your answer below until signing closes." in page
     assert "Withdraw answer</a></p>" in page  # A standalone link, not part of a sentence.
     site.post(site.member(1), path, **SIGN)
     assert "you cannot sign again after withdrawing" not in site.get(
@@ -291,7 +291,7 @@ def test_lost_commit_acknowledgement_reports_unknown_outcome_and_retry_gives_rec
     assert (response.status_code, response.headers["Retry-After"]) == (503, "10")
     assert "check whether it was processed" in response.text
     assert not re.search("not placed|Not done", response.text)
-    assert "<dt>Your company’s answer</dt><dd>Approve</dd>" in response.text
+    assert "<dt>Your company’s answer</dt><dd>Sign</dd>" in response.text
     assert "<dd>Name us publicly</dd>" in response.text
     receipt = member.post(path, data=fields).location
     assert (

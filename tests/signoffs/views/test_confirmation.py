@@ -179,7 +179,7 @@ def test_stale_signing_forms_show_current_round_and_keep_input(site, round_id):
 
     db.run(signoffs.cancel_round, site.scenario.staff, round_id=new_round_id, reason="Called off.")
     closed = pages[0].press("Decline", reason="Too late for us.")
-    assert "no longer accepting answers" in closed.text
+    assert "answers are no longer accepted" in closed.text
     assert "Too late for us." in closed.text
     assert in_session.press("Comment on the letter").status == 200
 

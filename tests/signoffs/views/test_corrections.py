@@ -41,7 +41,7 @@ def test_correction_is_proposed_confirmed_and_objected_to_through_pages(site):  
     assert "There are no corrections you can object to." in site.get(disallowed, f"{vote}/object")
     site.post(allowed, f"{vote}/object", reason="Not ours.")
     assert "answer again below" in site.get(allowed, f"{vote}/sign")
-    assert re.search("Outdated approvals</dt>\\s*<dd>2", site.get(staff, vote))
+    assert re.search(r"Outdated signatures</dt>\s*<dd>2", site.get(staff, vote))
 
 
 def _reword(_code, text):

@@ -127,7 +127,7 @@ def test_resubmitting_final_answer_after_lost_response_returns_receipt(site, rou
     receipt = signer.confirm(page)
     signer.client.set_cookie("rensho", before)  # As if the response had not arrived.
     close_due_rounds(system_actor(site.scenario.staff.at))
-    assert "no longer accepting answers" in signer.client.get(signer.path).text
+    assert "answers are no longer accepted" in signer.client.get(signer.path).text
 
     again = signer.confirm(page)
     assert "Your answer was not sent" not in again.text
@@ -142,7 +142,7 @@ def test_link_without_code_shows_letter_but_no_answers(site, round_id):
     assert response.headers["Referrer-Policy"] == "strict-origin"
     assert "Thank you for your help." in response.text
     assert read_defaults(response.text)["naming"] == "public"
-    for secret in ("Company 1", "/signoffs/", EMAIL, "Members that have approved"):
+    for secret in ("Company 1", "/signoffs/", EMAIL, "Companies that have signed"):
         assert secret not in response.text
     assert signer.client.get(f"{signer.path}/code").location == signer.path
     assert signer.client.get(f"{signer.path}/preview.pdf").data.startswith(b"%PDF")

@@ -50,7 +50,7 @@ def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
     approval = scenario.sign(0).signoff
     scenario.carry(1, 2)
     status, path = f"/rounds/{scenario.round.id}", f"/rounds/{scenario.round.id}/approvals/{approval.id}/void"
-    assert "Check these approvals" not in site.get(staff, status)
+    assert "Check these signatures" not in site.get(staff, status)
     claim_id = get_seat(scenario, 0).standing.id
     db.run(members.withdraw_authority, staff, claim_id=claim_id, reason="Never had authority.")
     for act, page in ((staff, status), (officer, f"{status}/countersign")):
@@ -64,7 +64,7 @@ def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
         text = site.get(officer, page)
         assert REASON in text
         assert "will not be reinstated" in text
-        assert "Check these approvals" not in text
+        assert "Check these signatures" not in text
     voiding = db.read(
         lambda s, _: signoffs.list_signoff_history(s, scenario.round.id, approval.member_id), staff
     )[-1]

@@ -106,7 +106,7 @@ def test_voiding_needs_case_staff_step_up_and_reason(voting):
 def test_only_the_current_approval_can_be_voided(voting):
     approval = voting.sign(0).signoff
     for decision in ("decline", "abstain"):
-        with pytest.raises(Conflict, match="Only an approval"):
+        with pytest.raises(Conflict, match="Only a signature"):
             void(voting, voting.sign(0, decision, reason="No.").signoff)
     with pytest.raises(Conflict, match="no longer"):
         void(voting, approval)
@@ -124,7 +124,7 @@ def test_voiding_that_would_raise_approval_rate_is_rejected(scenario):
     )
     scenario.sign(0)
     held = scenario.sign(1, "approve_with_reservation", reservation=RESERVATION).signoff
-    with pytest.raises(Conflict, match="raise the approval rate"):
+    with pytest.raises(Conflict, match="raise the proportion of companies that have signed"):
         void(scenario, held)  # 1 of 2 would become 1 of 1.
 
 
@@ -135,7 +135,7 @@ def test_voiding_that_breaks_quorum_returns_letter_to_drafting(voting):
     assert not voting.now().sent_back
     void(voting, get_answer(voting, 1))
     assert voting.now().countersigning.quorum_lost
-    with pytest.raises(Conflict, match="without a letter"):
+    with pytest.raises(Conflict, match="without the letter"):
         void(voting, get_answer(voting, 2))
 
 

@@ -270,7 +270,7 @@ def test_selected_members_are_invited_to_campaign(app, staff):
     client = client_with_new_seat(app, staff)
     ids = [item.id for item in db.read(members.list_members, staff)][:2]
     query = "&".join(f"member={item}" for item in [*ids, "nonsense"])
-    assert "No campaigns yet." in client.get(f"/campaigns/ask?{query}").text
+    assert "No letters yet." in client.get(f"/campaigns/ask?{query}").text
     campaign = db.run(
         campaigns.create_campaign, staff, title={"en": "Case"}, addressee={"names": {"en": "X"}}, summary={}
     )
