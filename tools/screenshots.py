@@ -59,7 +59,7 @@ def main() -> None:
             member.clicks("Review and sign")
             approve_letter(member)
         staff.page.reload()
-        staff.clicks("Close vote now")
+        staff.clicks("Close signing now")
         letter = capture_issue(staff, sign_in_demo_user(browser, portal, demo.OFFICER_EMAIL), folder)
         capture_first_page(letter, "ja")
         capture_first_page(ROOT / "docs/examples/general.pdf", "en")

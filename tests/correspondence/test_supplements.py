@@ -137,13 +137,13 @@ def test_withdrawal_stays_on_the_dashboard_until_a_notice_records_it(app_and_let
     app, issued = app_and_letter
     issued.scenario.withdraw(1)
     staff, issue_path = client_of(app, issued.scenario.staff), f"/issues/{issued.letter.id}"
-    assert "has withdrawn its approval of" in staff.get("/").text
+    assert "has withdrawn its signature from" in staff.get("/").text
     assert (
         "1 withdrawal has not yet been recorded in a supplement"
         in staff.get(f"{issue_path}/supplements").text
     )
     issued.run(supplements.add_notice, kind="withdrawal", text={})
-    assert "has withdrawn its approval of" not in staff.get("/").text
+    assert "has withdrawn its signature from" not in staff.get("/").text
     assert "Company 1, Inc." in staff.get(f"{issue_path}/prepared/supplement").text
 
 

@@ -216,13 +216,13 @@ def open_vote(sakura: Person) -> None:
 
 def close_vote(sakura: Person) -> None:
     sakura.clicks("Letters")
-    sakura.sees("Enough members have signed")
+    sakura.sees("Enough companies have signed")
     sakura.clicks("View status")
     sakura.clicks("Overview")
     sakura.sees("Signed")
     sakura.clicks("Status")
-    sakura.clicks("Close vote now")
-    sakura.sees("The vote passed. Officers have been asked to countersign.")
+    sakura.clicks("Close signing now")
+    sakura.sees("Signing closed. Officers have been asked to countersign.")
 
 
 def open_issued_letter(sakura: Person) -> None:

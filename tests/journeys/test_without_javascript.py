@@ -103,7 +103,7 @@ def read_and_sign_letter(naoko: Person) -> None:
 
 def assert_quorum_is_shown(sakura: Person) -> None:
     sakura.clicks("Letters")
-    sakura.sees("Enough members have signed")
+    sakura.sees("Enough companies have signed")
     sakura.clicks("View status")
     sakura.clicks("Overview")
     sakura.sees("Signed")

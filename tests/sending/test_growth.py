@@ -70,6 +70,6 @@ def test_bulk_requests_need_staff_open_round_and_members_on_roll(office):
 
 def test_status_page_shows_sending_progress_until_all_emails_are_sent(app, office):
     path, staff = f"/rounds/{office.send().id}", client_for(app, office.staff.person_id)
-    assert "<span>Request emails sent</span> <strong>0 / 2</strong>" in staff.get(path).text
+    assert "Request emails sent: 0 / 2" in staff.get(path).text
     deliver_due(office.staff.at)
     assert "Request emails sent" not in staff.get(path).text

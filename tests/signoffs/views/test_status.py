@@ -18,7 +18,7 @@ def test_staff_resend_request_and_change_signer_on_status_page(site):
     signer = f"{status}/signers/{scenario.member_ids[2]}"
     page = site.get(staff, status)
     assert "Waiting for 2 companies" in page
-    assert "Close vote now" not in page
+    assert "Close signing now" not in page
     assert OUTSIDER in page
     assert "Add company" in page
 
@@ -37,7 +37,7 @@ def test_missing_quorum_conditions_are_translated_on_status_page(site):
     scenario = site.scenario
     send_for_signature(scenario, MAJORITY_OF_ANSWERS)
     site.post(scenario.staff, "/language", page="/account", language="ja")
-    needed = re.search("成立まで：(.*?)</p>", site.get(scenario.staff, f"/rounds/{scenario.round.id}"))[1]
+    needed = re.search("不足分：(.*?)</p>", site.get(scenario.staff, f"/rounds/{scenario.round.id}"))[1]
     assert needed.strip()
     assert not re.search("[a-z]", needed)
 

@@ -127,7 +127,7 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
         assert (
             site.client(site.member(n)).get(receipt + "/receipt.tlog-proof").status_code == 404
         )  # not signed yet
-    assert "Close vote now" in site.get(staff, f"/rounds/{round_id}")
+    assert "Close signing now" in site.get(staff, f"/rounds/{round_id}")
     site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     officer = scenario.officers[0]
     page = site.get(officer, f"/rounds/{round_id}/countersign")
