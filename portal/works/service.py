@@ -6,6 +6,7 @@ from portal.works.claims.emails import notify_new_claims
 from portal.works.claims.restrictions import (
     Restrictions,
     ScheduleBasis,
+    count_unsigned_works,
     find_restrictions,
     list_removed_numbers,
     merge_restrictions,
@@ -137,6 +138,7 @@ __all__ = [
     "confirm_upload",
     "count_open_claims",
     "count_unreviewed",
+    "count_unsigned_works",
     "count_works_by_consent",
     "delete_row",
     "discard_upload",

@@ -98,7 +98,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
         assert verify_receipt(receipt.document)
         assert "listing" not in scenario.sign(1).signoff.act["consents"], "a consent that nobody asked for"
         scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
-        read(staff, f"{vote}/countersign", f"{vote}/draft/public")
+        read(staff, vote, f"{vote}/draft/public")
         scenario.countersign()
         issue = issue_letter(scenario.staff, scenario.letter_id, installation, worker)
         db.run(letters.publish_issue, scenario.staff, issue_id=issue.id)
@@ -120,7 +120,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
             )
 
         assert {name: match[0] for name, text in texts.items() if (match := FORBIDDEN.search(text))} == {}
-        for path in (opening, f"{vote}/sign", f"{vote}/countersign", f"/issues/{issue.id}"):
+        for path in (opening, f"{vote}/sign", vote, f"/issues/{issue.id}"):
             assert all(line in texts[path] for line in ADDRESSEE["recipients"] + ADDRESSEE["cc"]), path
         certificate = texts[f"/issues/{issue.id}/certificate.pdf"].partition("\f")[0]
         assert label("internal", language) in certificate, "the first page is marked as internal too"

@@ -145,16 +145,15 @@ class LinkSigners(SimulatedUsers):
         officer = self.coalition.officer
         assert officer is not None
         browser = Browser(self.topology.url, self.topology.trust, cookie_for(self.app, officer))
-        page, path = (
-            _require_page(browser.get(f"/rounds/{round_id}/countersign")),
-            f"/rounds/{round_id}/issue",
-        )
-        if f'action="{path}"' in page:
+        status, path = f"/rounds/{round_id}", f"/rounds/{round_id}/issue"
+        page = _require_page(browser.get(status))
+        if f'action="{path}"' in page:  # Otherwise, the response to an earlier attempt was lost.
             response = browser.post(path, hidden_fields(page) | {"code": next_code(officer.email)})
-            return _read_redirect(response, r"/issues/(\w+)")
-        issued = re.search(r'href="/issues/(\w+)', _require_page(browser.get(f"/rounds/{round_id}")))
+            _read_redirect(response, r"/rounds/(\w+)")
+            page = _require_page(browser.get(status))
+        issued = re.search(r'href="/issues/(\w+)', page)
         assert issued, "the letter can neither be countersigned nor was it issued"
-        return issued[1]  # The response to an earlier attempt was lost.
+        return issued[1]
 
 
 def _create_letter(staff: Browser, number: int) -> str:

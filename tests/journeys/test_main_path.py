@@ -117,7 +117,7 @@ class Journey:
         return member.take_counts()
 
     def countersign(self, officer, *, mistype=False):
-        officer.open(self.mail.take(officer.email, r"http://\S+/countersign")[0])
+        officer.open(self.mail.take(officer.email, r"http://\S+/rounds/\w+")[0])
         if mistype:
             officer.enter_credential("Your password", PASSWORD[:-1])
             officer.press("Countersign and issue")

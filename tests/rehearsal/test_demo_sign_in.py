@@ -261,7 +261,7 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
 
     def confirm(email: str, path: str, **choices: str) -> None:
         click_button(client, email)
-        fields = {**read_form(client.get(path).text, "password"), **choices}
+        fields = {**read_form(client.get(path, follow_redirects=True).text, "password"), **choices}
         assert client.post(path, data={**fields, "password": OWN_PASSWORD}).status_code == 422
         assert client.post(path, data=fields).status_code == 303
 
@@ -270,7 +270,7 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
         confirm(email, f"/rounds/{vote.id}/sign", decision="approve", **consents)
     db.run(signoffs.close_round, act_as(demo.STAFF_EMAIL), round_id=vote.id)
     click_button(client, demo.OFFICER_EMAIL)
-    refusal_form = read_form(client.get(f"/rounds/{vote.id}/countersign").text, "refuse-password")
+    refusal_form = read_form(client.get(f"/rounds/{vote.id}").text, "refuse-password")
     assert refusal_form["refuse-password"] == scenario.PASSWORD
     confirm(demo.OFFICER_EMAIL, f"/rounds/{vote.id}/countersign")
     confirm(demo.STAFF_EMAIL, f"/letters/{vote.letter_id}/issue")

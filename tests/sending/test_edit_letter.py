@@ -165,8 +165,7 @@ def test_unconfirmed_correction_delays_auto_close_and_is_flagged_after_closing(v
     assert "A correction is awaiting confirmation." in vote.get()
 
     vote.site.post(vote.staff, f"{vote.path}/close", page=vote.path)
-    for page in (vote.path, f"{vote.path}/countersign"):
-        assert "A correction was not confirmed" in vote.get(page)
+    assert "A correction was not confirmed" in vote.get()
     assert "/correction/confirm" not in vote.get(f"{vote.path}/correction")
     vote.site.post(vote.staff, f"{vote.path}/correction/end", page=f"{vote.path}/correction")
     assert not re.search("A correction was not confirmed|have not been sent", vote.get())

@@ -104,7 +104,7 @@ def enqueue_draft(session: Session, act: Actor, *, round_id: str, edition: str) 
         else msg("Draft letter, public edition (PDF)"),
         steps=(TaskStep(msg("Generate draft PDF"), 1),),
         payload={"round_id": round_id, "edition": edition_kind.value},
-        onward=NextLink(f"/rounds/{round_id}/countersign", msg("Back to letter")),
+        onward=NextLink(f"/rounds/{round_id}", msg("Back to letter")),
     )
 
 

@@ -24,6 +24,7 @@ from portal.drafting.readiness.context import CheckResult, Severity
 from portal.letters.installation import Installation
 from portal.letters.issuance import snapshot
 from portal.letters.preflight import deadlines, disclosure, layout, publication
+from portal.letters.preflight.contents import LetterContents, count_contents
 from portal.letters.preflight.findings import Finding
 from portal.letters.preflight.planned import build_planned_record
 from portal.letters.record import schema as records
@@ -45,6 +46,14 @@ class CheckedLetter:
     record: dict[str, Any]
     works: list[records.ScheduledWork]
     findings: tuple[Finding, ...]
+
+
+@dataclass(frozen=True)
+class RoundReview:
+    """A round's findings and contents. A supplement to a letter that is not in force has no contents."""
+
+    findings: tuple[Finding, ...]
+    contents: LetterContents | None
 
 
 def run_preflight(
@@ -122,16 +131,26 @@ def to_check_results(findings: Sequence[Finding]) -> tuple[CheckResult, ...]:
 # --- During and after the vote ---
 
 
-def check_round(session: Session, act: Actor, *, round_id: str, house: Installation) -> tuple[Finding, ...]:
-    """Check a round with its current answers. Raise `Conflict` if it leads to no letter or has its number."""
+def review_round(session: Session, act: Actor, *, round_id: str, house: Installation) -> RoundReview:
+    """Check and count a round's letter with its current answers, building its record once for both.
+
+    Raise `Conflict` if the round leads to no letter or has its number.
+    """
     frozen = closing.preview_issuance(session, act, round_id=round_id)
     if findings := tuple(_check_supplement(session, frozen.frame)):
-        return findings
-    return (
+        return RoundReview(findings, None)
+    checked = check_snapshot(session, act, frozen, house)
+    findings = (
         *_check_withdrawals(session, round_id),
-        *check_snapshot(session, act, frozen, house).findings,
+        *checked.findings,
         *(_check_recovery(session, round_id) if house.log_key.series else ()),
     )
+    return RoundReview(findings, count_contents(session, frozen, checked.record, checked.works))
+
+
+def check_round(session: Session, act: Actor, *, round_id: str, house: Installation) -> tuple[Finding, ...]:
+    """Return the findings of `review_round`."""
+    return review_round(session, act, round_id=round_id, house=house).findings
 
 
 def check_snapshot(

@@ -59,6 +59,13 @@ def filter_edition_works(
     ]
 
 
+def list_edition_works(
+    full: Mapping[str, Any], edition: EditionKind, works: Iterable[ScheduledWork]
+) -> list[ScheduledWork]:
+    """Return `filter_edition_works` for the signatories of a full record."""
+    return filter_edition_works(edition, _load_signatories(full), works)
+
+
 @dataclass(frozen=True)
 class HiddenContent:
     """The ``members`` and ``works`` that an edition does not show, and those that it does."""
@@ -87,7 +94,7 @@ def get_hidden_content(
     visible, hidden = _split_by_visibility(full, edition)
     if hide_all:
         return HiddenContent([*visible, *hidden], works, (), (), list_party_names(full))
-    listed = filter_edition_works(edition, _load_signatories(full), works)
+    listed = list_edition_works(full, edition, works)
     listed_ids = set(map(id, listed))
     unlisted = [work for work in works if id(work) not in listed_ids]
     return HiddenContent(hidden, unlisted, visible, listed, list_party_names(full))

@@ -52,13 +52,10 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
     except PortalError as error:
         return render_countersign_page(act, round_id, form=form, problems=to_form_errors(error))
     if issue is None:
-        return flash_and_redirect(msg("Letter countersigned."), "signoffs.countersign", round_id=round_id)
-    if issue.state != IssueState.reserved:
-        sentence = msg("This letter has already been issued.")
-        return flash_and_redirect(sentence, "letters.show", issue_id=issue.id)
-    issuance.seal_if_quick(act, issue_id=issue.id, house=house)
-    return flash_and_redirect(
-        msg("Letter issued. It will be emailed to everyone who was asked to sign."),
-        "letters.show",
-        issue_id=issue.id,
-    )
+        message = msg("Letter countersigned.")
+    elif issue.state != IssueState.reserved:
+        message = msg("This letter has already been issued.")
+    else:
+        issuance.seal_if_quick(act, issue_id=issue.id, house=house)
+        message = msg("Letter issued. It will be emailed to everyone who was asked to sign.")
+    return flash_and_redirect(message, "signoffs.show", round_id=round_id)

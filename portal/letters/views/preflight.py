@@ -1,4 +1,4 @@
-"""Provide the preflight's findings to the officer's page and the issue page."""
+"""Provide the preflight's findings to Status and the issue page."""
 
 from __future__ import annotations
 
@@ -7,19 +7,26 @@ from portal.core.i18n.messages import LazyMessage
 from portal.core.permissions import Permission
 from portal.drafting.readiness.context import CheckResult
 from portal.letters.preflight import publication, service
+from portal.letters.preflight.contents import LetterContents
 from portal.letters.views.base import bp, current_installation
 from portal.signoffs.dto import RoundView
 from portal.web.context import current_actor
 
 
 @bp.app_template_global()
-def preflight_of(view: RoundView) -> tuple[CheckResult, ...]:
-    """Return the findings for a round whose letter is still to be issued."""
+def review_of(view: RoundView) -> tuple[tuple[CheckResult, ...], LetterContents | None]:
+    """Return the findings and the contents of a round's letter, if it is still to be issued."""
     act = current_actor()
     if view.frozen_at or not view.leads_to_letter or not act.may(Permission.countersignature_read):
-        return ()
-    findings = db.read(service.check_round, act, round_id=view.id, house=current_installation())
-    return service.to_check_results(findings)
+        return (), None
+    review = db.read(service.review_round, act, round_id=view.id, house=current_installation())
+    return service.to_check_results(review.findings), review.contents
+
+
+@bp.app_template_global()
+def preflight_of(view: RoundView) -> tuple[CheckResult, ...]:
+    """Return the findings of `review_of`."""
+    return review_of(view)[0]
 
 
 @bp.app_template_global()

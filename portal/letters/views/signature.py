@@ -53,7 +53,7 @@ def signature() -> ResponseReturnValue:
             problems = error.problems
         else:
             if round_id:
-                return flash_and_redirect(message, "signoffs.countersign", round_id=round_id)
+                return flash_and_redirect(message, "signoffs.show", round_id=round_id)
             return flash_and_redirect(message, "letters.signature")
     current = db.read(signatures.find_own_signature, act)
     if not form.name.raw_data:

@@ -110,9 +110,24 @@ def build_round_schedule(
     session: Session, round_id: str, campaign_id: str, submission_ids: Mapping[str, str]
 ) -> tuple[works.ScheduleRow, ...]:
     """Build the round's schedule from the signed submissions, as `works.build_works_schedule` does."""
-    snapshots = list_snapshots(session, round_id)
-    if not snapshots:
-        basis = works.capture_schedule_basis(session, campaign_id, submission_ids)
-        return works.build_works_schedule(session, campaign_id, submission_ids, basis)
+    basis = _get_basis(session, round_id, campaign_id, submission_ids)
     later = get_restrictions(session, round_id, submission_ids.values())
-    return works.build_works_schedule(session, campaign_id, submission_ids, snapshots[0].basis, later)
+    return works.build_works_schedule(session, campaign_id, submission_ids, basis, later)
+
+
+def count_disputed_works(
+    session: Session, round_id: str, campaign_id: str, signoffs: Iterable[SignoffView]
+) -> int:
+    """Count the signed works that `build_round_schedule` omits because of an unsettled claim."""
+    signed = get_signed_submissions(signoffs)
+    basis = _get_basis(session, round_id, campaign_id, signed)
+    return len(works.list_unsettled_claims(session, campaign_id, signed, basis))
+
+
+def _get_basis(
+    session: Session, round_id: str, campaign_id: str, submission_ids: Mapping[str, str]
+) -> works.ScheduleBasis:
+    """Return the basis stored when the round closed, or else the current one."""
+    if snapshots := list_snapshots(session, round_id):
+        return snapshots[0].basis
+    return works.capture_schedule_basis(session, campaign_id, submission_ids)

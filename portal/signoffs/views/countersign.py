@@ -1,10 +1,10 @@
-"""Pages where officers countersign a carried letter or return it to drafting."""
+"""The forms on Status with which officers countersign a carried letter or return it to drafting."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from flask import render_template, request
+from flask import make_response, redirect, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -12,11 +12,7 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.drafting import service as drafting
-from portal.drafting.service import order_languages
-from portal.signoffs import service, tally
-from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
-from portal.signoffs.corrections.edits import get_unapplied_changes
+from portal.signoffs import service
 from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
@@ -24,14 +20,13 @@ from portal.signoffs.rounds import progress
 from portal.signoffs.signatures import Signature
 from portal.signoffs.views.base import (
     bp,
-    get_section_headings,
-    get_template_context,
     merge_form_errors,
     refresh_digest_fields,
     to_form_errors,
 )
+from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
-from portal.web.context import current_actor, current_language
+from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
 
 TITLE_SEPARATORS = {"ja": "　"}
@@ -50,14 +45,18 @@ class OfficerAction:
     issues: bool
     """Whether this is the last signature needed."""
     signature: Signature | None = None
+    refuse_form: ReturnToDraftingForm | None = None
 
 
 @route(bp, "/rounds/<round_id>/countersign", Permission.countersignature_read, methods=("GET", "POST"))
 def countersign(round_id: str) -> ResponseReturnValue:
-    """Show the officer's page. A POST countersigns without issuing; see `letters.countersign_and_issue`."""
+    """Redirect to Status. A POST countersigns without issuing; see `letters.countersign_and_issue`."""
     act, form = current_actor(), CountersignForm().binds(round_id)
+    if not form.is_submitted():
+        db.read(service.get_round, act, round_id=round_id)  # 404 for an unknown round.
+        return redirect(url_for("signoffs.show", round_id=round_id), 303)
     problems: tuple[FieldError, ...] = ()
-    if form.validate_on_submit():
+    if form.validate():
         try:
             db.run(
                 service.countersign_letter,
@@ -67,7 +66,7 @@ def countersign(round_id: str) -> ResponseReturnValue:
                 frame_digest=form.frame.data or "",
                 changes_digest=request.form.get("changes"),
             )
-            return flash_and_redirect(msg("Letter countersigned."), "signoffs.countersign", round_id=round_id)
+            return flash_and_redirect(msg("Letter countersigned."), "signoffs.show", round_id=round_id)
         except PortalError as error:
             problems = to_form_errors(error)
     return render_countersign_page(act, round_id, form=form, problems=problems)
@@ -98,39 +97,16 @@ def render_countersign_page(
     refuse_form: ReturnToDraftingForm | None = None,
     problems: tuple[FieldError, ...] = (),
 ) -> ResponseReturnValue:
-    """Render the officer's page, with the form that was submitted and its errors."""
+    """Render Status with the officer's form that was submitted, and its errors."""
     view = db.read(service.get_round, act, round_id=round_id)
-    verdict, lines, signoffs = db.read(
-        lambda session, _act: (
-            service.get_verdict(session, round_id, act.at),
-            service.get_roll(session, round_id),
-            service.current_signoffs(session, round_id, act.at),
-        ),
-        act,
-    )
-    revision = db.read(drafting.get_revision, act, revision_id=view.revision_id)
-    form = form or CountersignForm(formdata=None).binds(round_id)
-    problems = merge_form_errors(_refresh_digests(form, view), problems)
-    roll = sorted(lines, key=lambda line: line.reading)
-    approving = {signoff.member_id for signoff in tally.filter_approvals(view.rule, signoffs)}
-    page = render_template(
-        "signoffs/countersign.html",
-        **get_template_context(),  # The letters blueprint renders this page too.
-        round=view,
-        verdict=verdict,
-        lines=roll,
-        approving=[line for line in roll if line.member_id in approving],
-        stand=signoffs,
-        unapplied=db.read(get_unapplied_changes, act, view=view),
-        revision=revision,
-        codes=order_languages(revision.document.languages, current_language()),
-        headings=get_section_headings(act, view.revision_id),
-        action=build_officer_action(act, view, form),
-        refuse_form=refuse_form or ReturnToDraftingForm(formdata=None, prefix="refuse").binds(round_id),
-        problems=problems,
-        behalf=db.read(preview_coalition_paragraph, act, view=view, languages=revision.document.languages),
-    )
-    return page, 422 if problems or form.errors else 200
+    if form is not None:
+        problems = merge_form_errors(_refresh_digests(form, view), problems)
+    action = build_officer_action(act, view, form)
+    if action is not None and refuse_form is not None:
+        action = replace(action, refuse_form=refuse_form)
+    response = make_response(render_round_page(act, round_id, problems, action=action))
+    response.status_code = 422 if problems or (form is not None and form.errors) else 200
+    return response
 
 
 def build_officer_action(
@@ -160,6 +136,7 @@ def build_officer_action(
         has_signed=any(signature.person_id == act.person_id for signature in signatures),
         issues=len(signatures) + 1 >= view.officers_needed,
         signature=preview.signature,
+        refuse_form=ReturnToDraftingForm(formdata=None, prefix="refuse").binds(view.id),
     )
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from flask import redirect, url_for
 from flask.typing import ResponseReturnValue
 
@@ -13,11 +15,13 @@ from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.forms.answers import CancelRoundForm, ReservationAnswerForm
 from portal.signoffs.views.base import bp, to_form_errors
-from portal.signoffs.views.countersign import OfficerAction
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.hooks import get_hooks
 from portal.web.responses import flash_and_redirect
+
+if TYPE_CHECKING:
+    from portal.signoffs.views.countersign import OfficerAction
 
 
 @route(bp, "/rounds/<round_id>", Permission.round_read)

@@ -20,7 +20,11 @@ from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.lists.service import load_draft_works
 from portal.works.matching.diff import match_list_versions
 from portal.works.models import ListState, Submission, WorksList
-from portal.works.submissions.service import get_latest_submissions, load_submission_rows
+from portal.works.submissions.service import (
+    get_latest_submissions,
+    load_rows_by_submission,
+    load_submission_rows,
+)
 
 Restrictions = Mapping[str, Mapping[int, frozenset[str]]]
 """By submission ID and work number: `REMOVED`, a narrower `WorkListing`, or the fields to leave blank."""
@@ -96,6 +100,21 @@ def find_restrictions(session: Session, submission_ids: tuple[str, ...]) -> Rest
         if by_number := _compare_lists(signed, current, disclaimed.get(member_id, ())):
             restrictions[submission.id] = by_number
     return restrictions
+
+
+def count_unsigned_works(session: Session, signed_ids: Mapping[str, str | None]) -> int:
+    """Count the works that were added or renamed after signing, which a letter leaves out.
+
+    *signed_ids* maps each current submission's ID to that of the one signed, if any. No access check.
+    """
+    changed = {current: signed for current, signed in signed_ids.items() if current != signed}
+    rows = load_rows_by_submission(session, [*changed, *filter(None, changed.values())])
+    count = 0
+    for current_id, signed_id in changed.items():
+        signed, current = rows[signed_id] if signed_id else WorkColumns.of(()), rows[current_id]
+        for index, work in zip(match_list_versions(signed, current), current, strict=True):
+            count += index is None or REMOVED in _compare_works(signed[index], work)
+    return count
 
 
 def _compare_lists(

@@ -49,7 +49,7 @@ from portal.works.repository import to_work_row
 from portal.works.submissions.overlaps import find_numbers_by_key
 from portal.works.submissions.service import (
     key_hash,
-    load_submission_rows,
+    load_rows_by_submission,
 )
 
 MAX_SHARE_ANSWERS: Final = 5
@@ -247,8 +247,8 @@ def build_works_schedule(
     Claims are resolved as of *basis*, or as of now without one. The *later* restrictions only take away:
     they settle no claim and widen no consent.
     """
-    lists = basis.submission_ids if basis else get_current_submission_ids(session, campaign_id)
-    derived = derive_claims(session, campaign_id, {**lists, **submission_ids}, basis)
+    derived = _derive_letter_claims(session, campaign_id, submission_ids, basis)
+    signed = load_rows_by_submission(session, list(submission_ids.values()))
     restrictions = merge_restrictions(basis.restrictions if basis else {}, later or {})
     limits = {member_id: restrictions.get(key, {}) for member_id, key in submission_ids.items()}
     group_of = {(entry.member_id, entry.number): group for group in derived.shared for entry in group.rows}
@@ -259,7 +259,7 @@ def build_works_schedule(
     rows: list[ScheduleRow] = []
     for member_id, submission_id in submission_ids.items():
         disclaimed = _find_disclaimed_rows(session, derived, member_id)
-        for number, row in enumerate(load_submission_rows(session, submission_id), start=1):
+        for number, row in enumerate(signed[submission_id], start=1):
             group, restriction = group_of.get((member_id, number)), limits[member_id].get(number, ())
             if REMOVED in restriction:
                 continue
@@ -275,12 +275,10 @@ def build_works_schedule(
 
 
 def list_unsettled_claims(
-    session: Session, campaign_id: str, submission_ids: Mapping[str, str]
+    session: Session, campaign_id: str, submission_ids: Mapping[str, str], basis: ScheduleBasis | None = None
 ) -> tuple[WorkClaim, ...]:
-    """Return the unsettled claims that keep works of these submissions out of the schedule."""
-    derived = derive_claims(
-        session, campaign_id, {**get_current_submission_ids(session, campaign_id), **submission_ids}
-    )
+    """Return the unsettled claims that keep works of these submissions out of `build_works_schedule`."""
+    derived = _derive_letter_claims(session, campaign_id, submission_ids, basis)
     return tuple(
         claim for claim in derived.claims if not claim.settled and claim.claiming & submission_ids.keys()
     )
@@ -305,6 +303,14 @@ def find_unowned_works(
 
 
 # --- Internals ---
+
+
+def _derive_letter_claims(
+    session: Session, campaign_id: str, submission_ids: Mapping[str, str], basis: ScheduleBasis | None
+) -> DerivedClaims:
+    """Derive the claims among the signed submissions and the other members' lists, as of *basis* or now."""
+    lists = basis.submission_ids if basis else get_current_submission_ids(session, campaign_id)
+    return derive_claims(session, campaign_id, {**lists, **submission_ids}, basis)
 
 
 def _to_own_claim(claim: WorkClaim, member_id: str) -> OwnClaim:

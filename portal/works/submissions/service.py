@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from hashlib import sha256
+from itertools import groupby
+from operator import itemgetter
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -316,6 +318,17 @@ def load_submission_rows(session: Session, submission_id: str) -> WorkColumns:
     """Return a submission's rows in order, with explicit consents. The caller checks access."""
     query = sa.select(*raw_work_columns(SubmittedWork)).where(SubmittedWork.submission_id == submission_id)
     return works_from_raw_rows(session.execute(query.order_by(SubmittedWork.number)).all())
+
+
+def load_rows_by_submission(session: Session, submission_ids: Collection[str]) -> dict[str, WorkColumns]:
+    """Return `load_submission_rows` for each of these submissions, in one statement."""
+    work = SubmittedWork
+    query = sa.select(*raw_work_columns(work), work.submission_id).where(
+        work.submission_id.in_(submission_ids)
+    )
+    rows = session.execute(query.order_by(work.submission_id, work.number)) if submission_ids else ()
+    loaded = {key: works_from_raw_rows(group) for key, group in groupby(rows, itemgetter(-1))}
+    return dict.fromkeys(submission_ids, WorkColumns.of(())) | loaded
 
 
 def load_submitted_titles(session: Session, submission_ids: Collection[str]) -> list[tuple[str, str, str]]:

@@ -229,9 +229,7 @@ def show_closing_and_countersigning(director: Director) -> None:
     director.run_as("sakura", lambda walker: (walker.visit("/"), walker.visit(f"/rounds/{round_id}")))
     round_ = db.run(signoffs.close_round, staff(Role.case_manager), round_id=round_id)
     letter_id = round_.letter_id
-    director.run_as(
-        "makoto", lambda walker: (walker.visit("/"), walker.visit(f"/rounds/{round_id}/countersign"))
-    )
+    director.run_as("makoto", lambda walker: (walker.visit("/"), walker.visit(f"/rounds/{round_id}")))
     director.run_as("shota", lambda walker: walker.visit("/"))
     db.run(
         signoffs.countersign_letter,

@@ -58,9 +58,9 @@ def test_layout_error_blocks_issuing_if_the_round_opened_without_preflight(porta
     configure_preflight(None)
     portal.update(Association, 1, address=TALL_ADDRESS)
     portal.carry()
-    for page in ("", "/countersign"):
-        path = f"/rounds/{portal.scenario.round.id}{page}"
-        assert "not fit on one page" in portal.get(portal.scenario.officers[0], path)
+    path = f"/rounds/{portal.scenario.round.id}"
+    for act in (portal.scenario.officers[0], portal.scenario.staff):
+        assert "not fit on one page" in portal.get(act, path)
     portal.scenario.countersign()
     with pytest.raises(Conflict, match="not fit on one page"):
         portal.reserve()
@@ -111,7 +111,7 @@ def test_the_pages_offer_to_issue_an_overdue_letter(portal, by_officer):
     scenario.carry(0, 1)
     if by_officer:
         act, path = scenario.officers[0], f"/rounds/{scenario.round.id}/issue"
-        page = f"/rounds/{scenario.round.id}/countersign"
+        page = f"/rounds/{scenario.round.id}"
     else:
         scenario.countersign()
         act, path = scenario.staff, f"/letters/{scenario.letter_id}/issue"

@@ -284,7 +284,7 @@ def test_vote_pages_show_frozen_addressee_exhibits_and_signatory_order(site, tmp
     site.post(site.scenario.staff, f"{path}/close", page=path)
     for act, url in (
         (site.member(0), f"{path}/sign"),
-        (site.scenario.officers[0], f"{path}/countersign"),
+        (site.scenario.officers[0], path),
         (site.scenario.staff, path),
     ):
         page = site.get(act, url)
@@ -292,8 +292,8 @@ def test_vote_pages_show_frozen_addressee_exhibits_and_signatory_order(site, tmp
             assert expected in page, (url, expected)
         assert "Prompt: a young witch" in page
         assert OTHER_ADDRESSEE not in page
-    site.post(site.scenario.officers[0], f"{path}/countersign", 422, frame="sha256:" + "0" * 64)
-    site.post(site.scenario.officers[0], f"{path}/countersign")
+    site.post(site.scenario.officers[0], f"{path}/countersign", 422, page=path, frame="sha256:" + "0" * 64)
+    site.post(site.scenario.officers[0], f"{path}/countersign", page=path)
 
 
 def test_lift_reservation_page_rejects_stale_form_and_shows_new_reply(site):  # noqa: F811

@@ -127,7 +127,7 @@ def test_offline_withdrawal_is_recorded_and_confirmed_from_status_page(site):
     entered = site.post(
         scenario.staff, path, **fields, files=(io.BytesIO(b"They withdraw."), "note.txt")
     ).location
-    assert "cannot be issued until" in site.get(scenario.officers[0], f"{status}/countersign")
+    assert "cannot be issued until" in site.get(scenario.officers[0], status)
     assert "Awaiting confirmation" in site.get(scenario.staff, f"{status}/heard")
     receipt = site.post(second, f"{entered}/confirm", page=entered).location
     assert "Staff recorded this answer" in site.get(site.member(0), receipt)

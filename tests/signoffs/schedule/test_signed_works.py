@@ -193,7 +193,7 @@ def test_removed_works_count_for_the_quorum_only_if_removed_after_closing(site, 
     submit(scenario, 0, OLD)
     assert list(schedule()) == [OLD.title]
     assert "fewer works than the quorum rule requires" in site.get(
-        scenario.officers[0], f"/rounds/{scenario.round.id}/countersign"
+        scenario.officers[0], f"/rounds/{scenario.round.id}"
     )
     scenario.countersign()
     submit(scenario, 0, OLD, NEW)
@@ -243,14 +243,14 @@ def test_signatory_and_works_changes_must_be_reviewed_before_countersign_and_iss
     submit(scenario, 0, OLD, SECRET)
     scenario.open()
     scenario.carry()
-    officer, path = scenario.officers[0], f"/rounds/{scenario.round.id}/countersign"
+    officer, path = scenario.officers[0], f"/rounds/{scenario.round.id}"
     outdated = hidden_fields(site.get(officer, path))
     scenario.withdraw(2)
-    for target in (path, f"/rounds/{scenario.round.id}/issue"):
+    for target in (f"{path}/countersign", f"{path}/issue"):
         response = site.client(officer).post(target, data=outdated)
         assert "withdrawn its signature or removed works" in response.text
         assert "no longer a signatory" in response.text
-    site.post(officer, path)
+    site.post(officer, f"{path}/countersign", page=path)
     path = f"/letters/{scenario.letter_id}/issue"
     page = site.get(scenario.staff, path)
     assert "Changes since countersigning" not in page

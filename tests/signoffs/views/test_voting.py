@@ -130,7 +130,7 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     assert "Close signing now" in site.get(staff, f"/rounds/{round_id}")
     site.post(staff, f"/rounds/{round_id}/close", page=f"/rounds/{round_id}")
     officer = scenario.officers[0]
-    page = site.get(officer, f"/rounds/{round_id}/countersign")
+    page = site.get(officer, f"/rounds/{round_id}")
     for expected in (
         "Countersign",
         "Preview letter (PDF)",
@@ -145,8 +145,8 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
         assert pdf.data.startswith(b"%PDF-")
         assert f"draft.revision-1.{edition}.pdf" in pdf.headers["Content-Disposition"]
     assert site.client(site.member(0)).get(f"/rounds/{round_id}/draft/public").status_code == 403
-    site.post(officer, f"/rounds/{round_id}/countersign")
-    page = site.get(officer, f"/rounds/{round_id}/countersign")
+    site.post(officer, f"/rounds/{round_id}/countersign", page=f"/rounds/{round_id}")
+    page = site.get(officer, f"/rounds/{round_id}")
     assert "complete" in page
     assert "your-countersignature" not in page
     assert (
@@ -252,7 +252,7 @@ def test_reservation_withdrawal_return_and_cancellation_work_through_pages(site)
         site.post(site.member(n), f"{path}/sign", **SIGN)
     site.post(staff, f"{path}/close", page=path)
     officer = site.scenario.officers[0]
-    site.post(officer, f"{path}/refuse", page=f"{path}/countersign", **{"refuse-reason": "A wrong name."})
+    site.post(officer, f"{path}/refuse", page=path, **{"refuse-reason": "A wrong name."})
     assert "A wrong name." in site.get(staff, path)
     second = open_vote(site)
     site.post(staff, f"/rounds/{second}/cancel", page=f"/rounds/{second}", reason="A mistake.")

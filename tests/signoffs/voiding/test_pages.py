@@ -53,18 +53,17 @@ def test_approval_without_authority_is_flagged_and_voided_through_pages(site):
     assert "Check these signatures" not in site.get(staff, status)
     claim_id = get_seat(scenario, 0).standing.id
     db.run(members.withdraw_authority, staff, claim_id=claim_id, reason="Never had authority.")
-    for act, page in ((staff, status), (officer, f"{status}/countersign")):
-        assert "Never had authority." in site.get(act, page)
-    assert path in site.get(staff, f"{status}/countersign")
+    for act in (staff, officer):
+        assert "Never had authority." in site.get(act, status)
+    assert path in site.get(staff, status)
 
     assert "will not be reinstated" in site.get(staff, path)
     site.post(staff, path, 422, reason="")
     site.post(staff, path, reason=REASON)
-    for page in (status, f"{status}/countersign"):
-        text = site.get(officer, page)
-        assert REASON in text
-        assert "will not be reinstated" in text
-        assert "Check these signatures" not in text
+    text = site.get(officer, status)
+    assert REASON in text
+    assert "will not be reinstated" in text
+    assert "Check these signatures" not in text
     voiding = db.read(
         lambda s, _: signoffs.list_signoff_history(s, scenario.round.id, approval.member_id), staff
     )[-1]
@@ -94,7 +93,7 @@ def test_approval_review_distinguishes_removed_signer_from_one_who_left(site):
         password=PASSWORD,
     )
     assert sorted(list_changes(scenario)) == ["left", "left", "removed"]
-    page = site.get(scenario.officers[0], f"/rounds/{scenario.round.id}/countersign")
+    page = site.get(scenario.officers[0], f"/rounds/{scenario.round.id}")
     assert page.count("signed, but their access was later removed") == 1
     assert page.count("is no longer a signer for") == 2
 

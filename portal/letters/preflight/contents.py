@@ -1,0 +1,92 @@
+"""Count what a letter will and will not contain, from the record that issuing it would seal."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal.drafting.discussion.policy import select_open_count
+from portal.letters.record.editions import list_edition_works
+from portal.letters.record.schema import Consent, EditionKind, ScheduledWork
+from portal.signoffs.dto import IssuanceSnapshot, RollLine
+from portal.signoffs.quorum.evaluation import Tally, VoteChoice
+from portal.signoffs.schedule.snapshots import count_disputed_works
+from portal.works import service as works
+
+
+@dataclass(frozen=True)
+class Visibility:
+    """How many companies or works both editions show, only the recipient's shows, and neither shows."""
+
+    public: int
+    recipient_only: int
+    hidden: int
+
+
+@dataclass(frozen=True)
+class WorksContents:
+    """What becomes of the signatories' works.
+
+    ``scheduled`` counts a co-owned work once. It includes neither the ``disputed`` works nor the ``unsigned``
+    ones, which were added or renamed after their company signed.
+    """
+
+    scheduled: Visibility
+    disputed: int
+    unsigned: int
+    unaccepted_lists: int
+
+
+@dataclass(frozen=True)
+class LetterContents:
+    """The figures that an officer sees before countersigning. ``works`` is None without a schedule.
+
+    ``reservations`` counts the signatories with one; ``tally.held`` the companies that one keeps out.
+    """
+
+    signatories: Visibility
+    tally: Tally
+    added_late: tuple[RollLine, ...]
+    works: WorksContents | None
+    reservations: int
+    open_comments: int
+
+
+def count_contents(
+    session: Session, frozen: IssuanceSnapshot, record: Mapping[str, Any], listed: Sequence[ScheduledWork]
+) -> LetterContents:
+    """Count the contents of the full *record* and works built from *frozen*. The caller checks access."""
+    naming = Counter(Consent(entry["consent"]) for entry in record["signatories"]["named"])
+    return LetterContents(
+        signatories=Visibility(naming[Consent.public], naming[Consent.addressee], naming[Consent.unnamed]),
+        tally=frozen.tally,
+        added_late=tuple(line for line in frozen.roll if line.added_at),
+        works=_count_works(session, frozen, record, listed) if record["schedule"] else None,
+        reservations=sum(signoff.voice is VoteChoice.reserve for signoff in frozen.signoffs),
+        open_comments=session.scalar(select_open_count(frozen.letter_id)) or 0,
+    )
+
+
+def _count_works(
+    session: Session, frozen: IssuanceSnapshot, record: Mapping[str, Any], listed: Sequence[ScheduledWork]
+) -> WorksContents:
+    public = len(list_edition_works(record, EditionKind.public, listed))
+    shown = len(list_edition_works(record, EditionKind.addressee, listed))
+    signed = {signoff.member_id: signoff.submission_id for signoff in frozen.signoffs}
+    latest = works.get_latest_submissions_for(session, frozen.campaign_id, signed)
+    return WorksContents(
+        scheduled=Visibility(public, shown - public, len(listed) - shown),
+        disputed=count_disputed_works(session, frozen.round_id, frozen.campaign_id, frozen.signoffs),
+        unsigned=works.count_unsigned_works(
+            session, {submission.id: signed[member_id] for member_id, submission in latest.items()}
+        ),
+        unaccepted_lists=sum(
+            submission.state is not works.ListState.accepted
+            for member_id, submission in latest.items()
+            if signed[member_id]
+        ),
+    )

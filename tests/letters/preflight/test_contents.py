@@ -1,0 +1,175 @@
+"""The summary above the countersign button agrees with the letter that is then sealed."""
+
+import re
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import system_actor
+from portal.letters import service as letters
+from portal.letters.issuance import service as issuance
+from portal.letters.preflight.contents import Visibility, WorksContents
+from portal.letters.preflight.service import review_round
+from portal.letters.record.schedule import read_schedule
+from portal.works import service as works
+from portal.works.claim_rules import NOT_OURS
+from portal.works.service import WorkListing
+from tests.dashboard.test_stats import record_statements
+from tests.drafting.discussion.test_comments import post_comment
+from tests.identity.pages import small_app
+from tests.letters.issuance.test_countersign_and_issue import sign_and_issue
+from tests.letters.world import open_test_installation
+from tests.signoffs.scenario import CONSENTS, build_scenario, create_test_campaign, start_of_minute
+from tests.signoffs.schedule.test_signed_works import OLD, list_claim_keys, run_as, submit
+from tests.signoffs.views.test_voting import Site
+
+pytestmark = [pytest.mark.both_databases, pytest.mark.usefixtures("database")]
+
+
+@pytest.fixture
+def installation(tmp_path):
+    return open_test_installation(tmp_path / "installation")
+
+
+def make_scenario(count):
+    scenario = build_scenario(count, at=start_of_minute())
+    scenario.submissions.clear()
+    return scenario
+
+
+def open_round(scenario, reservations="count"):
+    rule = {"condition": {"kind": "count", "at_least": 1}, "reservations": reservations}
+    scenario.open(rule, deadline=scenario.staff.at + timedelta(days=14))
+
+
+def make_works(*titles, **fields):
+    return [replace(OLD, title=title, **fields) for title in titles]
+
+
+def read_contents(scenario, installation):
+    return db.read(review_round, scenario.staff, round_id=scenario.round.id, house=installation).contents
+
+
+def read_summary(site, act):
+    page = site.get(act, f"/rounds/{site.scenario.round.id}")
+    summary = page.partition('id="letter-contents"')[2].partition("</dl>")[0]
+    return {text: href for href, text in re.findall(r'<a href="([^"]*)">([^<]*)</a>', summary)}
+
+
+def build_mixed_letter():
+    """Carry a letter that three companies sign with different consents, one declines and one ignores."""
+    scenario = make_scenario(5)
+    signed = make_works("Amber", "Birch", "Contested") + make_works("Dune", consent=WorkListing.withheld)
+    submit(scenario, 0, *signed)
+    submit(scenario, 1, *make_works("Elm", "Fern", "Gale"))
+    submit(scenario, 2, *make_works("Heath", "Iris", "Juniper"))
+    submit(scenario, 3, *make_works("Contested", "Kelp"))
+    accepted = scenario.submissions[scenario.member_ids[1]]
+    scope = {"campaign_id": scenario.campaign_id, "member_id": accepted.member_id}
+    db.run(works.accept_submission, scenario.staff, **scope, submission_id=accepted.id)
+    open_round(scenario)
+    scenario.sign(1, consents={**CONSENTS, "naming": "addressee", "listing": "addressee"})
+    scenario.sign(2, consents={**CONSENTS, "naming": "unnamed", "listing": "withheld"})
+    scenario.sign(3, "decline", reason="No.")
+    scenario.carry(0)
+    submit(scenario, 0, *signed, *make_works("Larch", "Maple", "Nettle", "Oak", "Pine"))
+    return scenario
+
+
+def test_contents_match_the_sealed_editions(installation):
+    scenario = build_mixed_letter()
+    # Too late for this letter: the work must still be reported as disputed.
+    run_as(scenario, 3, works.answer_claims, keys=list_claim_keys(scenario, 3), answer=NOT_OURS)
+    contents = read_contents(scenario, installation)
+    assert contents.signatories == Visibility(public=1, recipient_only=1, hidden=1)
+    assert contents.works == WorksContents(Visibility(2, 3, 4), disputed=1, unsigned=5, unaccepted_lists=2)
+
+    issue = sign_and_issue(scenario, installation)
+    issuance.seal_if_quick(scenario.officers[0], issue_id=issue.id, house=installation)
+    editions = {one.edition: one for one in db.read(letters.get_issue, scenario.staff, issue.id).editions}
+    named = {name: len(one.projection["signatories"]["named"]) for name, one in editions.items()}
+    titles = {
+        name: [row.title for row in read_schedule(installation.files.get(one.schedule_digest))]
+        for name, one in editions.items()
+    }
+    total = editions["public"].projection["signatories"]["total"]
+    assert contents.signatories == Visibility(
+        named["public"], named["addressee"] - named["public"], total - named["addressee"]
+    )
+    assert titles == {"public": ["Amber", "Birch"], "addressee": ["Amber", "Birch", "Elm", "Fern", "Gale"]}
+    record = db.read(letters.get_full_record, scenario.staff, issue.id)
+    assert contents.works.scheduled.hidden == record["schedule"]["works"] - len(titles["addressee"])
+    assert contents.tally.as_json() == record["quorum"]["tally"]
+
+
+def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_path):
+    scenario = build_mixed_letter()
+    site, lists = Site(small_app(tmp_path / "data"), scenario), f"/campaigns/{scenario.campaign_id}/works"
+    expected = {
+        "1 company named publicly": "#companies",
+        "1 company named to the recipient only": "#companies",
+        "1 company counted but not named": "#companies",
+        "2 works listed publicly": lists,
+        "3 works listed for the recipient only": lists,
+        "1 company that declined": "#companies",
+        "1 company that did not answer": "#companies",
+        "1 disputed work": f"{lists}/claims",
+        "4 withheld works": lists,
+        "5 works added or renamed after their companies signed": lists,
+        "2 works lists not yet accepted": lists,
+    }
+    assert read_summary(site, scenario.officers[0]) == read_summary(site, scenario.staff) == expected
+
+
+def test_renamed_works_and_a_list_submitted_after_signing_count_as_unsigned(installation):
+    scenario = make_scenario(2)
+    submit(scenario, 0, *make_works("Amber", "Secret Plan"))
+    open_round(scenario)
+    scenario.carry()
+    submit(scenario, 0, *make_works("Amber", "Secret Pla"))
+    submit(scenario, 1, *make_works("Elm", "Fern"))
+    counted = read_contents(scenario, installation).works
+    assert counted == WorksContents(Visibility(1, 0, 0), disputed=0, unsigned=3, unaccepted_lists=1)
+
+
+def test_statement_count_does_not_grow_with_the_number_of_companies(installation):
+    association, counts = make_scenario(5), []
+    for size in (2, 5):
+        scenario = replace(association, member_ids=association.member_ids[:size])
+        scenario.campaign_id, scenario.letter_id = db.run(
+            create_test_campaign, scenario.staff, member_ids=scenario.member_ids
+        )
+        for member in range(size):
+            scope = {"campaign_id": scenario.campaign_id, "member_id": scenario.member_ids[member]}
+            db.run(campaigns.answer_invitation, system_actor(scenario.staff.at), **scope, join=True)
+            submit(scenario, member, *make_works(f"Film {member}"))
+        scenario.publish()
+        open_round(scenario)
+        scenario.carry()
+        with record_statements() as statements:
+            assert read_contents(scenario, installation).works.scheduled.public == size
+        counts.append(len(statements))
+    assert counts[0] == counts[1]
+
+
+@pytest.mark.parametrize(
+    ("reservations", "signatories", "line"),
+    [
+        ("count", "2 companies", "1 signature with a reservation"),
+        ("hold", "1 company", "1 company that has not lifted its reservation"),
+    ],
+)
+def test_status_summary_shows_reservations_and_open_comments(tmp_path, reservations, signatories, line):
+    scenario = make_scenario(2)
+    post_comment(scenario, scenario.signatories[scenario.member_ids[0]])
+    open_round(scenario, reservations)
+    scenario.sign(1, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
+    scenario.carry(0)
+    assert read_summary(Site(small_app(tmp_path / "data"), scenario), scenario.staff) == {
+        f"{signatories} named publicly": "#companies",
+        line: "#reservations",
+        "1 open comment or proposal": f"/drafts/{scenario.letter_id}/comments?state=open",
+    }

@@ -1,0 +1,53 @@
+"""Officers countersign on Status, and return there after every submission."""
+
+from datetime import timedelta
+
+import pytest
+
+from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
+from tests.faults.clients import hidden_fields
+from tests.signoffs.views.test_voting import site  # noqa: F401  # A fixture.
+from tests.support.sessions import restore_step_up
+
+
+@pytest.fixture
+def status(site):  # noqa: F811
+    """Carry a letter that needs two officers, and return the path of its Status page."""
+    site.scenario.open(officers_needed=2, deadline=site.scenario.staff.at + timedelta(days=14))
+    return f"/rounds/{site.scenario.carry().id}"
+
+
+def test_former_countersigning_page_redirects_to_status(site, status):  # noqa: F811
+    client = site.client(site.scenario.staff)
+    assert client.get(f"{status}/countersign").location == status
+    assert client.get(f"/rounds/{'0' * 32}/countersign").status_code == 404
+
+
+def test_first_officer_returns_to_status_and_second_sees_the_countersignature(site, status):  # noqa: F811
+    first, second = site.scenario.officers
+    assert site.post(first, f"{status}/issue", page=status).location == status
+    page = site.get(first, status)
+    assert "Another officer must also countersign" in page
+    assert 'id="your-countersignature"' not in page
+    assert "Send back to drafting" in page
+    page = site.get(second, status)
+    assert "Officer 0" in page.partition("Countersignatures: 1 of 2")[2]
+    assert "Countersign and issue" in page
+
+
+def test_failed_countersignature_reports_changed_text_and_shows_the_current_digest(site, status):  # noqa: F811
+    restore_step_up(site.app)
+    stale = {"revision": "sha256:" + "0" * 64, "password": "wrong"}
+    page = site.post(site.scenario.officers[0], f"{status}/issue", 422, page=status, **stale).text
+    assert STALE_CONTENT_MESSAGES["revision"].render("en") in page
+    assert hidden_fields(page)["revision"] == site.scenario.round.revision_digest
+    assert 'id="letter-contents"' in page
+
+
+def test_failed_return_to_drafting_keeps_the_reason(site, status):  # noqa: F811
+    restore_step_up(site.app)
+    typed = {"refuse-reason": "The recipient is wrong.", "refuse-password": "wrong"}
+    page = site.post(site.scenario.officers[0], f"{status}/refuse", 422, page=status, **typed).text
+    assert 'role="alert"' in page
+    assert "The recipient is wrong.</textarea>" in page.partition(" open data-closes>")[2]
+    assert not site.scenario.now().sent_back
