@@ -12,6 +12,7 @@ from flask_babel import format_decimal
 from flask_login import current_user
 
 from portal import db
+from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.tasks import service
@@ -95,8 +96,11 @@ def seen(errand_id: str) -> ResponseReturnValue:
 
 @route(bp, "/work/<errand_id>/stop", Permission.errand_use, methods=("POST",))
 def stop(errand_id: str) -> ResponseReturnValue:
-    """Cancel the task, if it allows that."""
-    db.run(service.cancel_task, current_actor(), errand_id=errand_id)
+    """Cancel the task. If it is too late for that, say so on the task's page."""
+    try:
+        db.run(service.cancel_task, current_actor(), errand_id=errand_id)
+    except Conflict as error:
+        return flash_and_redirect(error.sentence, ".show", errand_id=errand_id)
     return flash_and_redirect(msg("Task cancelled. No changes were made."), ".show", errand_id=errand_id)
 
 

@@ -168,7 +168,8 @@ def test_import_cancelled_from_the_task_page_changes_nothing(app, scenario):
     drain(app)
     assert "No changes were made." in get_page_text(client.get(task_path))
     assert scenario.list(scenario.one).upload is None
-    assert submit(client, f"{task_path}/stop", on="/account").status_code == 409
+    assert submit(client, f"{task_path}/stop", on="/account").location == task_path
+    assert "This task has already finished." in get_page_text(client.get(task_path))
 
 
 def test_task_page_is_shown_in_japanese(app, scenario):
