@@ -274,7 +274,8 @@ def invite_members(
 ) -> int:
     """Invite members, skipping those already invited, and return the number of new invitations.
 
-    Without *notify*, their users get no email, because the caller sends its own.
+    Without *notify*, their users get no email, because the caller sends its own. Raise `NotFound` if a member
+    does not exist.
     """
     require_permission(act, Permission.campaign_invite)
     campaign = db.lock_row(session, Campaign, campaign_id)
@@ -282,9 +283,8 @@ def invite_members(
         session.scalars(sa.select(Participation.member_id).where(Participation.campaign_id == campaign_id))
     )
     new = [member_id for member_id in dict.fromkeys(member_ids) if member_id not in invited_ids]
-    existing_ids = {member.member_id for member in members.roll_members(session, new)}
-    if missing := [member_id for member_id in new if member_id not in existing_ids]:
-        raise ValidationError([FieldError("", msg("Member not found."))] * len(missing))
+    if len(members.load_members(session, new)) < len(new):
+        raise NotFound
     for member_id in new:
         session.add(
             Participation(
