@@ -2,7 +2,7 @@
 
 Signing in replaces the CSRF secret, and tokens expire, so a form in another tab can hold a stale token. Where
 an emailed code lets the user continue, such a request is processed instead of rejected, but as an anonymous
-one: a stale token never acts with a session's authority.
+one: a stale token never acts with a session's authority, except to set a display preference.
 """
 
 from __future__ import annotations
@@ -26,20 +26,31 @@ def needs_emailed_code(view: _View) -> _View:
     return view
 
 
+def sets_preference(view: _View) -> _View:
+    """Declare that a view only sets a display preference, so that checking the origin protects it enough."""
+    view.sets_preference = True  # type: ignore[attr-defined]  # read by FormProtection
+    return view
+
+
 def has_stale_token() -> bool:
     """Return True if the request must be treated as anonymous because its CSRF token is not valid."""
     return "has_stale_token" in g
 
 
 class FormProtection(CSRFProtect):  # type: ignore[misc]  # flask-wtf ships no types
-    """Flask-WTF's check, except for the portal's own forms that lead to an emailed code."""
+    """Flask-WTF's check, except for the portal's own forms that lead to a code or set a preference."""
 
     def protect(self, apply_exemptions: bool = False) -> None:
         """Raise `CSRFError`, or mark the request as anonymous, unless it has a valid token."""
         try:
             super().protect(apply_exemptions)
         except CSRFError:
-            if not (request.form.get("csrf_token") and _leads_to_code() and _is_same_origin()):
+            if not (request.form.get("csrf_token") and _is_same_origin()):
+                raise
+            view = current_app.view_functions.get(request.endpoint or "")
+            if request.origin and hasattr(view, "sets_preference"):
+                return
+            if not _leads_to_code():
                 raise
             g.csrf_valid = g.has_stale_token = True
 

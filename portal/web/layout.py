@@ -23,6 +23,7 @@ from portal.web.access import public
 from portal.web.components import styleguide
 from portal.web.components.shortcuts import list_shortcuts
 from portal.web.context import current_actor, current_language, current_user_may, get_signed_in_user
+from portal.web.csrf import sets_preference
 from portal.web.form_recovery import get_return_path
 from portal.web.forms import render_seat_field
 from portal.web.hooks import get_hooks
@@ -79,6 +80,7 @@ _SECTIONS: tuple[tuple[str | None, tuple[str, ...]], ...] = (
 
 
 @public(bp, "/language", methods=["POST"])
+@sets_preference
 def switch() -> ResponseReturnValue:
     """Switch the language. The choice is saved in the user's account, or in the session if anonymous."""
     chosen = request.form.get("language", "")

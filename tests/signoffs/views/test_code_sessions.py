@@ -149,6 +149,16 @@ def test_stale_csrf_token_over_https_needs_origin_header(site, round_id):
     assert signer.client.post(url, data=data, headers=headers).status_code == 200
 
 
+def test_tab_opened_before_the_first_code_can_switch_language(site, round_id):
+    request_signer(site, round_id)
+    link = open_link(site)
+    start_session(link)
+    for headers in ({"Origin": "http://elsewhere.example"}, {}):
+        assert link.press("日本語", headers=headers).status == 400
+    switched = link.press("日本語", headers={"Origin": "http://localhost"})
+    assert (switched.status, switched.html.get("lang")) == (200, "ja")
+
+
 def test_expired_code_session_signs_with_new_code_and_keeps_input(site, round_id):
     request_signer(site, round_id)
     page = start_session(link := open_link(site))
