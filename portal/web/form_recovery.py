@@ -47,6 +47,8 @@ _INTERNAL_FIELDS: Final = frozenset(
     }
 )
 _ID_OR_DIGEST: Final = re.compile(r"(?:sha256:)?[0-9a-f]{32,64}")
+_CHOICE_CODE: Final = re.compile(r"[a-z_]+|1")
+"""What a checkbox, an option or a button submits. It means nothing without its label."""
 _MAX_AGE_HOURS: Final = 12
 
 View = TypeVar("View", bound=Callable[..., object])
@@ -78,12 +80,13 @@ class SavedForm:
 
     @property
     def typed(self) -> tuple[tuple[str, str], ...]:
-        """The fields that the user appears to have filled in, as (label, value)."""
-        return tuple(
+        """The fields that the user appears to have filled in, as (label, value). A label may be empty."""
+        filled = (
             _format_field(name, value)
             for name, value in self.fields
             if value.strip() and name not in _INTERNAL_FIELDS and not _ID_OR_DIGEST.fullmatch(value)
         )
+        return tuple((label, value) for label, value in filled if label or not _CHOICE_CODE.fullmatch(value))
 
     def sealed(self) -> str:
         """Serialize and sign the submission for a hidden field."""
@@ -91,10 +94,10 @@ class SavedForm:
 
 
 def _format_field(name: str, value: str) -> tuple[str, str]:
-    """Return a field's label and display value, or the raw pair if no form was built for the request."""
+    """Return a field's label and display value. The label is empty if no form was built for the request."""
     field = find_form_field(name)
     if field is None:
-        return name, value
+        return "", value
     if isinstance(field, BooleanField):
         value = msg("yes").render(current_language())
     elif isinstance(field, SelectField) and isinstance(field.choices, list):

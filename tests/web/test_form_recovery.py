@@ -225,9 +225,11 @@ def test_unauthenticated_post_from_api_client_gets_problem_json(app):
 def test_expired_csrf_token_page_shows_submitted_input(browser, person):
     add_seat(person, None, Role.case_manager)
     browser.sign_in(EMAIL, PASSWORD)
-    response = browser.client.post("/members/new", data={"csrf_token": "old", "name_en": "Kumo Toys"})
+    data = {"csrf_token": "old", "name_en": "Kumo Toys", "kind": "company", "active": "y"}
+    response = browser.client.post("/members/new", data=data)
     assert response.status_code == 400
-    assert "Kumo Toys" in response.text
+    panel = response.text.partition("Your input")[2].partition("</section>")[0]
+    assert re.findall("<dt>(.*?)</dt><dd>(.*?)</dd>", panel) == [("You typed", "Kumo Toys")]
 
 
 # --- Language of error pages - --------------------------------------------------------------------
