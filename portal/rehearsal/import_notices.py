@@ -19,9 +19,7 @@ def describe_import(path: Path, report: ImportReport) -> list[LazyMessage]:
 
     A table with nothing to report but its header row gives no lines.
     """
-    skipped = sorted(report.skipped, key=lambda row: row.line)
-    if 0 <= report.header_row < len(skipped):  # Every row above the header is skipped too.
-        del skipped[report.header_row]
+    skipped = sorted(report.left_out, key=lambda row: row.line)
     warnings = [
         msg(
             "Line %(line)s, column %(column)s: %(warning)s",
@@ -47,10 +45,10 @@ def describe_import(path: Path, report: ImportReport) -> list[LazyMessage]:
         lines.append(
             msg(
                 "Rows: %(total)s. Imported: %(imported)s. With errors: %(failed)s. Skipped: %(skipped)s.",
-                total=report.total,
+                total=report.total_without_header,
                 imported=report.imported,
                 failed=report.failed,
-                skipped=len(report.skipped),
+                skipped=len(skipped),
             )
         )
     return [prefix_with_path(path, line) for line in lines]

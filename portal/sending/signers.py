@@ -63,8 +63,7 @@ class ParsedSigners:
     def needs_preview(self) -> bool:
         """Whether there is anything to check: errors, notices, questions, or skipped rows but the header."""
         report = self.report
-        has_skipped_data = len(report.skipped) > (report.header_row >= 0)
-        return bool(self.problems or report.notices or report.questions or has_skipped_data)
+        return bool(self.problems or report.notices or report.questions or report.left_out)
 
 
 def read_signer_table(source: bytes | str, choices: ImportChoices | None = None) -> ParsedSigners:

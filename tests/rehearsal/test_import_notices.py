@@ -67,7 +67,7 @@ def test_skipped_rows_are_printed_without_control_characters(inputs, monkeypatch
     output = capsys.readouterr().out
     assert "Skipped line 1" in output
     assert "Skipped line 2" not in output
-    assert "Rows: 4. Imported: 1. With errors: 0. Skipped: 3." in output
+    assert "Rows: 3. Imported: 1. With errors: 0. Skipped: 2." in output
     assert "\x9b" not in output
 
 

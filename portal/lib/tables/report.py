@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import Final
 
-from portal.core.i18n.messages import LazyMessage
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.table import ReadOptions
 from portal.lib.tables.choices import Question
+
+HEADER_ROW: Final = msg("Header row")
+"""The reason recorded for the row that names the columns."""
 
 
 @dataclass(frozen=True)
@@ -51,3 +55,13 @@ class ImportReport:
     warnings: tuple[CellIssue, ...] = ()
     notices: tuple[Notice, ...] = ()
     questions: tuple[Question, ...] = ()
+
+    @property
+    def left_out(self) -> tuple[SkippedRow, ...]:
+        """The skipped rows that users are told about: all but the header, which was read."""
+        return tuple(row for row in self.skipped if row.reason != HEADER_ROW)
+
+    @property
+    def total_without_header(self) -> int:
+        """``imported`` + ``failed`` + ``len(left_out)``."""
+        return self.total - len(self.skipped) + len(self.left_out)

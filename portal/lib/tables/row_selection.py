@@ -12,7 +12,7 @@ from portal.lib.tables.blocks import Block, get_row
 from portal.lib.tables.choices import Question
 from portal.lib.tables.header import count_texts
 from portal.lib.tables.headings import HeadingMatcher
-from portal.lib.tables.report import SkippedRow
+from portal.lib.tables.report import HEADER_ROW, SkippedRow
 from portal.lib.tables.skipped_rows import ROW_NUMBER, find_non_data_rows
 
 _OPTIONS: Final = (("include", msg("Import these rows")), ("skip", msg("Skip these rows")))
@@ -46,7 +46,7 @@ class RowSelection:
         self.reasons.update(dict.fromkeys(range(header), msg("Above the header row")))
         self.reasons.update({block.header: msg("Repeated header row") for block in blocks[1:]})
         if header >= 0:
-            self.reasons[header] = msg("Header row")
+            self.reasons[header] = HEADER_ROW
         headings = get_row(self._grid, header)
         different = [block.header for block in blocks[1:] if get_row(self._grid, block.header) != headings]
         if different:

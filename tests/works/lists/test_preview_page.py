@@ -17,9 +17,16 @@ def member(app):
 def test_preview_counts_ready_invalid_and_skipped_rows(member):
     member.upload(b"Our films,\nTitle,Share\nQuiet Pier,12.5%\n,50%\nNight Ferry,\nTotal,\n")
     text = member.page_text("/preview")
-    assert re.search(r"Total rows\s*6\s*Ready to import\s*2\s*Rows with errors\s*1\s*Skipped rows\s*3", text)
+    assert re.search(r"Total rows\s*5\s*Ready to import\s*2\s*Rows with errors\s*1\s*Skipped rows\s*2", text)
     assert "Our films" in text
     assert "12.5%" in text
+
+
+def test_preview_does_not_report_the_header_as_skipped(member):
+    member.upload(b"Title,Year\nQuiet Pier,2019\n")
+    text = member.page_text("/preview")
+    assert re.search(r"Total rows\s*1\s*Ready.*Skipped rows\s*0", text, re.DOTALL)
+    assert "Reason for skipping" not in text
 
 
 def test_preview_offers_error_report_for_file_with_only_warnings(member):
