@@ -54,9 +54,11 @@ def read_contents(scenario, installation):
 
 
 def read_summary(site, act):
-    page = site.get(act, f"/rounds/{site.scenario.round.id}")
-    summary = page.partition('id="letter-contents"')[2].partition("</dl>")[0]
-    return {text: href for href, text in re.findall(r'<a href="([^"]*)">([^<]*)</a>', summary)}
+    """Return the summary's lines with their links, relative to Status where they lead there."""
+    status = f"/rounds/{site.scenario.round.id}"
+    summary = site.get(act, status).partition('id="letter-contents"')[2].partition("</dl>")[0]
+    links = re.findall(r'<a href="([^"]*)">([^<]*)</a>', summary)
+    return {text: href.removeprefix(status) for href, text in links}
 
 
 def build_mixed_letter():
@@ -109,13 +111,13 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
     scenario = build_mixed_letter()
     site, lists = Site(small_app(tmp_path / "data"), scenario), f"/campaigns/{scenario.campaign_id}/works"
     expected = {
-        "1 company named publicly": "#companies",
-        "1 company named to the recipient only": "#companies",
-        "1 company counted but not named": "#companies",
+        "1 company named publicly": "?vote=signed#companies",
+        "1 company named to the recipient only": "?vote=signed#companies",
+        "1 company counted but not named": "?vote=signed#companies",
         "2 works listed publicly": lists,
         "3 works listed for the recipient only": lists,
-        "1 company that declined": "#companies",
-        "1 company that did not answer": "#companies",
+        "1 company that declined": "?vote=declined#companies",
+        "1 company that did not answer": "?vote=missing#companies",
         "1 disputed work": f"{lists}/claims",
         "4 withheld works": lists,
         "5 works added or renamed after their companies signed": lists,
@@ -169,7 +171,7 @@ def test_status_summary_shows_reservations_and_open_comments(tmp_path, reservati
     scenario.sign(1, "approve_with_reservation", reservation={"section_id": "law", "text": "Softer."})
     scenario.carry(0)
     assert read_summary(Site(small_app(tmp_path / "data"), scenario), scenario.staff) == {
-        f"{signatories} named publicly": "#companies",
+        f"{signatories} named publicly": "?vote=signed#companies",
         line: "#reservations",
         "1 open comment or proposal": f"/drafts/{scenario.letter_id}/comments?state=open",
     }
