@@ -6,6 +6,7 @@ the campaign has no revision or vote.
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import Any
 
 import sqlalchemy as sa
@@ -13,8 +14,11 @@ import sqlalchemy as sa
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
+from portal.members.contacts import select_members_with_address
 from portal.members.registry.ordering import select_member_names
+from portal.notifications.email_states import select_undelivered_addresses
 from portal.signoffs import vote_groups
+from portal.signoffs.requests.overview import select_locked_or_addressed
 from portal.works import service as works
 
 
@@ -89,3 +93,29 @@ def query_names(campaign_id: str) -> sa.Executable:
         .join_from(invited, member, member.c.id == invited.c.member_id)
         .order_by(invited.c.invited_at, invited.c.member_id)
     )
+
+
+@db.prepared_query
+def query_order(campaign_id: str, letter_id: str, round_id: str, since: datetime) -> sa.Executable:
+    """Select only what is needed to order the table of companies, in order of invitation.
+
+    ``is_suspect`` marks a member whose link is locked, or one of whose addresses any email has failed to
+    reach *since*. Whether its latest email failed takes more work to find out.
+    """
+    invited, member = campaigns.select_participants(campaign_id), select_member_names()
+    undelivered = select_undelivered_addresses(since)
+    is_suspect = sa.or_(
+        member.c.id.in_(select_locked_or_addressed(letter_id, undelivered)),
+        member.c.id.in_(select_members_with_address(undelivered)),
+    )
+    query = sa.select(
+        member.c.id,
+        member.c.names_json,
+        member.c.reading,
+        invited.c.state,
+        is_suspect.label("is_suspect"),
+        vote_groups.is_on_roll(round_id, invited.c.member_id).label("on_roll"),
+        *vote_groups.select_answer_columns(round_id),
+    ).join_from(invited, member, member.c.id == invited.c.member_id)
+    query = vote_groups.join_answers(query, round_id, invited.c.member_id)
+    return query.order_by(invited.c.invited_at, invited.c.member_id)

@@ -14,7 +14,9 @@ from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.dashboard import progress
-from portal.dashboard.last_contact import LastContact, get_last_contacts
+from portal.dashboard.company_table import load_all_companies
+from portal.dashboard.filters import get_answer
+from portal.dashboard.last_contact import LastContact
 from portal.dashboard.progress import BoardRow
 from portal.evidence import service as evidence
 from portal.letters.bundles import archive
@@ -47,6 +49,11 @@ BOARD_COLUMNS: Final = (
     "mail_came_back",
     "reminders",
     "reminded_at",
+    "signer_name",
+    "signer_email",
+    "email_state",
+    "link_locked",
+    "answer",
 )
 EXHIBIT_COLUMNS: Final = (
     "number",
@@ -66,7 +73,7 @@ EXHIBIT_COLUMNS: Final = (
 def write_board_csv(
     lines: Iterable[BoardRow], heard: Mapping[str, LastContact], *, with_works: bool = True
 ) -> bytes:
-    """Return the board's *lines* as CSV, with each member's progress and last contact."""
+    """Return the board's *lines* as CSV, with each member's progress, last contact, signers and answer."""
     rows: list[list[str | int]] = []
     for line in lines:
         contact = heard[line.member_id]
@@ -85,6 +92,11 @@ def write_board_csv(
                 " ".join(contact.lost),
                 len(contact.reminders),
                 _format_time(reminded),
+                "; ".join(signer.name for signer in contact.signers),
+                "; ".join(signer.email for signer in contact.signers),
+                "; ".join(signer.email_state or "" for signer in contact.signers),
+                "yes" if any(signer.is_locked for signer in contact.signers) else "",
+                get_answer(line, contact),
             ]
         )
     header = [column for column in BOARD_COLUMNS if with_works or column != "works"]
@@ -136,7 +148,7 @@ def request_campaign_export(session: Session, act: Actor, *, campaign_id: str) -
             TaskStep(msg("Create files"), 6, ProgressUnit.files),
         ),
         payload={"campaign_id": campaign_id},
-        onward=NextLink(f"/campaigns/{campaign_id}/board", msg("Back to overview")),
+        onward=NextLink(f"/campaigns/{campaign_id}/status", msg("View status")),
     )
 
 
@@ -159,12 +171,14 @@ def make_campaign_export_handler(files: TempFileStore) -> TaskHandler:
 
 
 def _collect_files(session: Session, act: Actor, *, campaign_id: str) -> dict[str, Callable[[], bytes]]:
-    board = progress.get_campaign_board(session, act, campaign_id)
+    board, contacts = load_all_companies(
+        session, act, progress.get_campaign_status(session, act, campaign_id)
+    )
     paths: dict[str, Callable[[], bytes]] = {
         "members.csv": partial(
             write_board_csv,
             board.lines,
-            get_last_contacts(session, act, board),
+            contacts,
             with_works=board.campaign.collects_works,
         ),
         "exhibits.csv": partial(

@@ -1,89 +1,127 @@
-"""The columns, filters, sorting and pagination of the campaign board's table."""
+"""The columns, filters, sorting and pagination of the table of companies."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from portal.core import normalization
 from portal.core.i18n.categories import get_category_label
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.dashboard.last_contact import PROGRESS_LABELS, LastContact
-from portal.dashboard.progress import BoardRow, CampaignBoard, MemberProgress
+from portal.dashboard.last_contact import NO_CONTACT, PROGRESS_LABELS, LastContact
+from portal.dashboard.progress import BoardRow, CampaignBoard, CampaignStatus, MemberProgress
 from portal.web.components.tables import (
     TableColumn,
     TableFilter,
     TablePage,
     TableQuery,
     TableSpec,
-    paginate_rows,
     sort_and_paginate,
 )
 
 _PROGRESS_RANK: Final = {progress: number for number, progress in enumerate(MemberProgress)}
 VOTE_FILTER_LABELS: Final[Mapping[str, LazyMessage]] = {
     "missing": msg("Not answered"),
+    "lost": msg("Email not delivered"),
+    "locked": msg("Link locked"),
     "answered": msg("Answered"),
-    "lost": msg("Email bounced"),
+    "signed": msg("Signed"),
+    "declined": msg("Declined"),
+    "no_works": msg("No works list"),
 }
-"""The options of the vote filter."""
+"""The options of the table's filter."""
+ANSWER_LABELS: Final[Mapping[str, tuple[LazyMessage, str]]] = {
+    **{state.value: label for state, label in PROGRESS_LABELS.items()},
+    "waiting": PROGRESS_LABELS[MemberProgress.approved],
+    "missing": (msg("Not answered"), "plain"),
+    "commented": (msg("Commented"), "info"),
+    "no_comments": (msg("No comments yet"), "plain"),
+    "not_asked": (msg("Not asked yet"), "plain"),
+}
+"""The label and tone of each result of `get_answer`."""
+
+
+def get_answer(line: BoardRow, contact: LastContact) -> str:
+    """Return the company's answer to what it is being asked, as a key of `ANSWER_LABELS`."""
+    if line.answered_at or line.takes_part is False:
+        return line.progress.value
+    if line.on_roll:
+        return "missing"
+    if contact.comments is None:
+        return "not_asked"
+    return "commented" if contact.comments else "no_comments"
+
+
+def rank_by_attention(*, is_asked: bool, has_answered: bool) -> int:
+    """Return a sort key: companies that owe an answer, then those that gave one, then the others."""
+    return int(has_answered) if is_asked else 2
+
+
+def _rank_row(line: BoardRow, contact: LastContact) -> int:
+    is_asked = line.on_roll or contact.comments is not None
+    return rank_by_attention(is_asked=is_asked, has_answered=bool(line.answered_at or contact.comments))
+
+
+def build_table_spec(status: CampaignStatus) -> TableSpec:
+    """Return the columns and the filter of the table on Status, without those that cannot apply."""
+    has_works, has_round = status.campaign.collects_works, status.round is not None
+    applies = {"signed": has_round, "declined": has_round, "no_works": has_works}
+    options = tuple(option for option in VOTE_FILTER_LABELS.items() if applies.get(option[0], True))
+    return TableSpec(
+        columns=(
+            TableColumn("name", msg("Company")),
+            TableColumn("signer", msg("Signer"), sorts=False),
+            TableColumn("email", msg("Email"), sorts=False),
+            *([TableColumn("works", msg("Works list"), falls=True)] if has_works else []),
+            TableColumn("answer", msg("Answer")),
+            TableColumn("last", msg("Last activity"), falls=True),
+        ),
+        sort="answer",
+        choices=(TableFilter("vote", msg("Show"), options),),
+        text=msg("Search by company, signer or address"),
+    )
 
 
 def build_board_spec(board: CampaignBoard, language: str) -> TableSpec:
-    """Return the board table's columns and filters. Each progress option includes its member count."""
-    states = tuple(
-        (value.value, f"{label.render(language)} ({board.sums.progress[value]})")
-        for value, (label, _tone) in PROGRESS_LABELS.items()
-        if board.campaign.collects_works or value is not MemberProgress.works
-    )
-    works = TableColumn("works", msg("Works"), numeric=True, falls=True)
+    """Return what the CSV export accepts: `build_table_spec` in name order, plus progress and category."""
+    spec = build_table_spec(board)
+    states = tuple((state.value, label.render(language)) for state, (label, _tone) in PROGRESS_LABELS.items())
     categories = tuple((value, get_category_label(value)) for value in board.sums.categories)
-    return TableSpec(
-        columns=(
-            TableColumn("name", msg("Member")),
-            TableColumn("state", msg("Progress")),
-            TableColumn("last", msg("Last contact"), falls=True),
-            *([works] if board.campaign.collects_works else []),
-            TableColumn("category", msg("Category")),
-        ),
-        sort="name",
-        choices=(
-            TableFilter("state", msg("Progress"), states),
-            TableFilter("category", msg("Category"), categories),
-            TableFilter("vote", msg("Vote"), tuple(VOTE_FILTER_LABELS.items())),
-        ),
-        text=msg("Search by name or phonetic name"),
-    )
+    more = TableFilter("state", msg("Progress"), states), TableFilter("category", msg("Category"), categories)
+    columns = (*spec.columns, *(TableColumn(choice.name, choice.label) for choice in more))
+    return replace(spec, columns=columns, sort="name", choices=(*spec.choices, *more))
 
 
 def needs_contacts(wanted: TableQuery) -> bool:
     """Return True if `select_board_page` needs every member's last contact for this query."""
-    return wanted.sort == "last" or wanted.of("vote") == "lost"
+    return wanted.sort in {"answer", "last"} or wanted.of("vote") in {"lost", "locked"}
 
 
 def select_board_page(
     table: TableSpec, wanted: TableQuery, board: CampaignBoard, contacts: Mapping[str, LastContact]
 ) -> TablePage[BoardRow]:
     """Filter and sort the board's rows, and return the requested page."""
-    if wanted.sort == "name" and not (wanted.filtered or wanted.descending):
-        return paginate_rows(table, wanted, board.lines)
+    contacts = defaultdict(lambda: NO_CONTACT, contacts)
     words = normalization.parse_search_query(wanted.text) or ((),)
     lines = [
         line
         for line in board.lines
         if wanted.of("state") in {"", line.progress.value}
         and wanted.of("category") in {"", line.category}
-        and _matches_vote_filter(wanted.of("vote"), line, contacts)
+        and _matches_filter(wanted.of("vote"), line, contacts[line.member_id])
         and (
-            not wanted.text
-            or normalization.matches_search(
-                normalization.build_search_text_cached((*line.names.values(), line.reading)), words
-            )
+            not wanted.text or normalization.matches_search(_get_text(line, contacts[line.member_id]), words)
         )
     ]
     positions = {line.member_id: number for number, line in enumerate(lines)}
     keys: dict[str, Callable[[BoardRow], Any]] = {
         "name": lambda line: positions[line.member_id],
+        "answer": lambda line: (
+            not contacts[line.member_id].has_problem,
+            _rank_row(line, contacts[line.member_id]),
+        ),
         "category": lambda line: normalization.fold_latin(line.category) or line.category,
         "state": lambda line: _PROGRESS_RANK[line.progress],
         "works": lambda line: line.works if line.submitted else None,
@@ -92,10 +130,23 @@ def select_board_page(
     return sort_and_paginate(table, wanted, lines, keys)
 
 
-def _matches_vote_filter(selected: str, line: BoardRow, contacts: Mapping[str, LastContact]) -> bool:
-    if selected == "lost":
-        return bool(contacts[line.member_id].lost)
-    return not selected or (line.on_roll and (line.answered_at is None) == (selected == "missing"))
+def _get_text(line: BoardRow, contact: LastContact) -> str:
+    people = (text for signer in contact.signers for text in (signer.name, signer.email))
+    return normalization.build_search_text_cached((*line.names.values(), line.reading, *people))
+
+
+def _matches_filter(selected: str, line: BoardRow, contact: LastContact) -> bool:
+    rank = _rank_row(line, contact)
+    return {
+        "": True,
+        "missing": rank == 0,
+        "answered": rank == 1,
+        "lost": bool(contact.lost),
+        "locked": any(signer.is_locked for signer in contact.signers),
+        "signed": line.progress in {MemberProgress.approved, MemberProgress.waiting, MemberProgress.reserved},
+        "declined": line.progress is MemberProgress.declined,
+        "no_works": not line.submitted,
+    }[selected]
 
 
 def list_progress_steps(line: BoardRow, *, with_works: bool = True) -> tuple[tuple[LazyMessage, str], ...]:

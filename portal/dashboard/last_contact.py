@@ -1,11 +1,11 @@
-"""The time and type of the last contact between the association and each member in a campaign."""
+"""Who answers for each member, whether email reaches them, and the last contact with the member."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Final
+from typing import Any, Final
 
 from sqlalchemy.orm import Session
 
@@ -13,42 +13,85 @@ from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.dashboard.progress import BoardRow, CampaignBoard, MemberProgress
+from portal.drafting.discussion.activity import query_contributions
 from portal.members import service as members
+from portal.members.contacts import query_invitees
 from portal.notifications import outbox
+from portal.notifications.email_states import get_email_state
 from portal.notifications.views import KIND_LABELS
 from portal.signoffs import service as signoffs
+from portal.signoffs.requests.overview import query_signers
+from portal.signoffs.rounds.reminders import choose_signing_users
+
+_SeatsByMember = Mapping[str, Sequence[members.SeatView]]
 
 PROGRESS_LABELS: Final[Mapping[MemberProgress, tuple[LazyMessage, str]]] = {
+    MemberProgress.planned: (msg("Not asked yet"), "plain"),
     MemberProgress.invited: (msg("Invited"), "plain"),
     MemberProgress.declined_part: (msg("Not taking part"), "plain"),
-    MemberProgress.left: (msg("Left campaign"), "plain"),
+    MemberProgress.left: (msg("Left the letter"), "plain"),
     MemberProgress.joined: (msg("Taking part"), "good"),
     MemberProgress.works: (msg("Works submitted"), "info"),
     MemberProgress.read: (msg("Draft read"), "info"),
-    MemberProgress.approved: (msg("Approved"), "good"),
-    MemberProgress.waiting: (msg("Approved (not yet counted)"), "wait"),
-    MemberProgress.reserved: (msg("Approved with a reservation"), "wait"),
+    MemberProgress.approved: (msg("Signed"), "good"),
+    MemberProgress.waiting: (msg("Signed (not yet counted)"), "wait"),
+    MemberProgress.reserved: (msg("Signed with a reservation"), "wait"),
     MemberProgress.abstained: (msg("Abstained"), "plain"),
     MemberProgress.declined: (msg("Declined"), "bad"),
 }
 UNDELIVERED_STATES: Final = frozenset({"bounced", "failed"})
 """The states of an email that was not delivered."""
+_REQUEST_TEMPLATES: Final = (
+    "campaigns/invited",
+    "drafting/published",
+    "signoffs/opened",
+    "signoffs/reminder",
+)
+"""The emails that ask a user with an account to take part, comment or sign."""
+
+
+@dataclass(frozen=True)
+class Signer:
+    """A person who answers for a company, and the state of the latest request or reminder to them."""
+
+    name: str
+    email: str
+    email_state: str | None = None
+    emailed_at: datetime | None = None
+    has_link: bool = False
+    is_locked: bool = False
+
+    @property
+    def is_undelivered(self) -> bool:
+        return self.email_state in UNDELIVERED_STATES
 
 
 @dataclass(frozen=True)
 class LastContact:
-    """The latest email to a member's users, or the member's latest action. ``at`` is None if neither exists.
+    """The latest email to a member's people, or the member's latest action. ``at`` is None without either.
 
     ``lost`` lists the email addresses whose latest message was not delivered. ``reminders`` are those sent
-    for the current vote.
+    for the current round.
     """
 
     at: datetime | None
     what: LazyMessage
     code: str
-    """The machine-readable type: the email's template, or the member's progress state."""
+    """The machine-readable type: the email's template, ``commented``, or the member's progress state."""
     lost: tuple[str, ...] = ()
     reminders: tuple[signoffs.ReminderView, ...] = ()
+    signers: tuple[Signer, ...] = ()
+    """The holder of the personal link, or else the signatories, managers or invitees. Undelivered first."""
+    comments: int | None = None
+    """The number of its comments and proposals, or None unless it is being asked for comments."""
+
+    @property
+    def has_problem(self) -> bool:
+        """Whether an email was not delivered or the link is locked."""
+        return bool(self.lost) or any(signer.is_locked for signer in self.signers)
+
+
+NO_CONTACT: Final = LastContact(None, PROGRESS_LABELS[MemberProgress.planned][0], MemberProgress.planned)
 
 
 def get_last_contacts(
@@ -56,32 +99,96 @@ def get_last_contacts(
 ) -> Mapping[str, LastContact]:
     """Return the last contact by member id, for *lines* or the whole board, in a fixed number of queries."""
     require_permission(act, Permission.board_read)
-    member_ids = None if lines is None else tuple(line.member_id for line in lines)
     lines = board.lines if lines is None else lines
-    seats = members.get_active_seats_by_member(session, [line.member_id for line in lines])
-    seat_ids = None if member_ids is None else tuple(seat.id for own in seats.values() for seat in own)
-    sent = outbox.get_latest_campaign_messages(
-        session, board.campaign.id, since=board.campaign.created_at, seat_ids=seat_ids
-    )
+    member_ids = tuple(line.member_id for line in lines)
+    seats = members.get_active_seats_by_member(session, member_ids)
+    sent = _get_latest_messages(session, board, seats)
+    signers = _get_signers(session, board, member_ids, seats)
     reminded = signoffs.get_reminder_history(session, board.round.id, member_ids) if board.round else {}
-    return {
-        line.member_id: _build_contact(
-            line,
-            {seat.email: sent[seat.id] for seat in seats.get(line.member_id, ()) if seat.id in sent},
-            reminded.get(line.member_id, ()),
+    written = query_contributions(session, board.letter.id) if board.letter else ()
+    contributions = {row.member_id: row for row in written}
+    contacts = {}
+    for line in lines:
+        own = signers.get(line.member_id, ())
+        mails = {seat.email: sent[seat.id] for seat in seats.get(line.member_id, ()) if seat.id in sent}
+        reminders, contribution = reminded.get(line.member_id, ()), contributions.get(line.member_id)
+        is_consulted = board.circulation and not board.round and line.takes_part is not False
+        contacts[line.member_id] = LastContact(
+            *_find_last_event(line, contribution and contribution.last, reminders, own, mails.values()),
+            lost=_list_undelivered(own, mails),
+            reminders=reminders,
+            signers=own,
+            comments=(contribution.number if contribution else 0) if is_consulted else None,
         )
-        for line in lines
+    return contacts
+
+
+def _list_undelivered(
+    signers: Iterable[Signer], mails: Mapping[str, outbox.LatestMessage]
+) -> tuple[str, ...]:
+    """Return the addresses that the latest email, or the latest request, did not reach."""
+    lost = {email for email, mail in mails.items() if mail.state in UNDELIVERED_STATES}
+    for signer in signers:
+        if signer.is_undelivered:
+            lost.add(signer.email)
+        elif signer.email in lost and signer.emailed_at and signer.emailed_at > mails[signer.email].at:
+            lost.remove(signer.email)
+    return tuple(sorted(lost))
+
+
+def _find_last_event(
+    line: BoardRow,
+    commented_at: datetime | None,
+    reminders: Iterable[signoffs.ReminderView],
+    signers: Iterable[Signer],
+    mails: Iterable[outbox.LatestMessage],
+) -> tuple[datetime | None, LazyMessage, str]:
+    """Return the time, label and code of the latest event. Of simultaneous ones, the first is used."""
+    events = [
+        (line.last, PROGRESS_LABELS[line.did][0], line.did.value),
+        (commented_at, msg("Commented"), "commented"),
+        *((reminder.at, msg("Reminder"), "signoffs/reminder") for reminder in reminders),
+        *((one.emailed_at, msg("Email with link"), "signoffs/request") for one in signers if one.has_link),
+        *((mail.at, KIND_LABELS.get(mail.template, msg("Email")), mail.template) for mail in mails),
+    ]
+    return max(events, key=lambda event: event[0].timestamp() if event[0] else 0)
+
+
+def _get_latest_messages(
+    session: Session, board: CampaignBoard, seats: _SeatsByMember, templates: tuple[str, ...] = ()
+) -> Mapping[str, outbox.LatestMessage]:
+    seat_ids = tuple(seat.id for own in seats.values() for seat in own)
+    if not seat_ids:
+        return {}
+    return outbox.get_latest_campaign_messages(
+        session, board.campaign.id, since=board.campaign.created_at, seat_ids=seat_ids, templates=templates
+    )
+
+
+def _get_signers(
+    session: Session, board: CampaignBoard, member_ids: tuple[str, ...], seats: _SeatsByMember
+) -> Mapping[str, tuple[Signer, ...]]:
+    """Return `LastContact.signers` by member id."""
+    requested = query_signers(session, board.letter.id, member_ids) if board.letter else ()
+    found = {
+        row.member_id: [replace(_to_signer(row), has_link=True, is_locked=row.is_locked)] for row in requested
+    }
+    users = {
+        member_id: choose_signing_users(own) for member_id, own in seats.items() if member_id not in found
+    }
+    sent = _get_latest_messages(session, board, users, _REQUEST_TEMPLATES)
+    for member_id, own in users.items():
+        for seat in own:
+            state = get_email_state(mail.id, mail.state) if (mail := sent.get(seat.id)) else None
+            found.setdefault(member_id, []).append(Signer(seat.person_name, seat.email, state))
+    for row in query_invitees(session, tuple(one for one in member_ids if one not in found)):
+        found.setdefault(row.member_id, []).append(_to_signer(row))
+    return {
+        member_id: tuple(sorted(own, key=lambda signer: not signer.is_undelivered))
+        for member_id, own in found.items()
     }
 
 
-def _build_contact(
-    line: BoardRow, mails: Mapping[str, outbox.LatestMessage], reminders: tuple[signoffs.ReminderView, ...]
-) -> LastContact:
-    lost = tuple(sorted(email for email, mail in mails.items() if mail.state in UNDELIVERED_STATES))
-    newest = max(mails.values(), key=lambda mail: mail.at, default=None)
-    # A receipt is sent at the same time as the action; the action is more informative.
-    if newest is not None and (line.last is None or newest.at > line.last):
-        kind = KIND_LABELS.get(newest.template)
-        label = msg("Email sent: %(kind)s", kind=kind) if kind else msg("Email")
-        return LastContact(newest.at, label, newest.template, lost, reminders)
-    return LastContact(line.last, PROGRESS_LABELS[line.did][0], line.did.value, lost, reminders)
+def _to_signer(row: Any) -> Signer:
+    """Convert a row with a person's name and address, and the columns of their latest email, if any."""
+    return Signer(row.name, row.email, row.id and get_email_state(row.id, row.state), row.created_at)

@@ -36,6 +36,7 @@ from portal.works import service as works
 class MemberProgress(StrEnum):
     """A member's progress in a campaign."""
 
+    planned = "planned"
     invited = "invited"
     declined_part = "declined_part"
     left = "left"

@@ -118,6 +118,7 @@ def create_mailer(settings: Settings, reader: Callable[[str], RecipientPreferenc
         settings.timezone,
         files=files,
         rate=settings.mail_rate,
+        inbox=settings.outbox_dir,
     )
     return replace(instance, reader=reader) if reader else instance
 

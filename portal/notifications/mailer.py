@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from email.message import EmailMessage
 from enum import StrEnum
+from pathlib import Path
 from typing import Any, Protocol
 
 from cryptography.fernet import InvalidToken
@@ -125,6 +126,8 @@ class Mailer:
     """The maximum number of messages per minute; 0 means no limit."""
     apply_stored_settings: Callable[[Mailer], Mailer] | None = None
     """Returns a copy with the server that is saved in the browser. See `refresh_mailer`."""
+    inbox: Path | None = None
+    """The folder of the emails that were saved as files while there was no mail server."""
 
     @property
     def sender_name(self) -> str:

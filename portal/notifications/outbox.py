@@ -403,16 +403,22 @@ class LatestMessage:
     template: str
     at: datetime
     state: str
+    id: str = ""
 
 
 @db.cached_query
 def get_latest_campaign_messages(
-    session: Session, campaign_id: str, *, since: datetime, seat_ids: tuple[str, ...] | None = None
+    session: Session,
+    campaign_id: str,
+    *,
+    since: datetime,
+    seat_ids: tuple[str, ...] | None = None,
+    templates: tuple[str, ...] = (),
 ) -> Mapping[str, LatestMessage]:
     """Return the campaign's newest message to each seat, keyed by seat id, in one query.
 
     This relies on callers ending a message's key with the seat id and putting ``campaign_id`` in its context.
-    *since* is the start of the campaign. *seat_ids* limits the result to those seats.
+    *since* is the start of the campaign. *seat_ids* and *templates* limit the messages that are considered.
     """
     seat = sa.func.substr(Message.key, sa.func.length(Message.key) - 31)
     message_campaign = db.json_field(Message.context, "campaign_id")
@@ -420,14 +426,16 @@ def get_latest_campaign_messages(
     if seat_ids is not None:  # The subquery reads only the index of keys, not the messages.
         keys = sa.select(Message.key).where(seat.in_(seat_ids)).correlate(None)
         candidates = candidates.where(Message.key.in_(keys))
+    if templates:
+        candidates = candidates.where(Message.template.in_(templates))
     newest = (
         candidates.where(Message.created_at >= since, message_campaign.in_([campaign_id, f'"{campaign_id}"']))
         .group_by(seat)
         .subquery()
     )
     rows = session.execute(
-        sa.select(seat, Message.template, Message.created_at, Message.state).join(
+        sa.select(seat, Message.template, Message.created_at, Message.state, Message.id).join(
             newest, newest.c.id == Message.id
         )
     )
-    return {key: LatestMessage(template, at, state.value) for key, template, at, state in rows}
+    return {key: LatestMessage(template, at, state.value, id_) for key, template, at, state, id_ in rows}

@@ -111,15 +111,21 @@ def delete_signers(session: Session, letter_id: str) -> None:
     session.execute(sa.delete(PlannedSigner).where(PlannedSigner.letter_id == letter_id))
 
 
+def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]:
+    """Return the letter's stored list. No access check."""
+    query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)
+    rows = session.scalars(query.order_by(PlannedSigner.number))
+    return tuple(Signer(row.company, row.name, row.email, row.picked_id) for row in rows)
+
+
 def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signer, ...]:
     """Return the stored list or, if there is none, the letter's current signers.
 
     A new supplement starts with the original letter's signers for the companies that have not signed.
     """
     require_permission(act, Permission.round_open)
-    query = sa.select(PlannedSigner).where(PlannedSigner.letter_id == letter_id)
-    if rows := session.scalars(query.order_by(PlannedSigner.number)).all():
-        return tuple(Signer(row.company, row.name, row.email, row.picked_id) for row in rows)
+    if planned := list_planned_signers(session, letter_id):
+        return planned
     asked = requests.list_letter_requests(session, act, letter_id=letter_id)
     letter = drafting.load_letter(session, letter_id)
     if letter.supplements and not asked:

@@ -83,6 +83,11 @@ def flash_message(sentence: LazyMessage) -> None:
     flash(sentence.render(current_language()), "done")
 
 
+def flash_problem(sentence: LazyMessage) -> None:
+    """Show why an action did nothing on the next page that is rendered."""
+    flash({"problem": sentence.render(current_language())}, "problem")  # type: ignore[arg-type]  # stored as JSON
+
+
 def flash_undo_and_redirect(
     sentence: LazyMessage, way_back: str, fields: Mapping[str, str], endpoint: str, **values: Any
 ) -> ResponseReturnValue:

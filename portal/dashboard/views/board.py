@@ -4,15 +4,16 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from flask import Response, url_for
+from flask import Response, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.permissions import Permission
 from portal.dashboard import exports, filters, progress
-from portal.dashboard.last_contact import get_last_contacts
+from portal.dashboard.company_table import load_all_companies
 from portal.dashboard.views.base import bp
+from portal.dashboard.views.company_table import get_table_status
 from portal.dashboard.views.status import redirect_with_query
 from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
@@ -28,10 +29,16 @@ def board(campaign_id: str) -> ResponseReturnValue:
 
 @route(bp, "/campaigns/<campaign_id>/board.csv", Permission.board_read)
 def export(campaign_id: str) -> ResponseReturnValue:
-    """Export all pages of the board's table as CSV, with the URL's filters and sort order."""
+    """Export all pages of the table of companies as CSV, with the URL's filters and sort order.
+
+    The arguments ``letter`` and ``round`` select the table; the default is the campaign's current one.
+    """
     act = current_actor()
-    campaign_board = db.read(progress.get_campaign_board, act, campaign_id)
-    last_contacts = db.read(get_last_contacts, act, campaign_board)
+    if letter_id := request.args.get("letter"):
+        status = db.read(get_table_status, act, campaign_id, letter_id, request.args.get("round"))
+    else:
+        status = db.read(progress.get_campaign_status, act, campaign_id)
+    campaign_board, last_contacts = db.read(load_all_companies, act, status)
     spec = replace(
         filters.build_board_spec(campaign_board, current_language()),
         size=max(1, len(campaign_board.lines)),

@@ -123,7 +123,7 @@ def replace_request(
 
 
 def reissue_request(session: Session, act: Actor, old: SignatureRequest, stage: Stage) -> SignatureRequest:
-    """Replace a signer's request with a copy, which ends its links, codes and sessions."""
+    """Replace a signer's request with a copy, which ends its links, codes and sessions. Sends no email."""
     copied = "member_id name email email_key language message title declared_at comments_due invitation_id"
     row = _new_request(act, stage, for_works=False, **{name: getattr(old, name) for name in copied.split()})
     row.draft_id = row.draft_id or old.draft_id
@@ -131,7 +131,6 @@ def reissue_request(session: Session, act: Actor, old: SignatureRequest, stage: 
     _revoke_replaced(session, act, lock_current(session, stage.letter_id, [row.member_id]), row)
     accounts.invite_if_stranded(session, act, row, stage)
     _store(session, act, [row])
-    email_requests(session, act, [row], stage, choose_purpose(session, act, row, stage))
     return row
 
 

@@ -287,7 +287,7 @@ def get_sending_progress(session: Session, round_id: str) -> outbox.SendingProgr
     first_link = sa.select(SignatureLink.id).where(SignatureLink.request_id == SignatureRequest.id)
     first_link = first_link.order_by(SignatureLink.id).limit(1)
     link_id = sa.func.coalesce(SignatureRequest.link_id, first_link.scalar_subquery())
-    keys = sa.select(sa.literal(_KEY_PREFIX, sa.Text).concat(link_id)).where(
+    keys = sa.select(select_message_key(link_id)).where(
         SignatureRequest.round_id == round_id, SignatureRequest.revoked_at.is_(None)
     )
     return outbox.get_sending_progress(session, keys=keys)
@@ -296,3 +296,8 @@ def get_sending_progress(session: Session, round_id: str) -> outbox.SendingProgr
 def get_message_key(link_id: str) -> str:
     """Return the outbox key of the email that contains the link."""
     return _KEY_PREFIX + link_id
+
+
+def select_message_key(link_id: sa.SQLColumnExpression[Any]) -> sa.ColumnElement[str]:
+    """Return `get_message_key` as an SQL expression."""
+    return sa.literal(_KEY_PREFIX, sa.Text).concat(link_id)

@@ -2,22 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.members import service as members
-from portal.signoffs import tally
-from portal.signoffs.models import RollEntry
+from portal.notifications.email_states import select_messages
+from portal.signoffs import tally, vote_groups
+from portal.signoffs.dto import SignoffView
+from portal.signoffs.models import RollEntry, Signoff
 from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.dto import SignatureRequestView
+from portal.signoffs.requests.links import select_message_key
+from portal.signoffs.requests.models import SignatureLink, SignatureRequest, is_for_letter
 from portal.signoffs.requests.service import list_letter_requests
 from portal.signoffs.requests.stage import Stage, get_stage
+
+_IS_LOCKED: Final = SignatureRequest.wrong_codes >= MAX_WRONG_CODES
 
 
 @dataclass(frozen=True)
@@ -46,13 +57,48 @@ def get_signer(
     )
 
 
-def list_commenters(
-    session: Session, act: Actor, *, letter_id: str
-) -> list[tuple[Mapping[str, str], SignatureRequestView]]:
-    """Return the companies' names and requests, or nothing unless the letter is out for comments."""
-    asked = list_letter_requests(session, act, letter_id=letter_id)
-    if not asked or not get_stage(session, letter_id, next(iter(asked))).takes_comments:
-        return []
-    return [
-        (member.names, asked[member.member_id]) for member in members.roll_members(session, sorted(asked))
-    ]
+@db.prepared_query
+def query_signers(letter_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
+    """Select the members' current signers, oldest first, each with the latest email that brought a link.
+
+    That is a request, a reminder or a plain link. The caller must check permissions.
+    """
+    sent, message = select_messages(), select_messages()
+    latest = (
+        sa.select(sa.func.max(sent.c.id))
+        .join_from(SignatureLink, sent, sent.c.key == select_message_key(SignatureLink.id))
+        .where(SignatureLink.request_id == SignatureRequest.id)
+        .correlate(SignatureRequest)
+        .scalar_subquery()
+    )
+    signer = SignatureRequest.member_id, SignatureRequest.name, SignatureRequest.email
+    return (
+        sa.select(*signer, _IS_LOCKED.label("is_locked"), message)
+        .outerjoin_from(SignatureRequest, message, message.c.id == latest)
+        .where(_is_current_signer(letter_id), SignatureRequest.member_id.in_(member_ids))
+        .order_by(SignatureRequest.sent_at, SignatureRequest.id)
+    )
+
+
+def select_locked_or_addressed(letter_id: str, addresses: sa.Select[str]) -> sa.Select[str]:
+    """Select the ids of the members whose signer is locked out, or has one of these lower-case addresses."""
+    is_wanted = sa.or_(_IS_LOCKED, sa.func.lower(SignatureRequest.email).in_(addresses))
+    return sa.select(SignatureRequest.member_id).where(_is_current_signer(letter_id), is_wanted)
+
+
+def _is_current_signer(letter_id: str) -> sa.ColumnElement[bool]:
+    return is_for_letter(letter_id) & SignatureRequest.revoked_at.is_(None) & ~SignatureRequest.for_works
+
+
+def get_answers(session: Session, round_id: str, member_ids: Collection[str]) -> Mapping[str, SignoffView]:
+    """Return `tally.get_latest_answers_for` members that have answered, in one statement. No access check."""
+    roll = sa.select(Signoff).select_from(RollEntry)
+    query = vote_groups.join_answers(roll, round_id, RollEntry.member_id)
+    rows = session.scalars(query.where(RollEntry.round_id == round_id, RollEntry.member_id.in_(member_ids)))
+    return {signoff.member_id: signoff for signoff in tally.to_signoff_views(session, rows)}
+
+
+def get_late_additions(session: Session, round_id: str) -> Mapping[str, datetime | None]:
+    """Return when each member that was not on the roll from the start was added. No access check."""
+    query = sa.select(RollEntry.member_id, RollEntry.added_at).where(RollEntry.round_id == round_id)
+    return dict(session.execute(query.where(RollEntry.added_at.is_not(None))).all())

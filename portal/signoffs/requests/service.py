@@ -160,7 +160,9 @@ def resend_request(
     This also unlocks the request, and invites a signer who has come to need an account.
     """
     old, stage = _lock_current(session, act, round_id, letter_id, member_id)
-    return _to_views(session, [dispatch.reissue_request(session, act, old, stage)])[member_id]
+    row = dispatch.reissue_request(session, act, old, stage)
+    dispatch.email_requests(session, act, [row], stage, dispatch.choose_purpose(session, act, row, stage))
+    return _to_views(session, [row])[member_id]
 
 
 def remind_request(session: Session, act: Actor, *, round_id: str, member_id: str) -> SignatureRequestView:

@@ -216,6 +216,21 @@ def send_manual_reminders(
     return replace(first, sent=sent, left=0)
 
 
+def remind_company(session: Session, act: Actor, *, round_id: str, member_id: str) -> ReminderResult:
+    """Remind one member now, however recently it was reminded. The association's limit still applies.
+
+    Package-internal; the caller checks permissions and holds the locks of `lock_stage`. The result is empty
+    if the member has answered or the round no longer accepts answers.
+    """
+    state = _load_reminder_state(session, act.at, get_round_row(session, round_id))
+    if member_id not in state.missing:
+        return ReminderResult()
+    if not state.has_left(member_id):
+        return ReminderResult(spent=1)
+    people = _find_recipients(session, act, round_id, [member_id])
+    return ReminderResult(_send_batch(session, act, state, people), alone=int(not people))
+
+
 def _get_skip_reason(state: _ReminderState, member_id: str, at: datetime) -> str:
     """Return the reason to skip a manual reminder ("spent" or "recent"), or an empty string."""
     if not state.has_left(member_id):
@@ -234,11 +249,15 @@ def _find_recipients(
     requested = set(member_ids) & set(requests.list_requests(session, act, round_id=round_id))
     recipients: dict[str, list[members.SeatView] | None] = dict.fromkeys(requested)
     for member_id, seats in members.get_active_seats_by_member(session, set(member_ids) - requested).items():
-        for role in (Role.signatory, Role.manager):
-            if people := [seat for seat in seats if role in seat.roles]:
-                recipients[member_id] = people
-                break
+        if people := choose_signing_users(seats):
+            recipients[member_id] = people
     return recipients
+
+
+def choose_signing_users(seats: Sequence[members.SeatView]) -> list[members.SeatView]:
+    """Return the signatories among a member's users or, if it has none, the managers."""
+    signatories = [seat for seat in seats if Role.signatory in seat.roles]
+    return signatories or [seat for seat in seats if Role.manager in seat.roles]
 
 
 def _send_batch(

@@ -1,10 +1,8 @@
-"""Staff actions at any stage of a letter: resend a signature request, or send it to someone else."""
+"""Staff actions at any stage of a letter: send a signer a fresh link, end their links, or replace them."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-
-from flask import render_template
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from wtforms import StringField
@@ -17,12 +15,14 @@ from portal.core.permissions import Permission
 from portal.signoffs.requests import overview
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.stage import Stage
+from portal.signoffs.rounds import follow_up
 from portal.signoffs.views.base import bp, to_form_errors
 from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import StepUpForm
-from portal.web.responses import flash_and_redirect
+from portal.web.parameters import validate_local_path
+from portal.web.responses import flash_message, flash_problem
 
 
 class SignerForm(StepUpForm):
@@ -33,13 +33,6 @@ class SignerForm(StepUpForm):
 
     name = StringField(_l("Name"), [InputRequired(), Length(max=200)])
     email = StringField(_l("Email address"), [InputRequired(), Length(max=320)], render_kw={"type": "email"})
-
-
-@bp.app_template_global()
-def list_commenters(letter_id: str) -> Sequence[tuple[Mapping[str, str], requests.SignatureRequestView]]:
-    """Return, for staff, the companies' names and requests while the letter is out for comments."""
-    act = current_actor()
-    return db.read(overview.list_commenters, act, letter_id=letter_id) if act.is_staff else ()
 
 
 @route(bp, "/drafts/<letter_id>/signers/<member_id>", Permission.round_remind, methods=("GET", "POST"))
@@ -68,7 +61,10 @@ def request_signer(
             problems = to_form_errors(error)
         else:
             return _return_to_status(signer.stage, msg("Request sent to %(email)s.", email=sent.email))
-    page = render_template("signoffs/request_signer.html", signer=signer, form=form, problems=problems)
+    back = _get_return_path(signer.stage)
+    page = render_template(
+        "signoffs/request_signer.html", signer=signer, form=form, problems=problems, back=back
+    )
     return page, 422 if problems or form.errors else 200
 
 
@@ -77,7 +73,7 @@ def request_signer(
 def resend(
     round_id: str | None = None, member_id: str = "", letter_id: str | None = None
 ) -> ResponseReturnValue:
-    """Send the member's request again with a new link."""
+    """End the signer's links and sessions, and send a new link: the remedy for one that was forwarded."""
     act = current_actor()
     stage = db.read(
         overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id
@@ -88,10 +84,47 @@ def resend(
         if stage.round is None:
             raise
         return render_round_page(act, stage.round.id, to_form_errors(error))
-    return _return_to_status(stage, msg("Request resent. The previous link no longer works."))
+    return _return_to_status(stage, msg("A new link is on its way. Earlier links no longer work."))
+
+
+@route(bp, "/drafts/<letter_id>/signers/<member_id>/link", Permission.round_remind, methods=("POST",))
+def send_link(letter_id: str, member_id: str) -> ResponseReturnValue:
+    """Send the member a fresh link or a reminder, or say why nothing can be sent."""
+    act = current_actor()
+    stage = db.read(overview.get_signer, act, round_id=None, letter_id=letter_id, member_id=member_id).stage
+    try:
+        sent = db.run(follow_up.send_link, act, letter_id=letter_id, member_id=member_id)
+    except Conflict as error:
+        flash_problem(error.sentence)
+        return redirect(_get_return_path(stage), 303)
+    return _return_to_status(stage, _describe(sent))
+
+
+def _describe(sent: follow_up.FollowUp) -> LazyMessage:
+    if sent.email is None:
+        return msg("A reminder is on its way to the company.")
+    if sent.was_locked:
+        return msg("A new link is on its way to %(email)s. It replaces the locked link.", email=sent.email)
+    if sent.reminder.sent:
+        return msg("A reminder with a new link is on its way to %(email)s.", email=sent.email)
+    if sent.reminder.spent:
+        return msg(
+            "The reminder limit has been reached, so the original request is on its way to %(email)s again, "
+            "with a new link.",
+            email=sent.email,
+        )
+    return msg("A new link is on its way to %(email)s.", email=sent.email)
+
+
+def _get_return_path(stage: Stage) -> str:
+    """Return the page of Status that the user came from (the ``back`` argument), or else its first."""
+    if back := validate_local_path(request.args.get("back")):
+        return back
+    if stage.round is None:
+        return url_for("desk.status", campaign_id=stage.campaign_id)
+    return url_for("signoffs.show", round_id=stage.round.id)
 
 
 def _return_to_status(stage: Stage, message: LazyMessage) -> ResponseReturnValue:
-    if stage.round is None:
-        return flash_and_redirect(message, "drafting.letter", letter_id=stage.letter_id)
-    return flash_and_redirect(message, "signoffs.show", round_id=stage.round.id)
+    flash_message(message)
+    return redirect(_get_return_path(stage), 303)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Any
 
-from flask import request, url_for
+from flask import has_request_context, request, url_for
 
 from portal.web.components import tables
 from portal.web.components.tables import TableFilter, TablePage, TableQuery, TableSpec
@@ -22,6 +22,10 @@ class ColumnHeader:
     aria: str | None
 
 
+def _get_view_args() -> Mapping[str, Any]:
+    return (request.view_args if has_request_context() else None) or {}
+
+
 @dataclass(frozen=True)
 class TableListing:
     """The template context of a sortable table. ``kept`` holds the URL's unrelated query parameters."""
@@ -33,6 +37,10 @@ class TableListing:
     page: int = 1
     pages: int = 1
     found: int = 0
+    url_values: Mapping[str, Any] = field(default_factory=_get_view_args)
+    """The path arguments of ``endpoint``."""
+    anchor: str | None = None
+    """The id of the element to which the table's links scroll."""
 
     def of(self, shown: TablePage[Any]) -> TableListing:
         """Return a copy with the page number, page count and row count of *shown*."""
@@ -44,11 +52,18 @@ class TableListing:
         for name, value in self.kept:
             values.setdefault(name, []).append(value)
         table_params = tables.to_query_parameters(self.spec, asked)
-        return url_for(self.endpoint, **{**values, **table_params, **more, **(request.view_args or {})})
+        return url_for(
+            self.endpoint, **{**values, **table_params, **more, **self.url_values, "_anchor": self.anchor}
+        )
 
     def to_page(self, number: int) -> str:
         """Return the URL of page *number*."""
         return self.address(replace(self.wanted, page=number))
+
+    @property
+    def current(self) -> str:
+        """The URL of this page, with its filters. It opens at the top, where messages are shown."""
+        return replace(self, anchor=None).to_page(self.page)
 
     @property
     def heads(self) -> Sequence[ColumnHeader]:
@@ -83,7 +98,7 @@ class TableListing:
     @property
     def here(self) -> str:
         """The URL that the filter form submits to."""
-        return url_for(self.endpoint, **(request.view_args or {}))
+        return url_for(self.endpoint, _anchor=self.anchor, **self.url_values)
 
     @property
     def all_selected(self) -> str:

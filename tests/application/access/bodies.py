@@ -453,6 +453,7 @@ BODIES: Mapping[str, BodySource] = {
     "letters.countersign_and_issue": _countersign,
     "signoffs.request_signer": {"name": "New Signer", "email": "new.signer@example.example"},
     "signoffs.resend": {},
+    "signoffs.send_link": {},
     "signoffs.letter": {},
     "signoffs.link_renew": {},
     "signoffs.extend": _extend,

@@ -105,6 +105,7 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
     "signoffs.record": {"round_id": "heard_round_id"},
     "signoffs.record_withdrawal": {"round_id": "heard_round_id"},
     "signoffs.resend": {"letter_id": "voting_letter_id"},
+    "signoffs.send_link": {"letter_id": "voting_letter_id"},
     "signoffs.send_back": {"heard_id": "waiting_heard_id"},
     "signoffs.refuse": {"round_id": "carried_round_id"},
     **dict.fromkeys(("works.mend", "works.take_out", "works.to_mend"), _WITH_INVALID_ROWS),

@@ -1,0 +1,136 @@
+"""Load the rows of a letter's table of companies: all of them, or one page in the default order."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.dashboard import board_queries, progress
+from portal.dashboard.filters import rank_by_attention
+from portal.dashboard.last_contact import NO_CONTACT, LastContact, Signer, get_last_contacts
+from portal.dashboard.progress import BoardRow, CampaignBoard, MemberProgress
+from portal.drafting.discussion.activity import query_contributions
+from portal.lib.company_names import get_exact_key
+from portal.members.names import get_order_rule_for_language, sort_members
+from portal.members.registry.ordering import sort_ids_by_name
+from portal.sending import signers as planning
+from portal.sending.drafts import list_planned_signers
+from portal.signoffs import tally
+from portal.signoffs.amendment_rules import AnswerValidity
+from portal.web.components.tables import TablePage, get_page_bounds
+
+Contacts = Mapping[str, LastContact]
+
+
+def load_all_companies(
+    session: Session, act: Actor, status: progress.CampaignStatus
+) -> tuple[CampaignBoard, Contacts]:
+    """Return every company in name order, with its last contact.
+
+    Before a round, this includes the signers that staff have listed but not yet asked. A supplement's table
+    omits the companies that signed the original letter.
+    """
+    omitted = _get_original_signatories(status)
+    lines = [line for line in progress.load_board_rows(session, act, status) if line.member_id not in omitted]
+    contacts = dict(get_last_contacts(session, act, _to_board(status, lines)))
+    if planned := _list_planned(session, status):
+        _add_planned(lines, contacts, planned)
+        lines = list(sort_members(lines, get_order_rule_for_language(act.language)))
+    return _to_board(status, lines), contacts
+
+
+def load_default_page(
+    session: Session, act: Actor, status: progress.CampaignStatus, *, page: int, size: int
+) -> tuple[TablePage[BoardRow], Contacts] | None:
+    """Return a page of `load_all_companies` in the order of `rank_by_attention`, without loading the rest.
+
+    Returns None if there are planned signers, who can only be merged into the whole table.
+    """
+    if _list_planned(session, status):
+        return None
+    ids, suspects = _order_by_answer(session, act, status)
+    page, pages, first = get_page_bounds(len(ids), page, size)
+    # Each suspect that turns out to have a problem moves to the top, and other rows down by one place.
+    wanted = tuple(sorted({*suspects, *ids[max(0, first - len(suspects)) : first + size]}))
+    lines = {line.member_id: line for line in progress.load_board_rows(session, act, status, wanted)}
+    contacts = get_last_contacts(session, act, _to_board(status, ()), tuple(lines.values()))
+    ids.sort(key=lambda member_id: member_id not in contacts or not contacts[member_id].has_problem)
+    rows = tuple(lines[member_id] for member_id in ids[first : first + size])
+    return TablePage(rows, page, pages, len(ids)), contacts
+
+
+def _order_by_answer(
+    session: Session, act: Actor, status: progress.CampaignStatus
+) -> tuple[list[str], set[str]]:
+    """Return the members' ids by answer and then by name, and those that may have a delivery problem."""
+    letter_id, round_id = status.letter.id if status.letter else "", status.round.id if status.round else ""
+    omitted = _get_original_signatories(status)
+    found = board_queries.query_order(
+        session, status.campaign.id, letter_id, round_id, status.campaign.created_at
+    )
+    rows = [row for row in found if row.id not in omitted]
+    if status.round:
+        reader = tally.get_answer_reader(session, round_id, status.round.counted_at(act.at))
+        asked = {row.id for row in rows if row.on_roll}
+        answered = {
+            row.id for row in rows if reader.get_vote(row) or reader.get_vote(row, AnswerValidity.waits)
+        }
+    else:
+        asked = {row.id for row in rows if status.circulation and row.state in {"invited", "joined"}}
+        answered = {row.member_id for row in query_contributions(session, letter_id)}
+    ids = sort_ids_by_name(((row.id, row.names_json, row.reading) for row in rows), act.language)
+    ids.sort(key=lambda one: rank_by_attention(is_asked=one in asked, has_answered=one in answered))
+    return ids, {row.id for row in rows if row.is_suspect}
+
+
+def _get_original_signatories(status: progress.CampaignStatus) -> frozenset[str]:
+    return frozenset(status.letter.supplements.signed if status.letter and status.letter.supplements else ())
+
+
+def _to_board(status: progress.CampaignStatus, lines: Sequence[BoardRow]) -> CampaignBoard:
+    return CampaignBoard(
+        **vars(status), lines=tuple(lines), sums=progress.BoardTotals.of(lines), approvals=()
+    )
+
+
+def _list_planned(session: Session, status: progress.CampaignStatus) -> Sequence[planning.Signer]:
+    return list_planned_signers(session, status.letter.id) if status.letter and not status.round else ()
+
+
+def _add_planned(
+    lines: list[BoardRow], contacts: dict[str, LastContact], planned: Sequence[planning.Signer]
+) -> None:
+    """Show each planned signer in its company's row if that has no signer, or else in a new row."""
+    addresses = {signer.email.lower() for contact in contacts.values() for signer in contact.signers}
+    by_name = {get_exact_key(name): line.member_id for line in lines for name in line.names.values()}
+    for number, entry in enumerate(planned):
+        member_id = entry.member_id or by_name.get(get_exact_key(entry.company), f"planned-{number}")
+        if entry.email.lower() in addresses or (member_id in contacts and contacts[member_id].signers):
+            continue
+        if member_id not in contacts:
+            lines.append(_build_planned_row(member_id, entry.company))
+        contacts[member_id] = replace(
+            contacts.get(member_id, NO_CONTACT), signers=(Signer(entry.name, entry.email),), comments=None
+        )
+
+
+def _build_planned_row(member_id: str, company: str) -> BoardRow:
+    return BoardRow(
+        member_id=member_id,
+        names={"ja" if planning.is_japanese(company) else "en": company},
+        reading="",
+        category="",
+        kind="",
+        progress=MemberProgress.planned,
+        submitted=False,
+        works=0,
+        read_at=None,
+        answered_at=None,
+        last=None,
+        did=MemberProgress.planned,
+        on_roll=False,
+        takes_part=None,
+    )

@@ -1,0 +1,33 @@
+"""Find the people of many members at once: users and invitees. The caller checks access."""
+
+from __future__ import annotations
+
+import sqlalchemy as sa
+
+from portal import db
+from portal.identity import service as identity
+from portal.members.models import Invitation, InvitationState, Seat
+from portal.notifications.email_states import select_messages
+
+
+def select_members_with_address(addresses: sa.Select[str]) -> sa.CompoundSelect[str | None]:
+    """Select the ids of the members with a user or an invitee at one of these lower-case addresses."""
+    person = identity.people_subquery("addressed")
+    users = sa.select(Seat.member_id).join(person, person.c.id == Seat.person_id)
+    return sa.union(
+        users.where(sa.func.lower(person.c.email).in_(addresses)),
+        sa.select(Invitation.member_id).where(sa.func.lower(Invitation.email).in_(addresses)),
+    )
+
+
+@db.prepared_query
+def query_invitees(member_ids: tuple[str, ...]) -> sa.Executable:
+    """Select the members' pending invitations, oldest first, each with its latest email."""
+    message = select_messages()
+    key = sa.literal("invitation:", sa.Text) + Invitation.id + ":" + sa.cast(Invitation.sendings, sa.Text)
+    return (
+        sa.select(Invitation.member_id, Invitation.name, Invitation.email, message)
+        .outerjoin_from(Invitation, message, message.c.key == key)
+        .where(Invitation.member_id.in_(member_ids), Invitation.state == InvitationState.pending)
+        .order_by(Invitation.id)
+    )

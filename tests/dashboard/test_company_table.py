@@ -1,0 +1,247 @@
+"""The table of companies on Status, and the button that sends a company a fresh link."""
+
+import csv
+import io
+from dataclasses import replace
+from datetime import timedelta
+
+import lxml.html
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.core.errors import Conflict
+from portal.dashboard import company_table, filters, progress
+from portal.members.models import Member
+from portal.notifications import delivery
+from portal.notifications.models import Message
+from portal.sending import drafts
+from portal.sending.signers import parse_signers
+from portal.signoffs import service as signoffs
+from portal.signoffs.requests.codes import MAX_WRONG_CODES
+from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds import follow_up
+from portal.web.components.tables import parse_table_query
+from tests.bench.query_counter import count_queries
+from tests.sending.conftest import LINES, app, office, office_on_each_database
+from tests.sending.test_link_stages import JANE, YAMADA, Visitor, circulate, execute, read_mail
+from tests.signoffs.requests.helpers import configure
+from tests.signoffs.views.test_voting import Site
+
+__all__ = ["app", "office", "office_on_each_database"]
+
+ACME, AOZORA = "Acme, Inc.", "株式会社青空"
+
+
+class Status:
+    """The secretary's view of the table."""
+
+    def __init__(self, app, office):
+        self.client, self.path = (
+            Site(app, office).client(office.staff),
+            f"/campaigns/{office.letter.campaign_id}/status",
+        )
+        self.open()
+
+    def _show(self, response):
+        assert response.status_code == 200
+        self.url, self.page = response.request.full_path, lxml.html.fromstring(response.text)
+        self.text = " ".join(self.page.text_content().split())
+        rows = self.page.xpath("//table[contains(@class, 'records')]/tbody/tr")
+        self.rows = {row.xpath("string(th//span)"): row for row in rows}
+        return self
+
+    def open(self, query=""):
+        self.path = self.client.get(self.path, follow_redirects=True).request.path
+        return self._show(self.client.get(self.path + query))
+
+    def cell(self, company, label):
+        return " ".join(self.rows[company].xpath("string(td[@data-label=$label])", label=label).split())
+
+    def submit(self, form):
+        return self._show(self.client.post(form.action, data=dict(form.form_values()), follow_redirects=True))
+
+    def press(self, company):
+        (form,) = self.rows[company].xpath(".//form")
+        return self.submit(form)
+
+    def export(self):
+        data = self.client.get(self.page.xpath("//a[contains(@href, 'board.csv')]/@href")[0]).data
+        return list(csv.DictReader(io.StringIO(data.decode("utf-8-sig"))))
+
+
+def set_email_state(address, state):
+    execute(sa.update(Message).where(Message.recipient == address).values(state=state, secret=None))
+
+
+def lock_link(address):
+    execute(
+        sa.update(SignatureRequest)
+        .where(SignatureRequest.email == address)
+        .values(wrong_codes=MAX_WRONG_CODES)
+    )
+
+
+def count_reminders(office, view):
+    history = db.read(lambda session, _act: signoffs.get_reminder_history(session, view.id), office.staff)
+    return sum(map(len, history.values()))
+
+
+def list_companies(first, last):
+    return "\n".join(f"Firm {n:03}, Person {n}, p{n}@firm{n}.example" for n in range(first, last))
+
+
+def test_draft_lists_chosen_signers_as_not_asked_and_exports_them_as_text(app, office):
+    signers = parse_signers(LINES)[0]
+    signers = [replace(signers[0], name="=Jane"), signers[1]]
+    db.run(drafts.save_signers, office.staff, letter_id=office.letter.id, signers=signers)
+    status = Status(app, office)
+    assert [status.cell(AOZORA, label) for label in ("Signer", "Email", "Answer")] == [
+        f"山田 太郎 {YAMADA}",
+        "—",
+        "Not asked yet",
+    ]
+    assert not status.rows[AOZORA].xpath(".//form")
+    (row,) = status.open("?q=jane@acme").export()
+    assert (row["signer_name"], row["signer_email"], row["answer"]) == ("'=Jane", JANE, "not_asked")
+
+
+def test_email_state_is_that_of_the_latest_link_and_never_sent_for_the_test_inbox(app, office):
+    office.send()
+    status = Status(app, office)
+    assert status.cell(ACME, "Email") == "Queued"
+    set_email_state(YAMADA, "sent")
+    delivery.deliver_due(office.staff.at + timedelta(minutes=1))
+    assert [status.open().cell(name, "Email") for name in (ACME, AOZORA)] == ["In test inbox", "Sent"]
+    set_email_state(YAMADA, "bounced")
+    assert list(status.open().rows) == [AOZORA, ACME]
+    assert list(status.open("?vote=lost").rows) == [AOZORA]
+    assert [(row["email_state"], row["mail_came_back"]) for row in status.export()] == [("bounced", YAMADA)]
+    assert not status.press(AOZORA).rows
+    assert status.open().cell(AOZORA, "Email") == "Queued 1 reminder"
+
+
+def test_reminder_keeps_earlier_link_and_session_and_returns_to_the_filtered_page(app, office):
+    view = office.send()
+    jane = Visitor(app).start_session()
+    page = jane.path
+    status = Status(app, office).open("?q=jane&vote=missing").press(ACME).press(ACME)
+    assert status.url.endswith("?q=jane&vote=missing")
+    assert f"A reminder with a new link is on its way to {JANE}." in status.text
+    assert read_mail(JANE)[-1].startswith("Reminder to review and sign")
+    assert count_reminders(office, view) == 2
+    assert (jane.open(page).status, jane.path, jane.open(jane.link).status) == (200, page, 200)
+    assert Visitor(app).link != jane.link
+
+
+def test_company_that_has_answered_gets_its_link_and_no_reminder(app, office):
+    view = office.send()
+    Visitor(app).sign()
+    status = Status(app, office)
+    assert list(status.rows) == [AOZORA, ACME]
+    assert status.cell(ACME, "Answer").startswith("Signed Receipt")
+    assert list(status.open("?vote=signed").press(ACME).rows) == [ACME]
+    assert read_mail(JANE)[-1].startswith("Your personal link")
+    assert count_reminders(office, view) == 0
+
+
+def test_original_request_is_sent_once_the_reminder_limit_is_reached(app, office):
+    configure(vote_reminders_most=0)
+    view = office.send()
+    assert "The reminder limit has been reached" in Status(app, office).press(ACME).text
+    assert [mail.partition(":")[0] for mail in read_mail(JANE)] == ["Please review and sign"] * 2
+    assert count_reminders(office, view) == 0
+
+
+@pytest.mark.parametrize(
+    ("send", "subject"), [(circulate, "Please comment"), (lambda office: office.send(), "Reminder")]
+)
+def test_button_replaces_a_locked_link_with_one_email(app, office, send, subject):
+    send(office)
+    old = Visitor(app, YAMADA)
+    lock_link(YAMADA)
+    status = Status(app, office)
+    assert list(status.rows) == [AOZORA, ACME]
+    assert "Link locked" in status.cell(AOZORA, "Email")
+    assert "Link locked" not in status.press(AOZORA).cell(AOZORA, "Email")
+    assert old.open(old.link).status == 404
+    assert Visitor(app, YAMADA).status == 200
+    assert len(read_mail(YAMADA)) == 1
+    status.press(ACME)
+    assert read_mail(JANE)[-1].startswith(subject)
+
+
+def test_change_signer_page_ends_a_forwarded_link_and_keeps_the_signer(app, office):
+    circulate(office)
+    old, status = Visitor(app), Status(app, office).open("?q=jane")
+    page = lxml.html.fromstring(status.client.get(status.rows[ACME].xpath("td//a/@href")[-1]).text)
+    status.submit(*page.xpath("//form[contains(., 'Replace all links')]"))
+    assert status.url.endswith("?q=jane")
+    assert (old.open(old.link).status, Visitor(app).status) == (404, 200)
+
+
+def test_button_says_why_nothing_was_sent_and_never_leaves_the_site(app, office):
+    office.send()
+    execute(sa.update(Member).where(Member.id == office.members[ACME]).values(left_at=office.staff.at))
+    status = Status(app, office)
+    (form,) = status.rows[ACME].xpath(".//form")
+    form.action = form.action.partition("?")[0] + "?back=//elsewhere.example"
+    assert "Nothing was sent, because this company has left the association." in status.submit(form).text
+    assert len(read_mail(JANE)) == 1
+
+
+def test_link_is_not_sent_to_a_disabled_account(app, office):
+    office.send()
+    Visitor(app).start_session()
+    execute(sa.text("UPDATE person SET disabled_at = created_at WHERE email = :to").bindparams(to=JANE))
+    with pytest.raises(Conflict, match="account is disabled"):
+        db.run(follow_up.send_link, office.staff, letter_id=office.letter.id, member_id=office.members[ACME])
+
+
+def test_export_rejects_a_round_of_another_letter(app, office):
+    view, client = office.send(), Status(app, office).client
+    other = db.run(
+        drafts.copy_letter, office.staff, addressee={"names": {"en": "Port"}}, letter_id=view.letter_id
+    )
+    export = f"/campaigns/{other.campaign_id}/board.csv"
+    assert client.get(f"{export}?letter={view.letter_id}").status_code == 404
+    assert client.get(f"{export}?letter={other.id}&round={view.id}").status_code == 404
+
+
+def test_default_pages_equal_the_fully_sorted_table(office_on_each_database):
+    office = office_on_each_database
+    office.send(list_companies(0, 7))
+    set_email_state("p5@firm5.example", "failed")
+    set_email_state("p1@firm1.example", "bounced")
+    lock_link("p6@firm6.example")
+
+    def list_names(session, act):
+        status = progress.get_campaign_status(session, act, office.letter.campaign_id)
+        spec = filters.build_table_spec(status)
+        everything = company_table.load_all_companies(session, act, status)
+        rows = filters.select_board_page(spec, parse_table_query(spec, {}), *everything).rows
+        pages = [company_table.load_default_page(session, act, status, page=n, size=2) for n in (1, 2, 3, 4)]
+        assert tuple(row for page, _contacts in pages for row in page.rows) == rows
+        return [row.names["en"][-1] for row in rows], rows
+
+    order, rows = db.read(list_names, office.staff)
+    assert order == list("1560234")
+    db.run(follow_up.send_link, office.staff, letter_id=office.letter.id, member_id=rows[0].member_id)
+    assert db.read(list_names, office.staff)[0] == list("5601234")
+
+
+def test_statement_count_is_independent_of_the_number_of_companies(app, office):
+    counts = []
+    for first, last in ((0, 2), (2, 9)):
+        office.letter = db.run(
+            drafts.copy_letter, office.staff, addressee={"names": {"en": "Port"}}, letter_id=office.letter.id
+        )
+        office.send(list_companies(first, last))
+        for number in range(first, last - 1):
+            set_email_state(f"p{number}@firm{number}.example", "bounced")
+        status = Status(app, office)
+        execute(sa.update(Message).values(attempts=1))  # Any write empties the query cache.
+        with count_queries() as counted:
+            assert len(status.open().rows) == len(status.open("?q=firm").rows) == last - first
+        counts.append(counted.statements)
+    assert counts[0] == counts[1]
