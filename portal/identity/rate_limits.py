@@ -89,7 +89,7 @@ LIMITS: Final[Mapping[str, tuple[RateLimitBucket, ...]]] = {
     "oidc": (RateLimitBucket("oidc", ("site",), 30, longest=_MINUTE),),
     # POST /verify and /api/v1/verify. Each request can take seconds.
     "verify": (RateLimitBucket("verify", ("corner",), 60),),
-    # GET /letters/…/press-kit.zip. The archive is built per request so that it is never stale.
+    # GET /letters/…/press-kit.zip and works.csv. They are built per request so that they are never stale.
     "press-kit": (RateLimitBucket("press-kit", ("corner",), 120, longest=_MINUTE),),
     # GET /verify with an unpublished reference. References are sequential and could be enumerated.
     "reference": (RateLimitBucket("reference", ("corner",), 120, longest=_MINUTE),),

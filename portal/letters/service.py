@@ -503,6 +503,18 @@ def list_public_letters(session: Session) -> tuple[PublicLetter, ...]:
     return tuple(_build_public_letter(row, edition_row.projection) for row, edition_row in rows)
 
 
+def list_current_letters(session: Session, limit: int | None = None) -> tuple[PublicLetter, ...]:
+    """Return the newest published letters with their current totals, which include their supplements'."""
+
+    def count_signatories(reference: str) -> int:
+        return queries.build_addenda(
+            session, queries.get_issue_by_reference(session, reference), "public"
+        ).total
+
+    originals = [letter for letter in list_public_letters(session) if not letter.supplements]
+    return tuple(replace(letter, total=count_signatories(letter.reference)) for letter in originals[:limit])
+
+
 def get_public_letter(session: Session, reference: str) -> PublicLetterPage:
     """Return a published letter by its reference. Raise `NotFound` if there is none."""
     row = session.scalars(sa.select(Issue).where(Issue.reference == reference)).one_or_none()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import csv
+import io
 import os
 import tomllib
 from collections.abc import Mapping, Sequence
@@ -126,6 +128,13 @@ def build_addressee(recipients: Sequence[str]) -> dict[str, Any]:
 def load_example_association() -> Mapping[str, Any]:
     """Return the example association of rehearsals and the demo, with its users and members."""
     return tomllib.loads((EXAMPLE / "association.toml").read_text(encoding="utf-8"))
+
+
+def build_works_csv(rows: list[list[Any]]) -> bytes:
+    """Return an example member's works as a CSV list, as a company would upload it."""
+    text = io.StringIO(newline="")
+    csv.writer(text).writerows([["作品名", "ローマ字", "英題", "種別", "発表年", "地域"], *rows])
+    return text.getvalue().encode("utf-8-sig")
 
 
 def load_example_screenshots() -> tuple[bytes, ...]:

@@ -54,7 +54,7 @@ def test_nothing_is_public_until_the_worker_ends_the_embargo(app_and_letter):
     assert "Under embargo" in client_of(app, issued.member(0)).get(issue_path).text
     for at, status in ((AT + HOUR / 2, 404), (AT + HOUR, 200)):
         app.extensions["rensho-worker"]().drain(at)
-        for suffix in ("", "/press", "/press-kit.zip", "/letter.public.pdf"):
+        for suffix in ("", "/preview.png", "/press", "/press-kit.zip", "/letter.public.pdf"):
             assert app.test_client().get(f"/letters/{issued.letter.reference}{suffix}").status_code == status
 
 

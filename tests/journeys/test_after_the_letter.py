@@ -209,7 +209,7 @@ def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
         for path in (f"/verify/{first}", f"/letters/{first}/press", f"/letters/{first}"):
             anonymous.opens(path)
             anonymous.sees(*statements)
-        anonymous.sees("8 members approved", withdrawn, *joined)
+        anonymous.sees("10 companies have signed", withdrawn, *joined)
         axe = (npm_packages() / "axe-core" / "axe.min.js").read_text("utf-8")
         assert pages.axe(anonymous.page, axe, first) + pages.check_overflow(anonymous.page, first) == []
 

@@ -317,6 +317,6 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start, shared_
     user.press("Remove our name from the public page")
     user.press("Remove name")
     user.press("Public page")
-    user.see("5 members approved this letter.")
+    user.see("5 companies have signed")
     page_text = user.page.locator("main").inner_text()
     assert [company for company in companies if company.name in page_text] == [aoba, phare]

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from flask import redirect, render_template, request, url_for
+from dataclasses import asdict
+
+from flask import Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.core.digest import digest_of
+from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.correspondence import forms
+from portal.correspondence import forms, preview_image
 from portal.correspondence.escalation import documents, press
+from portal.correspondence.public_schedule import PublicSchedule, load_public_schedule
 from portal.correspondence.views.base import (
     FormRedisplay,
     bp,
@@ -19,42 +24,86 @@ from portal.correspondence.views.base import (
 )
 from portal.letters import embargo
 from portal.letters import service as letters
+from portal.letters.pdf.labels import get_work_kind_label
+from portal.letters.record.schedule import write_schedule
 from portal.letters.verification.service import count_verification
 from portal.letters.views.base import current_installation
 from portal.web.access import public, route
+from portal.web.components import tables
 from portal.web.context import current_actor, current_language
 from portal.web.responses import flash_and_redirect
 
 LOCALES = {"en": "en_GB", "ja": "ja_JP"}
 """Open Graph locales, which need a country as well as a language."""
 ISSUE_LABELS = {"published": msg("Published"), "superseded": msg("Superseded"), "withdrawn": msg("Withdrawn")}
+_WORKS_PER_PAGE = 25
+
+bp.add_app_template_filter(ISSUE_LABELS.get, "public_state")
 
 
 @public(bp, "/letters")
 def published() -> ResponseReturnValue:
     """List the published letters, newest first."""
-    public_letters = db.read(lambda session, _act: letters.list_public_letters(session), current_actor())
-    return render_template("correspondence/published.html", letters=public_letters, states=ISSUE_LABELS)
+    public_letters = db.read(lambda session, _act: letters.list_current_letters(session), current_actor())
+    return render_template("correspondence/published.html", letters=public_letters)
 
 
 @public(bp, "/letters/<reference>")
 def letter(reference: str) -> ResponseReturnValue:
-    """Show a published letter: its text, public signatories, addenda and how to verify it."""
+    """Show a published letter with its signatories and one page of its works, filtered by ``q``."""
     page = _get_published_letter(reference)
-    selected_language, languages = request.args.get("in") or current_language(), page.projection["languages"]
-    selected_language = selected_language if selected_language in languages else languages[0]
+    language, schedule = _select_language(page), _load_schedule(page)
+    query = request.args.get("q", "").strip()[: tables.MAX_SEARCH_LENGTH]
+    found = schedule.search(query)
+    number, pages, first = tables.get_page_bounds(
+        len(found), request.args.get("page", 1, int), _WORKS_PER_PAGE
+    )
+    image = preview_image.build_preview_text(page, len(schedule.rows), language)
     return render_template(
         "correspondence/letter.html",
-        letter=page.projection,
-        issue=page.issue,
-        withdrawn=page.withdrawn,
-        sequel=page.sequel,
-        shown=selected_language,
-        edition=page.edition,
-        locale=LOCALES.get(selected_language),
-        preview=press.build_link_preview(page, selected_language),
+        page=page,
+        shown=language,
+        locale=LOCALES.get(language),
+        preview=press.build_link_preview(page, language),
+        image=image,
+        image_version=_get_image_version(image),
+        work_count=len(schedule.rows),
+        works=tables.TablePage(tuple(found[first : first + _WORKS_PER_PAGE]), number, pages, len(found)),
+        query=query,
+        kind_label=get_work_kind_label,
         site=current_installation().settings.base_url,
     )
+
+
+@public(bp, "/letters/<reference>/preview.png")
+def letter_preview(reference: str) -> ResponseReturnValue:
+    """Return the image for link previews. It is cacheable if ``v`` identifies its current text."""
+    page = _get_published_letter(reference)
+    text = preview_image.build_preview_text(page, len(_load_schedule(page).rows), _select_language(page))
+    response = Response(preview_image.render_preview_image(text), mimetype="image/png")
+    response.headers["Cross-Origin-Resource-Policy"] = "cross-origin"
+    if request.args.get("v") == _get_image_version(text):
+        response.headers["Cache-Control"] = "public, max-age=31536000, immutable"
+    return response
+
+
+@public(bp, "/letters/<reference>/logo.png")
+def signatory_logo(reference: str) -> ResponseReturnValue:
+    """Return the logo with the file digest ``of``, if the letter's public page shows it."""
+    digest, signatories = request.args.get("of", ""), _get_published_letter(reference).sequel.names
+    if not any(signatory.logo and signatory.logo["file"] == digest for signatory in signatories):
+        raise NotFound
+    data = current_installation().files.get(digest)
+    return Response(data, mimetype="image/png", headers={"Cache-Control": "private, max-age=3600"})
+
+
+@public(bp, "/letters/<reference>/works.csv")
+def letter_works(reference: str) -> ResponseReturnValue:
+    """Download the works that the public page lists, in the format of the sealed schedule."""
+    if not (rows := _load_schedule(_get_published_letter(reference)).rows):
+        raise NotFound
+    count_verification(current_actor(), "press-kit")
+    return make_download_response(write_schedule(rows, escaped=True), f"{reference}.works.csv", "text/csv")
 
 
 @public(bp, "/letters/<reference>/letter.public.pdf")
@@ -127,6 +176,19 @@ def cancel_embargo(issue_id: str) -> ResponseReturnValue:
 
 def _get_published_letter(reference: str) -> letters.PublicLetterPage:
     return db.read(lambda session, _act: letters.get_public_letter(session, reference), current_actor())
+
+
+def _select_language(page: letters.PublicLetterPage) -> str:
+    wanted, languages = request.args.get("in") or current_language(), page.projection["languages"]
+    return str(wanted if wanted in languages else languages[0])
+
+
+def _load_schedule(page: letters.PublicLetterPage) -> PublicSchedule:
+    return db.read(load_public_schedule, current_actor(), page=page, files=current_installation().files)
+
+
+def _get_image_version(text: preview_image.PreviewText) -> str:
+    return digest_of(asdict(text))[-12:]
 
 
 def _send_press_kit(page: letters.PublicLetterPage) -> ResponseReturnValue:

@@ -32,6 +32,8 @@ class SignatoryStatus:
     recorded: bool = False
     withdrew_at: datetime | None = None
     unnamed_at: datetime | None = None
+    logo: Mapping[str, Any] | None = None
+    """The record's description of the logo, unless the company has removed its name or withdrawn."""
 
 
 @dataclass(frozen=True)

@@ -137,4 +137,7 @@ def _iter_signatory_statuses(
         if member in removed:
             yield SignatoryStatus(None, unnamed_at=removed[member])
         else:
-            yield SignatoryStatus(signatory["names"], bool(signatory.get("recorded")), gone.get(member))
+            logo = None if member in gone else signatory.get("logo")
+            yield SignatoryStatus(
+                signatory["names"], bool(signatory.get("recorded")), gone.get(member), logo=logo
+            )

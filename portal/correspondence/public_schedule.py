@@ -1,0 +1,96 @@
+"""The works on a letter's public page, read from the public editions of the letter and its supplements."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property, lru_cache
+from typing import Final, NamedTuple
+
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.core.normalization import build_search_texts, matches_search, parse_search_query
+from portal.letters import service as letters
+from portal.letters.record import schedule
+from portal.letters.record.redaction import get_localized_name
+from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow
+from portal.lib.storage.store import FileStore
+
+_MAX_UNCACHED_WORKS: Final = 1_000
+"""A shorter schedule is parsed on every request, so that it never evicts a long one from the cache."""
+
+
+class _Source(NamedTuple):
+    """A sealed schedule file, and the English names of the companies whose works are left out of it."""
+
+    digest: str
+    is_escaped: bool
+    excluded: frozenset[str]
+    works: int
+
+
+@dataclass(frozen=True)
+class PublicSchedule:
+    """The works that the public may see now, numbered without gaps."""
+
+    rows: tuple[ScheduleRow, ...]
+
+    def search(self, query: str) -> Sequence[ScheduleRow]:
+        """Return the rows whose titles, owners or identifiers contain every word of *query*."""
+        if not (words := parse_search_query(query)):
+            return [row for row in self.rows if query in row.title] if query else self.rows
+        rows = zip(self.rows, self._search_texts, strict=True)
+        return [row for row, text in rows if matches_search(text, words)]
+
+    @cached_property
+    def _search_texts(self) -> list[str]:
+        texts = [
+            " ".join(
+                (row.title, row.title_ja, row.title_en, *row.owners_en, *row.owners_ja, *row.identifiers)
+            )
+            for row in self.rows
+        ]
+        return build_search_texts([texts])
+
+
+def load_public_schedule(
+    session: Session, _act: Actor, *, page: letters.PublicLetterPage, files: FileStore
+) -> PublicSchedule:
+    """Return the works of a published letter and its published supplements, or none once it has ended.
+
+    A work is left out if one of its owners has removed its public name or withdrawn. The cache key includes
+    those owners, so a removal takes effect at once in every process.
+    """
+    pages = [page, *(letters.get_public_letter(session, reference) for reference in page.sequel.joined)]
+    sources = tuple(_describe_source(p) for p in pages if page.sequel.stands and p.projection.get("schedule"))
+    is_long = sum(source.works for source in sources) > _MAX_UNCACHED_WORKS
+    return (_read_sources_cached if is_long else _read_sources)(files, sources)
+
+
+def _describe_source(page: letters.PublicLetterPage) -> _Source:
+    record = page.projection
+    excluded = frozenset(
+        get_localized_name(signatory["names"], "en")
+        for signatory, status in zip(record["signatories"]["named"], page.sequel.names, strict=True)
+        if status.unnamed_at or status.withdrew_at
+    )
+    is_escaped = schedule.is_schedule_escaped(record)
+    return _Source(page.edition.schedule_digest, is_escaped, excluded, record["schedule"]["works"])
+
+
+def _read_sources(files: FileStore, sources: tuple[_Source, ...]) -> PublicSchedule:
+    rows = (row for source in sources for row in _iter_rows(files, source))
+    return PublicSchedule(tuple(ScheduleRow(number, *row[1:]) for number, row in enumerate(rows, start=1)))
+
+
+_read_sources_cached = lru_cache(maxsize=3)(_read_sources)
+
+
+def _iter_rows(files: FileStore, source: _Source) -> Iterator[ScheduleRow]:
+    # A name may contain the separator, so compare within the whole cell instead of its parts.
+    excluded = [VALUE_SEPARATOR.join(("", name, "")) for name in source.excluded]
+    for row in schedule.read_schedule(files.get(source.digest), escaped=source.is_escaped):
+        owners = VALUE_SEPARATOR.join(("", *row.owners_en, ""))
+        if not any(name in owners for name in excluded):
+            yield row

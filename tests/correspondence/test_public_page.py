@@ -1,0 +1,207 @@
+"""The public page, its works, logos and preview image, and the public list."""
+
+import io
+from dataclasses import replace
+
+import pytest
+from lxml import html
+from PIL import Image
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.digest import digest_bytes
+from portal.core.permissions import Role
+from portal.correspondence import preview_image, public_schedule
+from portal.correspondence.preview_image import PreviewText
+from portal.correspondence.views import public
+from portal.letters import service as letters
+from portal.letters import supplements
+from portal.letters.record.schedule import ScheduleRow, write_schedule
+from portal.members import service as members
+from portal.rehearsal import scenario as steps
+from portal.rehearsal.inputs import build_works_csv
+from portal.signoffs import service as signoffs
+from tests.application.small_app import small_app
+from tests.correspondence.issued_letter import IssuedLetterFixture
+from tests.signoffs.scenario import build_scenario
+
+COMPANIES = (
+    ("public", "public", ["Harbour Lights", "ほたるの川", "=Plus"]),
+    ("addressee", "addressee", ["Zebra Canary"]),
+    ("public", "public", ["Quartz Canary"]),
+    ("public", "withheld", ["Velvet Canary"]),
+    ("unnamed", "withheld", ["Walnut Canary"]),
+    ("public", "public", ["Late Arrival"]),
+)
+"""The naming consent, listing consent and titles of each company. The last one signs a supplement."""
+
+
+def make_logo(number: int) -> bytes:
+    png = io.BytesIO()
+    Image.new("RGB", (80, 40), (40 * number, 0, 0)).save(png, "PNG")
+    return members.prepare_logo(png.getvalue())
+
+
+class LetterWithWorks(IssuedLetterFixture):
+    """A sealed letter whose signatories have real works lists and logos."""
+
+    def __post_init__(self) -> None:
+        options = campaigns.LetterOptions(signatories=campaigns.SignatoryStyle.logos)
+        scenario = self.scenario
+        db.run(
+            campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options
+        )
+        self.letter = self.issue_with(0, 1, 2, 3, 4)
+
+    def pass_vote(self, *numbers: int) -> None:
+        scenario, files = self.scenario, self.installation.files
+        scenario.open("1")
+        for number in numbers:
+            naming, listing, titles = COMPANIES[number]
+            act = replace(
+                self.member(number), roles=frozenset({Role.signatory, Role.manager, Role.contributor})
+            )
+            db.run(members.set_member_logo, act, member_id=act.member_id, png=make_logo(number), files=files)
+            works = build_works_csv([[title, "", "", "film", 2001] for title in titles])
+            steps.submit_works_file(act, scenario.campaign_id, works, "works.csv")
+            steps.approve_round(act, scenario.round.id, naming=naming, listing=listing)
+        scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+        scenario.countersign()
+
+
+@pytest.fixture
+def site(tmp_path, database, monkeypatch):
+    """Yield an anonymous visitor and the unpublished letter. Schedules are cached as if they were long."""
+    monkeypatch.setattr(public_schedule, "_MAX_UNCACHED_WORKS", 0)
+    with small_app(tmp_path, database) as app:
+        issued = LetterWithWorks(build_scenario(6, officers=1), app.extensions["rensho-house"])
+        yield Visitor(app.test_client(), issued.letter.reference, monkeypatch), issued
+
+
+class Visitor:
+    """An anonymous reader of one letter. ``drawn`` collects the text of each preview image."""
+
+    def __init__(self, client, reference, monkeypatch):
+        self.client, self.path, self.drawn = client, f"/letters/{reference}", []
+        monkeypatch.setattr(
+            preview_image, "render_preview_image", lambda text: self.drawn.append(text) or b""
+        )
+
+    def open(self, **query):
+        return html.fromstring(self.client.get(self.path, query_string=query).text)
+
+    def titles(self, **query):
+        return self.open(**query).xpath("//*[@id='works']//tbody//th/text()")
+
+    def totals(self):
+        return [int(number) for number in self.open().xpath("//*[@class='totals']//strong/text()")]
+
+    def logos(self):
+        """Return the companies whose logo can be downloaded."""
+        urls = [f"{self.path}/logo.png?of={digest_bytes(make_logo(number))}" for number in range(6)]
+        return [number for number, url in enumerate(urls) if self.client.get(url).status_code == 200]
+
+    def read_everything(self):
+        suffixes = ("?in=en", "?in=ja", "/works.csv", "/preview.png?in=en", "/preview.png?in=ja")
+        self.drawn.clear()
+        paths = ("/", "/letters", *(self.path + suffix for suffix in suffixes))
+        return "".join(self.client.get(path).text for path in paths) + repr(self.drawn)
+
+    def find_traces(self):
+        """Return the companies whose name, and those whose works, can be read or found by a search."""
+        text = self.read_everything()
+        names = [(f"Company {number}", f"第{number}社") for number in range(6)]
+        named = [n for n, (en, ja) in enumerate(names) if en in text or ja in text or self.titles(q=ja)]
+        titles = [company[2][0] for company in COMPANIES]
+        return named, [n for n, title in enumerate(titles) if title in text or self.titles(q=title)]
+
+
+@pytest.mark.integration
+def test_public_page_shows_only_what_each_company_currently_allows(site):
+    visitor, issued = site
+    assert (visitor.find_traces(), visitor.logos(), visitor.drawn) == (([], []), [], [])
+
+    issued.run(letters.publish_issue)
+    assert (visitor.find_traces(), visitor.logos(), visitor.totals()) == (
+        ([0, 2, 3], [0, 2]),
+        [0, 2, 3],
+        [5, 4],
+    )
+    assert [text.summary for text in visitor.drawn] == [
+        "Signed by 5 companies  ·  4 works listed",
+        "5社が署名  ·  著作物4件を掲載",
+    ]
+    sealed = issued.installation.files.get(issued.letter.editions[1].schedule_digest)
+    assert visitor.client.get(f"{visitor.path}/works.csv").data == sealed
+    (image_url,) = visitor.open().xpath("//meta[@property='og:image']/@content")
+    assert "immutable" in visitor.client.get(image_url).headers["Cache-Control"]
+
+    issued.run(supplements.withdraw_name, issued.member(0))
+    assert (visitor.find_traces(), visitor.logos(), visitor.totals()) == (([2, 3], [2]), [2, 3], [5, 1])
+    assert visitor.client.get(f"{visitor.path}/works.csv").text.splitlines()[1].startswith("1,")
+    assert "Name removed" in visitor.open().xpath("//*[@id='signatories']//li")[-1].text_content()
+    assert visitor.client.get(image_url).headers["Cache-Control"] == "no-store"
+
+    issued.scenario.withdraw(2)
+    assert (visitor.find_traces(), visitor.logos(), visitor.totals()) == (([2, 3], []), [3], [4])
+
+
+@pytest.mark.integration
+def test_supplement_counts_towards_its_letter_while_both_are_published(site):
+    visitor, issued = site
+
+    def list_letters():
+        pages = [html.fromstring(visitor.client.get(path).text) for path in ("/", "/letters")]
+        return [page.xpath("//tbody//td[@class='num']/text()") for page in pages]
+
+    issued.run(letters.publish_issue)
+    supplement = issued.issue_supplement(5)
+    assert (visitor.find_traces(), list_letters()) == (([0, 2, 3], [0, 2]), [["5"], ["5"]])
+
+    issued.run(letters.publish_issue, issue_id=supplement.id)
+    assert (visitor.find_traces(), list_letters()) == (([0, 2, 3, 5], [0, 2, 5]), [["6"], ["6"]])
+    assert visitor.totals() == [6, 5]
+
+    issued.run(letters.withdraw_issue, reason="Settled.")
+    assert (visitor.find_traces()[1], visitor.totals()) == ([], [])
+    assert visitor.drawn[0].summary == "This letter is no longer in effect."
+
+
+@pytest.mark.integration
+def test_works_are_searched_and_paged_without_reading_the_file_again(site, monkeypatch):
+    visitor, issued = site
+    issued.run(letters.publish_issue)
+    monkeypatch.setattr(public, "_WORKS_PER_PAGE", 2)
+    first_page = visitor.open(q="company 0")
+    (officer,) = issued.letter.editions[1].projection["countersignatures"]
+    signature = first_page.find_class("signature-block")[0].text_content()
+    assert officer["names"]["en"] in signature
+    assert officer["title"]["en"] in signature
+
+    monkeypatch.setattr(issued.installation.files, "get", pytest.fail)
+    (next_url,) = first_page.xpath("//a[@rel='next']/@href")
+    pages = (first_page, html.fromstring(visitor.client.get(next_url).text))
+    titles = [title for page in pages for title in page.xpath("//*[@id='works']//tbody//th/text()")]
+    assert sorted(titles) == sorted(COMPANIES[0][2])
+    assert [visitor.titles(q=query) for query in ("ホタル", "hotaru", "=", "<b>")] == [
+        ["ほたるの川"], ["ほたるの川"], ["=Plus"], ["Harbour Lights"],
+    ]  # fmt: skip
+    assert visitor.titles(page="999") == visitor.titles(page="2") != visitor.titles(page="x") != []
+
+
+def test_work_is_left_out_if_any_of_its_owners_is_excluded():
+    owners = [("Ash", "Elm | Oak"), ("Elm | Oak",), ("Ash",), ("Elm | Oakwood",)]
+    data = write_schedule(ScheduleRow(1, names, names, "Title", "", "", "film", None, ()) for names in owners)
+    source = public_schedule._Source("digest", is_escaped=False, excluded=frozenset({"Elm | Oak"}), works=4)
+    rows = public_schedule._read_sources({"digest": data}, (source,)).rows
+    assert [(row.number, row.owners_en[-1]) for row in rows] == [(1, "Ash"), (2, "Oakwood")]
+
+
+@pytest.mark.parametrize(("language", "word"), [("en", "Unlicensed "), ("ja", "無許諾利用")])
+def test_preview_image_keeps_long_text_within_its_margins(language, word):
+    png = preview_image.render_preview_image(PreviewText(language, word * 30, word * 60, word))
+    image = Image.open(io.BytesIO(png))
+    assert image.size == (1200, 630)
+    subject, right_margin, above_band = (80, 150, 1120, 450), (1125, 0, 1200, 470), (0, 450, 1200, 480)
+    is_blank = [image.crop(box).getcolors(1) is not None for box in (subject, right_margin, above_band)]
+    assert is_blank == [False, True, True]
