@@ -1,6 +1,6 @@
 """Demo data: a fictional association whose campaign is halfway through (example/association.toml).
 
-The second campaign, which has no works lists, is in `demo_letter`.
+The letter that is signed by email is in `demo_letter`, and the finished one in `demo_published_letter`.
 """
 
 from __future__ import annotations
@@ -30,8 +30,8 @@ from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.members import service as members
-from portal.rehearsal import demo_letter, scenario
-from portal.rehearsal.inputs import load_example_association, load_example_screenshots
+from portal.rehearsal import demo_letter, demo_published_letter, scenario
+from portal.rehearsal.inputs import build_works_csv, load_example_association, load_example_screenshots
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import evaluation
 
@@ -41,15 +41,15 @@ FEATURED_EMAILS: Final = ("naoko@takahashi-eizo.example", "shota@ginga-doga.exam
 """A member user who has signed off, and one who has not."""
 
 _SIGN_IN_USERS: Final = {
-    STAFF_EMAIL: msg("Association staff: runs the campaign and issues the letter"),
-    OFFICER_EMAIL: msg("Association officer: countersigns the letter"),
-    FEATURED_EMAILS[0]: msg("Member: has approved the letter"),
+    STAFF_EMAIL: (msg("Secretary"), msg("Writes, sends and issues the association’s letters.")),
+    OFFICER_EMAIL: (msg("Officer"), msg("Countersigns a letter once enough companies have signed.")),
+    FEATURED_EMAILS[0]: (msg("Company signer"), msg("Has signed, and can download a receipt.")),
     **dict.fromkeys(
         (FEATURED_EMAILS[1], "aoi@midorinomori.example", "seun@northlight.example"),
-        msg("Member: has not answered yet"),
+        (msg("Company signer"), msg("Has a letter to sign.")),
     ),
 }
-"""Everyone a visitor needs to take the letter from the open vote to issue."""
+"""The role and description of everyone a visitor needs to take the open letter to issue."""
 _ROLES: Final = [Role.signatory, Role.manager, Role.contributor]
 _JOINED_STATES: Final = frozenset({"joined", "submitted", "signed", "declined"})
 _SUBMITTED_STATES: Final = frozenset({"submitted", "signed", "declined"})
@@ -64,6 +64,7 @@ class DemoUser:
     id: str
     email: str
     name: str
+    role: LazyMessage
     description: LazyMessage
 
 
@@ -75,6 +76,7 @@ def ensure_demo_data(at: datetime, house: Installation, *, language: str = SOURC
     if not db.read(_is_demo_installation, system_actor(at)):
         create_demo_data(at, house)
         demo_letter.send_demo_letter(at)
+        demo_published_letter.publish_demo_letter(at, house)
     return [line.render(language) for line in _describe_sign_in(house.settings)]
 
 
@@ -85,10 +87,10 @@ def list_sign_in_users(session: Session, act: Actor) -> tuple[DemoUser, ...]:
     """
     with_authenticator = _find_authenticator_emails(session, act)
     users = []
-    for email, description in _SIGN_IN_USERS.items():
+    for email, (role, description) in _SIGN_IN_USERS.items():
         person = identity.find_person(session, email) if email in with_authenticator else None
         if person and not person.disabled and _has_demo_password(session, person.id):
-            users.append(DemoUser(person.id, email, person.name, description))
+            users.append(DemoUser(person.id, email, person.name, role, description))
     return tuple(users)
 
 
@@ -292,21 +294,9 @@ def _join_campaign(
         scenario.submit_works_file(
             scenario.actor_for_seat(seat, at + timedelta(hours=20)),
             campaign_id,
-            _build_works_csv(row["works"]),
+            build_works_csv(row["works"]),
             "works.csv",
         )
-
-
-def _build_works_csv(rows: list[list[Any]]) -> bytes:
-    """Return *rows* as a CSV works list, as a company would upload it."""
-    import csv
-    import io
-
-    text = io.StringIO(newline="")
-    writer = csv.writer(text)
-    writer.writerow(["作品名", "ローマ字", "英題", "種別", "発表年", "地域"])
-    writer.writerows(rows)
-    return text.getvalue().encode("utf-8-sig")
 
 
 def _add_discussion(

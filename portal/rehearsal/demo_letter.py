@@ -29,9 +29,9 @@ def send_demo_letter(at: datetime) -> str:
     """Switch the demo to Standard assurance, send the letter shortly before *at*; return the round ID."""
     system = system_actor(at - timedelta(hours=3))
     db.run(members.update_association_settings, system, choices={"assurance": Assurance.standard}, shown="")
-    staff = scenario.actor_for_seat(db.read(_find_seat, system, None, Role.case_manager), system.at)
+    staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), system.at)
     companies = {member.slug: member for member in db.read(members.list_members, staff)}
-    seats = {slug: db.read(_find_seat, staff, companies[slug].id, Role.signatory) for slug in _SIGNED_SLUGS}
+    seats = {slug: db.read(find_seat, staff, companies[slug].id, Role.signatory) for slug in _SIGNED_SLUGS}
     people = {slug: (seat.person_name, seat.email) for slug, seat in seats.items()}
     people[_SIGNER_SLUG] = (_SIGNER_NAME, SIGNER_EMAIL)
     letter = db.run(
@@ -65,5 +65,6 @@ def send_demo_letter(at: datetime) -> str:
     return round_.id
 
 
-def _find_seat(session: Session, _act: Actor, member_id: str | None, role: Role) -> members.SeatView:
+def find_seat(session: Session, _act: Actor, member_id: str | None, role: Role) -> members.SeatView:
+    """Return the first user with *role* at a member, or at the association if *member_id* is None."""
     return members.list_active_seats(session, member_id, role)[0]

@@ -1,7 +1,7 @@
-"""Sign in to the demo with one click.
+"""The ways into the demo: sign in with one click, open a signer's email, and verify a sample.
 
-The server passes the demo user's password and a one-time code to the ordinary checks, so sessions, the
-log and receipts record only factors that were verified.
+To sign in, the server passes the demo user's password and a one-time code to the ordinary checks, so
+sessions, the log and receipts record only factors that were verified.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from flask import Blueprint, request, session
+from flask import Blueprint, redirect, render_template, request, session, url_for
 from flask.typing import ResponseReturnValue
 from flask_login import current_user
 from wtforms import HiddenField
@@ -18,7 +18,12 @@ from portal import db
 from portal.core.errors import NotFound
 from portal.identity import service as identity
 from portal.identity.views.login import finish_sign_in
-from portal.rehearsal import demo, scenario
+from portal.letters import service as letters
+from portal.letters.verification import service as verification
+from portal.letters.views.base import current_installation
+from portal.letters.views.letters import ReferenceForm, VerifyForm
+from portal.notifications.inbox import read_inbox_message
+from portal.rehearsal import demo, demo_letter, scenario
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.forms import Form
@@ -41,6 +46,19 @@ class DemoSignInForm(Form):
 def list_demo_users() -> tuple[demo.DemoUser, ...]:
     """Return the users that this request may sign in as without credentials."""
     return db.read(demo.list_sign_in_users, current_actor()) if is_demo_available() else ()
+
+
+@bp.app_template_global()
+def find_demo_secretary() -> demo.DemoUser | None:
+    """Return the demo's secretary, unless a visitor has changed or disabled that account."""
+    return next((user for user in list_demo_users() if user.email == demo.STAFF_EMAIL), None)
+
+
+@bp.app_template_global()
+def find_demo_sample() -> letters.PublicLetter | None:
+    """Return the demo's first published letter. Outside the demo there is no sample."""
+    published = db.read(lambda s, _a: letters.list_public_letters(s), current_actor())
+    return published[-1] if published and is_demo_available() else None
 
 
 @bp.app_template_global()
@@ -70,3 +88,26 @@ def sign_in() -> ResponseReturnValue:
     response = finish_sign_in(replace(result, language=act.language), DemoSignInForm())
     session[_SIGNED_IN_BY_BUTTON] = True  # Set last: the call above clears the cookie.
     return response
+
+
+@public(bp, "/demo/email")
+def signer_email() -> ResponseReturnValue:
+    """Open the request to the signer who has no account, or the test inbox if it has not arrived."""
+    if not is_demo_available():
+        raise NotFound
+    paths = sorted(current_installation().settings.outbox_dir.glob("*.eml"))  # File names sort by time.
+    for message in map(read_inbox_message, paths):
+        if demo_letter.SIGNER_EMAIL in message.to:
+            return redirect(url_for("notifications.mail", message_id=message.id), 303)
+    return redirect(url_for("notifications.inbox"), 303)
+
+
+@public(bp, "/demo/verify")
+def verify_sample() -> ResponseReturnValue:
+    """Verify the sample's PDF as if the visitor had uploaded it."""
+    if (sample := find_demo_sample()) is None:
+        raise NotFound
+    house = current_installation()
+    page = db.read(lambda s, _a: letters.get_public_letter(s, sample.reference), current_actor())
+    checked = verification.check_upload(house.files.get(page.edition.file_digest), house=house)
+    return render_template("letters/verify.html", form=VerifyForm(), lookup=ReferenceForm(), checked=checked)

@@ -10,7 +10,6 @@ from tests.application.test_routes import CRAWL_PERSONAS
 
 EXCEPTIONS = {
     "drafting.passage": "each open proposal has its own decision, beside the comment form",
-    "identity.sign_in": "the demo adds a button for each of its users",
     "styleguide.styleguide": "shows every component",
 }
 """Endpoints that may have several primary buttons, with the reason."""

@@ -55,7 +55,7 @@ def test_demo_data_is_created_once_and_sign_in_hints_are_returned_each_time(
 
     staff = make_actor(Role.case_manager)
     listed = db.read(campaigns.list_campaigns, staff)
-    assert sorted(campaign.collects_works for campaign in listed) == [False, True]
+    assert sorted(campaign.collects_works for campaign in listed) == [False, True, True]
     letter = next(campaign for campaign in listed if not campaign.collects_works)
     (sent,) = db.read(signoffs.list_campaign_rounds, staff, campaign_id=letter.id)
     assert get_assurance(sent.frame) == "standard"

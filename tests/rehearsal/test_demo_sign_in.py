@@ -19,9 +19,10 @@ from portal.core.errors import NotFound
 from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.members import service as members
-from portal.rehearsal import demo, scenario
+from portal.rehearsal import demo, demo_letter, scenario
 from portal.signoffs import service as signoffs
 from tests.application import html_checks
+from tests.application.rows import insert
 from tests.application.small_app import small_app, submit
 from tests.conftest import make_actor
 from tests.support.sessions import client_for, ensure_authenticator, restore_step_up
@@ -39,7 +40,9 @@ FORWARDING_HEADERS = [
     "X-Original-Host", "True-Client-IP", "CF-Connecting-IP", "CDN-Loop",
 ]  # fmt: skip
 INBOX = {"inbox", "inbox link"}
-EVERYTHING = INBOX | {"buttons", "button route", "codes", "codes link on inbox", "codes link on second step"}
+EVERYTHING = INBOX | {
+    "buttons", "button route", "codes", "codes link on inbox", "codes link on second step", "ways in", "email",
+}  # fmt: skip
 
 
 @pytest.fixture
@@ -102,6 +105,7 @@ def find_exposed(app: Flask, **request: Any) -> set[str]:
     """Return the local-only pages and links that such a request gets."""
     client = app.test_client()
     page = client.get("/sign-in", **request).text
+    front_page, email = client.get("/", **request), client.get("/demo/email", **request)
     token = read_form(page, "email")["csrf_token"]
     credentials = {"csrf_token": token, "email": demo.STAFF_EMAIL, "password": scenario.PASSWORD}
     second_step = client.post("/sign-in", data=credentials, **request)
@@ -111,6 +115,8 @@ def find_exposed(app: Flask, **request: Any) -> set[str]:
     assert {inbox.status_code, codes.status_code, button.status_code} <= {200, 303, 404}
     found = {
         "inbox": inbox.status_code == 200,
+        "ways in": "/demo" in front_page.text,
+        "email": email.status_code == 303,
         "inbox link": 'href="/inbox"' in page,
         "buttons": bool(list_buttons(page)),
         "button route": button.status_code == 303,
@@ -278,3 +284,40 @@ def test_demo_visitor_approves_countersigns_and_issues_without_typing_credential
     step_ups = sa.select(db.Base.metadata.tables["proof"].c.factors)
     recorded = db.read(lambda session, _act: session.scalars(step_ups).all(), now())
     assert [[factor["kind"] for factor in factors] for factors in recorded] == [["password"]] * 5
+
+
+def test_front_page_of_an_earlier_demo_offers_only_what_works(app):
+    client = app.test_client()
+    page = client.get("/").text
+    assert "Run a letter" in page
+    assert [path for path in ("/sign-in/demo", "/demo/verify") if path in page] == []
+    assert client.get("/demo/verify").status_code == 404
+    assert client.get("/demo/email").location == "/inbox"
+
+
+@pytest.mark.integration
+def test_front_page_leads_to_the_secretary_the_signers_email_and_a_verdict(app):
+    demo.ensure_demo_data(datetime.now(UTC), app.extensions["rensho-house"])
+    app.extensions["rensho-worker"]().drain()
+    client = app.test_client()
+    front_page = client.get("/").text
+    assert 'href="/demo/email"' in front_page
+    email = client.get("/demo/email", follow_redirects=True).text
+    assert demo_letter.SIGNER_EMAIL in email
+    assert "Request for advance notice of changes to store fees" in email
+
+    assert 'href="/demo/verify"' in front_page
+    assert "This file is genuine" in client.get("/demo/verify").text
+    assert client.get("/demo/verify", headers={"Via": "1.1 proxy"}).status_code == 404
+
+    client.post("/sign-in/demo", data=read_form(front_page, "user"))
+    assert load_session(client).email == demo.STAFF_EMAIL
+
+
+def test_sign_in_page_offers_single_sign_on_only_if_a_provider_is_enabled(app):
+    offered = []
+    for disabled_at in (now().at, None):
+        with db.transaction() as session:
+            insert(session, "oidc_provider", disabled_at=disabled_at)
+        offered.append("company account" in app.test_client().get("/sign-in").text)
+    assert offered == [False, True]

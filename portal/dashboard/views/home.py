@@ -40,10 +40,10 @@ def home() -> ResponseReturnValue:
     """Show the home page for an anonymous user, a member or staff."""
     act = current_actor()
     if not current_user.is_authenticated:
-        published = db.read(lambda s, _a: letters.list_public_letters(s), act)
+        published = db.read(lambda s, _a: letters.list_current_letters(s, limit=5), act)
         return render_template(
             "desk/stranger.html",
-            letters=published[:5],
+            letters=published,
             form=VerifyForm(),
             needs_setup=not published and db.read(members.needs_setup, act),
         )

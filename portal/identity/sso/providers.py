@@ -344,6 +344,11 @@ def list_enabled_providers(
     return tuple(_to_provider_view(row) for row in rows if row.member_id in member_ids)
 
 
+def has_enabled_provider(session: Session, _act: Actor) -> bool:
+    """Return True if anyone can use single sign-on. The result is public."""
+    return bool(session.scalar(sa.select(sa.exists().where(OidcProvider.disabled_at.is_(None)))))
+
+
 def find_providers_for_domain(session: Session, _act: Actor, *, address: str) -> tuple[ProviderView, ...]:
     """Return the enabled providers for the domain of *address*, which may be a bare domain.
 

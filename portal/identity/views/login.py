@@ -147,6 +147,7 @@ def _render_sign_in(
         kept=saved_form,
         problems=problems,
         place=identity.get_relying_party(),
+        has_sso=db.read(identity.has_enabled_provider, current_actor()),
     )
     status = 429 if isinstance(refusal, RateLimitExceeded) else 422 if request.method == "POST" else 200
     return add_retry_after((page, status), refusal)

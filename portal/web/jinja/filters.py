@@ -131,11 +131,10 @@ def format_company_name(names: Mapping[str, str] | None, write: Callable[[str], 
 
 def format_person_name(name: str | None) -> Markup:
     """Format a person's name, tagged with the language of its script."""
-    return (
-        _wrap_name(name, detect_name_language(name), "span", "person", get_text_direction())
-        if name
-        else Markup("")
-    )
+    if not name:
+        return Markup("")
+    kind = "person accented" if re.search("[\u0300-\u036f]", name) else "person"
+    return _wrap_name(name, detect_name_language(name), "span", kind, get_text_direction())
 
 
 def format_person_salutation(name: str) -> str:
