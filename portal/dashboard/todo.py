@@ -339,14 +339,17 @@ def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStat
 
 
 def _list_delivery_todos(entry: IssueCorrespondence) -> Iterable[TodoItem]:
-    """Yield a task if the letter has not been sent, or if a delivery failed and no later one succeeded."""
-    if entry.issue.stands and not entry.deliveries:
-        yield _build_send_todo(entry.issue)
-    finished = [delivery for delivery in entry.deliveries if delivery.state != "prepared"]
-    last = max(finished, key=lambda delivery: (delivery.prepared_at, delivery.id), default=None)
-    if last is not None and last.state == "failed":
-        sentence = msg("%(reference)s could not be delivered.", reference=entry.issue.reference)
-        yield replace(_build_send_todo(entry.issue), sentence=sentence, label=msg("Send again"))
+    """Yield a task if a delivery failed and has not been tried again, or if the letter is still unsent."""
+    send = _build_send_todo(entry.issue)
+    if entry.failures:
+        sentence = msg(
+            "%(reference)s could not be delivered to %(address)s.",
+            reference=entry.issue.reference,
+            address=entry.failures[-1].to_text,
+        )
+        yield replace(send, sentence=sentence)
+    elif entry.needs_sending:
+        yield send
 
 
 def _build_send_todo(issue: IssueView) -> TodoItem:

@@ -32,7 +32,6 @@ from tests.faults.clients import cookie_for
 LABELS = {
     "stranger's home": "public home",
     "check a letter": "verify a letter",
-    "board": "campaign overview",
     "member's home": "member home",
     "sign-off": "signing page",
 }

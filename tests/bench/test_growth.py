@@ -16,9 +16,9 @@ pytestmark = pytest.mark.integration
 FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""
 PAGES = [page.name for page in ten_pages("", "")]
-STATEMENT_LIMITS = {"board": 23, "member's home": 18, "sign-off": 24}
+STATEMENT_LIMITS = {"status": 23, "member's home": 18, "sign-off": 24}
 """The pages that miss the goal of 15 statements, and how many they run."""
-MAX_ROWS_PER_MEMBER = {"board": 1.5, "members": 1}
+MAX_ROWS_PER_MEMBER = {"status": 1.5, "members": 1}
 """The rows that may be read per member, of whom half have answered."""
 
 
@@ -64,12 +64,3 @@ def test_rows_read_grow_only_within_per_member_allowance(counts, name):
     # The sign-off page searches the letter for the signer's own titles; the signer is the last member.
     own_works = MANY.of(MANY.members - 1) - FEW.of(FEW.members - 1) if name == "sign-off" else 0
     assert many.rows - few.rows <= own_works + MAX_ROWS_PER_MEMBER.get(name, 0) * (MANY.members - FEW.members)
-
-
-def test_campaign_participants_are_paginated_at_fifty(folder):
-    with open_installation(folder, FEW) as (app, coalition):
-        path, user = pages_of(coalition)["campaign"]
-        client = client_for(app, user.person_id, user.seat_id)
-        first, second = client.get(path).text, client.get(f"{path}?page=2").text
-    assert f'href="{path}?page=2"' in first
-    assert [page.count('<th scope="row">') for page in (first, second)] == [50, 2]

@@ -33,7 +33,7 @@ from tests.signoffs.scenario import CONSENTS, build_scenario
 FORBIDDEN = re.compile(
     r".{0,40}(\bworks\b|\ba work\b|schedule|著作物|\bAI\b|copyright).{0,40}", re.IGNORECASE
 )
-CAMPAIGN_PAGES = ("campaigns.", "desk.board", "desk.campaign", "desk.export", "desk.figures", "signoffs.", "letters.", "correspondence.", "evidence.", "works.")  # fmt: skip
+CAMPAIGN_PAGES = ("campaigns.", "desk.status", "desk.campaign", "desk.export", "desk.figures", "signoffs.", "letters.", "correspondence.", "evidence.", "works.")  # fmt: skip
 
 
 def read_text(name: str, data: bytes) -> str:
@@ -88,7 +88,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
         read(staff, opening)
         vote = f"/rounds/{scenario.open(deadline=now + timedelta(days=7)).id}"
         read(member, f"{vote}/sign")
-        read(staff, vote, f"{home}/board", crawls=True)
+        read(staff, vote, crawls=True)
         assert "Dr. Erika Muster" in db.read(
             lambda session, _act: _collect_protected_names(session, scenario.round), scenario.staff
         )
@@ -107,7 +107,7 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
         assert f"/issues/{issue.id}/prepared/statement" in texts
         for client, path, on in (
             (staff, f"/issues/{issue.id}/bundle", f"/issues/{issue.id}"),
-            (staff, f"{home}/tables", f"{home}/board"),
+            (staff, f"{home}/tables", vote),
         ):
             task = submit(client, path, on=on).location
             worker.drain(datetime.now(UTC))

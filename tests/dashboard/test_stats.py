@@ -259,11 +259,11 @@ def test_draft_works_stats_are_visible_only_to_the_owning_member(app):
             db.read(stats.draft_works_stats, act, **target)
 
 
-def test_board_shows_approval_count_and_links_to_stats(app):
+def test_status_shows_signature_count_and_links_to_stats(app):
     scenario = open_vote()
     scenario.sign(0)
-    response = client_for_actor(app, scenario.staff).get(f"/campaigns/{scenario.campaign_id}/board")
-    assert "1 signature" in response.text
+    response = client_for_actor(app, scenario.staff).get(f"/rounds/{scenario.round.id}")
+    assert "1 of 4 signed" in response.text
     assert f"/campaigns/{scenario.campaign_id}/figures" in response.text
 
 

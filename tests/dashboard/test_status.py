@@ -11,6 +11,7 @@ from portal.correspondence import service as correspondence
 from portal.correspondence.models import DeliveryChannel
 from portal.dashboard import progress, todo
 from portal.drafting import service as drafting
+from portal.drafting.composition.brief import brief_from_toml
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
@@ -21,7 +22,7 @@ from tests.application.small_app import client_of, client_with_new_seat, small_a
 from tests.bench.query_counter import commit_unrelated_write, count_queries
 from tests.conftest import make_actor
 from tests.correspondence.conftest import app_and_letter
-from tests.signoffs.scenario import build_scenario, start_of_minute
+from tests.signoffs.scenario import EXAMPLE, build_scenario, start_of_minute
 from tests.works.sample_lists import make_works_scenario
 
 __all__ = ["app_and_letter"]
@@ -46,7 +47,10 @@ def read_status(app, scenario, path=None, client=None):
         primary=[text_of(button) for button in primary],
         todos={} if todos is None else {text_of(link): link.get("href") for link in todos.iter("a")},
         nav=nav,
-        tabs=[text_of(item.find("a") if item.find("a") is not None else item[0][0]) for item in nav.find(".//ul")],
+        tabs=[
+            text_of(item.find("a") if item.find("a") is not None else item[0][0])
+            for item in nav.find(".//ul")
+        ],
     )
 
 
@@ -66,7 +70,9 @@ def list_invitees(scenario):
 def circulate(scenario):
     due = scenario.staff.at + 5 * DAY
     invitees = list_invitees(scenario)
-    db.run(requests.request_comments, scenario.staff, letter_id=scenario.letter_id, invitees=invitees, due=due)
+    db.run(
+        requests.request_comments, scenario.staff, letter_id=scenario.letter_id, invitees=invitees, due=due
+    )
 
 
 def open_round(scenario, rule="2/3"):
@@ -109,7 +115,13 @@ def test_signing_shows_one_title_bar_deadline_and_primary_action(app):
     [
         ({"kind": "share", "at_least": "2/3", "of": "roll", "by": "weight"}, None),
         ({"kind": "any", "of": [{"kind": "count", "at_least": 3}, {"kind": "count", "at_least": 1}]}, None),
-        ({"kind": "all", "of": [{"kind": "declines_at_most", "at_most": 3}, {"kind": "count", "at_least": 2}]}, 2),
+        (
+            {
+                "kind": "all",
+                "of": [{"kind": "declines_at_most", "at_most": 3}, {"kind": "count", "at_least": 2}],
+            },
+            2,
+        ),
     ],
 )
 def test_quorum_marker_needs_a_required_number_of_signatures(database, condition, quorum):
@@ -164,7 +176,9 @@ def test_polled_page_links_to_the_countersigning_form_instead_of_showing_it(app)
 
 def list_todos(scenario):
     status = db.read(progress.get_campaign_status, scenario.staff, scenario.campaign_id)
-    return [str(item.sentence) for item in db.read(todo.get_campaign_todos, scenario.staff, status).everything]
+    return [
+        str(item.sentence) for item in db.read(todo.get_campaign_todos, scenario.staff, status).everything
+    ]
 
 
 def test_issued_letter_stays_on_status_while_its_supplement_is_a_todo(app_and_letter):
@@ -199,20 +213,35 @@ def test_failed_delivery_is_a_todo_until_a_later_one_succeeds(app_and_letter):
 
     first = dispatch()
     assert list_todos(scenario) == []
-    db.run(correspondence.fail_delivery, scenario.staff, delivery_id=first, at=scenario.staff.at, note="Returned.")
-    assert list_todos(scenario) == [f"{reference} could not be delivered."]
+    db.run(
+        correspondence.fail_delivery,
+        scenario.staff,
+        delivery_id=first,
+        at=scenario.staff.at,
+        note="Returned.",
+    )
+    assert list_todos(scenario) == [f"{reference} could not be delivered to Legal."]
+    scenario.staff = scenario.at(scenario.staff, scenario.staff.at + DAY)
     dispatch()
     assert list_todos(scenario) == []
 
 
 def test_lists_and_claims_are_no_longer_todos_after_issue(app_and_letter, monkeypatch):
     _app, issued = app_and_letter
-    pending = SimpleNamespace(lists=3, comments=0, holds=0, has_offline_answers=False, has_correspondence=False)
+    pending = SimpleNamespace(
+        lists=3, comments=0, holds=0, has_offline_answers=False, has_correspondence=False
+    )
     monkeypatch.setattr(todo, "_query_pending", lambda *_args: [pending])
     monkeypatch.setattr(progress.works, "count_open_claims", lambda *_args: 1)
     assert list_todos(issued.scenario) == []
-    db.run(drafting.create_letter, issued.scenario.staff, campaign_id=issued.scenario.campaign_id, brief=BRIEF)
-    assert len(list_todos(issued.scenario)) == 3
+    brief = brief_from_toml(EXAMPLE.encode())
+    db.run(
+        drafting.create_letter, issued.scenario.staff, campaign_id=issued.scenario.campaign_id, brief=brief
+    )
+    assert list_todos(issued.scenario)[1:] == [
+        "3 works lists are waiting to be accepted.",
+        "Ownership of 1 work is unresolved.",
+    ]
 
 
 def count_statements_by_stage(app, members):
@@ -230,7 +259,12 @@ def count_statements_by_stage(app, members):
     circulate(scenario)
     measure()
     open_round(scenario)
-    db.run(requests.request_signatures, scenario.staff, round_id=scenario.round.id, invitees=list_invitees(scenario))
+    db.run(
+        requests.request_signatures,
+        scenario.staff,
+        round_id=scenario.round.id,
+        invitees=list_invitees(scenario),
+    )
     for member in range(members // 2):
         scenario.sign(member)
     measure()

@@ -218,9 +218,7 @@ def close_vote(sakura: Person) -> None:
     sakura.clicks("Letters")
     sakura.sees("Enough companies have signed")
     sakura.clicks("View status")
-    sakura.clicks("Overview")
-    sakura.sees("Signed")
-    sakura.clicks("Status")
+    sakura.sees("Quorum met")
     sakura.clicks("Close signing now")
     sakura.sees("Signing closed. Officers have been asked to countersign.")
 

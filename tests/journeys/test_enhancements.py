@@ -51,13 +51,12 @@ def trigger_refresh(person: Person) -> None:
     )
 
 
-def test_board_updates_live_and_preserves_selection(
+def test_status_updates_live_and_preserves_selection(
     browser: Browser, portal: RunningPortal, staff: Person
 ) -> None:
     staff.clicks("View status")
-    staff.clicks("Overview")
-    figure = staff.page.locator(".figures > div").filter(has_text="Approvals").locator(".v")
-    before = int(figure.inner_text())
+    bar = staff.page.locator("main meter")
+    before = int(bar.get_attribute("value") or "")
     staff.page.evaluate("window.untouched = true")
     staff.page.get_by_text("View as table").click()
     boxes = staff.page.get_by_role("checkbox", name="Select", exact=False)
@@ -67,7 +66,7 @@ def test_board_updates_live_and_preserves_selection(
     member.enters_password()
     member.clicks("Approve and sign")
     trigger_refresh(staff)
-    expect(figure).to_have_text(str(before + 1))
+    expect(bar).to_have_attribute("value", str(before + 1))
     assert staff.page.evaluate("window.untouched"), "the page was reloaded"
     assert staff.page.locator("td input:checked").count() == 1, "the selection was lost"
     assert staff.page.locator("details").filter(has_text="View as table").get_attribute("open") is not None

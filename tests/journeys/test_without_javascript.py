@@ -105,5 +105,4 @@ def assert_quorum_is_shown(sakura: Person) -> None:
     sakura.clicks("Letters")
     sakura.sees("Enough companies have signed")
     sakura.clicks("View status")
-    sakura.clicks("Overview")
-    sakura.sees("Signed")
+    sakura.sees("Quorum met")

@@ -26,7 +26,6 @@ def read_staff_pages(site):
     staff, scenario = site.client(site.scenario.staff), site.scenario
     paths = (
         "/",
-        f"/campaigns/{scenario.campaign_id}/board",
         f"/campaigns/{scenario.campaign_id}/status",
         "/messages",
     )

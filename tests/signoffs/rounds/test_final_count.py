@@ -23,8 +23,7 @@ def test_round_cannot_close_while_share_of_answers_is_only_provisional(site):
         db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     assert run_worker(scenario) == "open"
     assert not list_mail("signoffs/quorum_reached")
-    for path in (f"/rounds/{scenario.round.id}", f"/campaigns/{scenario.campaign_id}/board"):
-        assert "Quorum provisionally met" in site.get(scenario.staff, path)
+    assert "Quorum provisionally met" in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
     assert scenario.carry(1).state == "carried"
 
 
