@@ -55,7 +55,7 @@ PARTICIPATION_LABELS: dict[ParticipationState, tuple[LazyMessage, str]] = {
     ParticipationState.invited: (msg("Invited"), "wait"),
     ParticipationState.joined: (msg("Taking part"), "good"),
     ParticipationState.declined: (msg("Not taking part"), "bad"),
-    ParticipationState.left: (msg("Left campaign"), "plain"),
+    ParticipationState.left: (msg("No longer taking part"), "plain"),
 }
 
 

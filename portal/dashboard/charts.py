@@ -99,8 +99,8 @@ def _build_meters(
 
 def build_approvals_chart(vote: VoteStats | None, now: datetime) -> ChartFigure:
     """Chart the approvals over time, with the deadline and the quorum."""
-    title = gettext("Approvals over time")
-    head = [gettext("Time"), gettext("Approvals")]
+    title = gettext("Signatures over time")
+    head = [gettext("Time"), gettext("Signatures")]
     nothing = gettext("The letter has not been sent for signature yet.")
     if vote is None:
         return ChartFigure("approvals", title, (), build_chart_table(head, ()), nothing)

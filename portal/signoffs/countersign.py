@@ -181,7 +181,9 @@ def _require_countersignable(session: Session, act: Actor, view: RoundView, part
     if part.state is CountersigningState.complete:
         raise Conflict(msg("The letter already has all required countersignatures."))
     if view.superseded:
-        raise Conflict(msg("A newer revision has been published since this vote. Open a new vote."))
+        raise Conflict(
+            msg("A newer revision has been published since the letter was sent for signature. Send it again.")
+        )
     if not tally.get_verdict(session, view.id, act.at).reached:
         raise Conflict(msg("The quorum is no longer met. The letter will return to drafting."))
 

@@ -139,13 +139,13 @@ def test_lapsed_vote_still_shows_missing_approvals_after_new_vote_opens(voting):
     scenario, votes = voting.scenario, f"/drafts/{voting.scenario.letter_id}/rounds"
     scenario.sign(0)
     signoffs.close_due_rounds(scenario.at(scenario.staff, NOW + 5 * DAY))
-    assert "The vote closed without enough approvals" in voting.text()
+    assert "Signing closed without enough signatures" in voting.text()
     first = scenario.round.id
     scenario.open("2/3", deadline=NOW + 9 * DAY)
-    assert "The vote closed without enough approvals" not in voting.text()
+    assert "Signing closed without enough signatures" not in voting.text()
     text = voting.client.get(votes).text
-    assert text.index("Vote 2") < text.index("Vote 1")
-    assert "1 more signature" in text.split("Vote 1")[1]
+    assert text.index("Signing round 2") < text.index("Signing round 1")
+    assert "1 more signature" in text.split("Signing round 1")[1]
     assert "1 more signature" in voting.client.get(f"/rounds/{first}").text
 
 

@@ -77,9 +77,9 @@ def test_participant_can_leave_from_campaign_page(app):
     scenario = make_works_scenario()
     client = client_with_new_seat(app, scenario.one)
     home = f"/campaigns/{scenario.campaign_id}"
-    assert "Leave campaign" in client.get(home).text
+    assert "Stop taking part" in client.get(home).text
     response = submit(client, f"{home}/leave", on=home, reason="Other plans.")
     assert response.status_code == 303
     after = client.get(home)
-    assert "Left campaign" in after.text
-    assert "Leave campaign" not in after.text
+    assert "No longer taking part" in after.text
+    assert "Stop taking part" not in after.text

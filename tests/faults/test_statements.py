@@ -63,7 +63,7 @@ def test_use_cases_from_vote_to_issue_are_atomic_when_any_statement_fails(
                 consents=CONSENTS,
             )
         scenario.round = run_with_failures(
-            "close the vote", signoffs.close_round, staff, round_id=scenario.round.id
+            "close signing", signoffs.close_round, staff, round_id=scenario.round.id
         )
         digests = {
             "revision_digest": scenario.round.revision_digest,

@@ -55,8 +55,14 @@ def test_status_updates_live_and_preserves_selection(
     browser: Browser, portal: RunningPortal, staff: Person
 ) -> None:
     staff.clicks("View status")
+<<<<<<< HEAD
     bar = staff.page.locator("main meter")
     before = int(bar.get_attribute("value") or "")
+=======
+    staff.clicks("Overview")
+    figure = staff.page.locator(".figures > div").filter(has_text="Signatures").locator(".v")
+    before = int(figure.inner_text())
+>>>>>>> cee080a5 (Say "signature" and "View status" in the remaining emails and side pages)
     staff.page.evaluate("window.untouched = true")
     staff.page.get_by_text("View as table").click()
     boxes = staff.page.get_by_role("checkbox", name="Select", exact=False)

@@ -52,7 +52,7 @@ def enqueue_case_file(session: Session, act: Actor, *, campaign_id: str) -> str:
     """Enqueue a task to export the case file and return its ID. Raise `Conflict` if no letter is sealed."""
     require_permission(act, Permission.record_read)
     if not service.get_correspondence(session, act, campaign_id=campaign_id, today=act.at.date()).issues:
-        raise Conflict(msg("This campaign has no sealed letters yet."))
+        raise Conflict(msg("No letter has been sealed yet."))
     return tasks.enqueue_task(
         session,
         act,

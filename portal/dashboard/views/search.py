@@ -25,8 +25,8 @@ from portal.works import service as works
 
 MAX_SUGGESTIONS = 8
 KIND_LABELS: dict[dashboard_search.SearchKind, LazyMessage] = {
-    dashboard_search.SearchKind.campaigns: msg("Campaigns"),
-    dashboard_search.SearchKind.letters: msg("Letters"),
+    dashboard_search.SearchKind.campaigns: msg("Letters"),
+    dashboard_search.SearchKind.letters: msg("Drafts and issued letters"),
     dashboard_search.SearchKind.members: msg("Members"),
     dashboard_search.SearchKind.people: msg("Users"),
     dashboard_search.SearchKind.works: msg("Works"),

@@ -462,4 +462,6 @@ def _require_issuable(view: RoundView) -> None:
     if view.countersigning.state is not CountersigningState.complete:
         raise Conflict(msg("The letter does not yet have all the required countersignatures."))
     if view.superseded:
-        raise Conflict(msg("A newer revision has been published since this vote. Open a new vote."))
+        raise Conflict(
+            msg("A newer revision has been published since the letter was sent for signature. Send it again.")
+        )

@@ -19,7 +19,7 @@ from tests.correspondence.conftest import (
 from tests.correspondence.test_views import publish
 
 REFERENCE = "ABC-2026-0001"
-CONFIDENTIAL_TEXTS = ("Prompt Pictures", "Your video model", "Approving members", "36", "髙橋", "Takahashi")
+CONFIDENTIAL_TEXTS = ("Prompt Pictures", "Your video model", "Signatories", "36", "髙橋", "Takahashi")
 
 
 @pytest.fixture
