@@ -1,8 +1,9 @@
-"""The staff's campaign board: each member's progress and last contact, and sending reminders."""
+"""The table of companies for members with accounts: progress, last contact, reminders and export."""
 
 import csv
 import io
 import re
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -10,13 +11,18 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.actor import system_actor
+from portal.core.permissions import Role
 from portal.dashboard import filters, progress
 from portal.dashboard.last_contact import get_last_contacts
-from portal.dashboard.views import board
 from portal.drafting import service as drafting
+from portal.members.invitations.service import create_invitation
+from portal.members.models import Seat
+from portal.notifications.models import Message
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds import reminders
 from tests.application.small_app import small_app, submit
+from tests.sending.test_link_stages import execute
+from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import build_scenario
 from tests.support.sessions import client_for
 
@@ -49,7 +55,7 @@ class Voting:
         return [int(n) for n in re.findall(r'<th scope="row">.*?Company (\d+),', self.text(query))]
 
     def text(self, query=""):
-        return self.client.get(self.path + query).text
+        return self.client.get(self.path + query, follow_redirects=True).text
 
 
 @pytest.fixture
@@ -90,7 +96,7 @@ def test_last_contact_is_the_later_of_email_and_member_action(voting):
     contacts = voting.contacts()
     assert [contact.code for contact in contacts] == ["approved", "signoffs/reminder", "signoffs/opened"]
     assert [len(contact.reminders) for contact in contacts] == [0, 1, 0]
-    assert "Reminder to sign" in voting.text()
+    assert "1 reminder" in voting.text()
 
 
 def test_bounced_email_is_flagged_until_another_is_sent(voting):
@@ -102,6 +108,8 @@ def test_bounced_email_is_flagged_until_another_is_sent(voting):
         )
     assert [bool(contact.lost) for contact in voting.contacts()] == [False, True, False]
     assert voting.names("?vote=lost") == [1]
+    assert voting.names() == [1, 0, 2]
+    assert "Bounced" in voting.text()
     assert _signatory_email(scenario, 1) in voting.text()
     db.run(reminders.send_manual_reminder_batch, scenario.at(scenario.staff, NOW), round_id=scenario.round.id)
     assert voting.names("?vote=lost") == []
@@ -113,25 +121,24 @@ def _signatory_email(scenario, n):
         return session.scalar(sa.text("SELECT email FROM person WHERE id = :id"), params)
 
 
-def test_board_reminds_selected_members_and_preserves_filters(voting):
+def test_reminder_route_reminds_selected_members_and_preserves_filters(voting):
     scenario = voting.scenario
     scenario.sign(0)
     assert voting.names("?vote=missing") == [1, 2]
     assert voting.names("?vote=answered") == [0]
-    assert voting.text().count('name="member"') == 2  # members that answered have no checkbox
     path = f"/rounds/{scenario.round.id}/reminders?vote=missing&sort=last"
     chosen = {"member": scenario.member_ids[1], "back": "board"}
-    response = submit(voting.client, path, on=voting.path, **chosen)
+    response = submit(voting.client, path, on="/account", **chosen)
     assert response.headers["Location"].endswith(f"{voting.path}?vote=missing&sort=last")
     assert "Reminder sent to 1 member." in voting.text()
-    submit(voting.client, path, on=voting.path, **chosen)
+    submit(voting.client, path, on="/account", **chosen)
     assert (
         "Reminders sent to 0 members. 1 member was skipped because it was reminded in the last 24 hours."
         in voting.text()
     )
-    submit(voting.client, path, on=voting.path, back="board")
+    submit(voting.client, path, on="/account", back="board")
     assert "Select at least one member to remind" in voting.text()
-    submit(voting.client, path, on=voting.path, all="yes", back="board")
+    submit(voting.client, path, on="/account", all="yes", back="board")
     assert [len(contact.reminders) for contact in voting.contacts()] == [0, 1, 1]
 
 
@@ -139,10 +146,10 @@ def test_lapsed_vote_still_shows_missing_approvals_after_new_vote_opens(voting):
     scenario, votes = voting.scenario, f"/drafts/{voting.scenario.letter_id}/rounds"
     scenario.sign(0)
     signoffs.close_due_rounds(scenario.at(scenario.staff, NOW + 5 * DAY))
-    assert "Signing closed without enough signatures" in voting.text()
+    assert "The quorum was not met by the deadline" in voting.text()
     first = scenario.round.id
     scenario.open("2/3", deadline=NOW + 9 * DAY)
-    assert "Signing closed without enough signatures" not in voting.text()
+    assert "The quorum was not met by the deadline" not in voting.text()
     text = voting.client.get(votes).text
     assert text.index("Signing round 2") < text.index("Signing round 1")
     assert "1 more signature" in text.split("Signing round 1")[1]
@@ -189,17 +196,38 @@ def _count_statements(voting):
     return len(count)
 
 
-def test_vote_chart_downsampling_retains_large_steps():
-    steps = tuple(enumerate([*range(1, 1_001), 3, 1_000, 999]))
-    sampled = board._downsample(steps)
-    assert len(sampled) < 50
-    assert sampled[-3:] == steps[-3:]
+def test_table_lists_one_page_of_members(voting, monkeypatch):
+    build = filters.build_table_spec
+    monkeypatch.setattr(filters, "build_table_spec", lambda status: replace(build(status), size=2))
+    assert [voting.names(f"?page={number}") for number in (1, 2)] == [[0, 1], [2]]
+    assert f'rel="next" href="/rounds/{voting.scenario.round.id}?page=2#companies"' in voting.text()
 
 
-def test_the_status_page_of_a_vote_lists_one_page_of_members(voting, monkeypatch):
-    monkeypatch.setattr("portal.signoffs.views.rounds._PAGE_SIZE", 2)
-    path = f"/rounds/{voting.scenario.round.id}"
-    pages = [voting.client.get(f"{path}?page={number}").text for number in (1, 2)]
-    first, second = (set(re.findall(r"Company (\d+),", page)) for page in pages)
-    assert (len(first), len(second), len(first | second)) == (2, 1, 3)
-    assert f'rel="next" href="{path}?page=2"' in pages[0]
+def test_row_button_reminds_users_with_accounts_or_says_why_not(voting):
+    scenario = voting.scenario
+    scenario.sign(0)
+    signed, missing = (f"/drafts/{scenario.letter_id}/signers/{one}/link" for one in scenario.member_ids[:2])
+    assert (signed in voting.text(), missing in voting.text()) == (False, True)
+    submit(voting.client, missing, on="/account")
+    assert "A reminder is on its way to the company." in voting.text()
+    submit(voting.client, signed, on="/account")
+    assert "Nothing was sent, because no answer is outstanding" in voting.text()
+    configure(vote_reminders_most=1)
+    submit(voting.client, missing, on="/account")
+    assert "Nothing was sent, because this company has reached the reminder limit." in voting.text()
+    assert [len(contact.reminders) for contact in voting.contacts()] == [0, 1, 0]
+
+
+def test_invitee_without_an_account_is_shown_with_the_state_of_the_invitation(voting):
+    scenario, email = voting.scenario, "new@company-2.example"
+    member_id = scenario.member_ids[2]
+    execute(sa.update(Seat).where(Seat.member_id == member_id).values(ended_at=NOW))
+    submit(voting.client, f"/drafts/{scenario.letter_id}/signers/{member_id}/link", on="/account")
+    assert "Nothing was sent, because this company has no signer." in voting.text()
+    invitee = {"email": email, "name": "Noa Kim", "roles": {Role.contributor}, "language": "en"}
+    db.run(create_invitation, scenario.staff, member_id=member_id, authority="", by_staff=True, **invitee)
+    execute(sa.update(Message).where(Message.recipient == email).values(state="bounced", secret=None))
+    assert [(signer.email, signer.email_state) for signer in voting.contacts()[2].signers] == [
+        (email, "bounced")
+    ]
+    assert voting.names() == [2, 0, 1]

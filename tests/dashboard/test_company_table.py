@@ -165,8 +165,8 @@ def test_button_replaces_a_locked_link_with_one_email(app, office, send, subject
     assert "Link locked" in status.cell(AOZORA, "Email")
     assert "Link locked" not in status.press(AOZORA).cell(AOZORA, "Email")
     assert old.open(old.link).status == 404
-    assert Visitor(app, YAMADA).status == 200
     assert len(read_mail(YAMADA)) == 1
+    assert Visitor(app, YAMADA).start_session().status == 200
     status.press(ACME)
     assert read_mail(JANE)[-1].startswith(subject)
 

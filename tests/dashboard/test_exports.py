@@ -26,7 +26,7 @@ def test_campaign_zip_contains_all_tables_with_safe_names_and_cells(app):
             {"names": '{"en":"=cmd/../Evil"}', "id": scenario.other.member_id},
         )
     staff, board = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/board"
-    task_url = submit(staff, f"/campaigns/{scenario.campaign_id}/tables", on=board).headers["Location"]
+    task_url = submit(staff, f"/campaigns/{scenario.campaign_id}/tables", on="/account").headers["Location"]
     make_worker(app.extensions["rensho-house"]).drain(datetime.now(UTC) + timedelta(seconds=1))
     file = staff.get(f"{task_url}/file")
     assert file.headers["Content-Disposition"] == "attachment; filename=campaign-tables.zip"
@@ -44,8 +44,8 @@ def test_campaign_zip_contains_all_tables_with_safe_names_and_cells(app):
 
 def test_members_cannot_start_or_open_campaign_export(app):
     scenario = make_works_scenario()
-    staff, board = client_with_new_seat(app, scenario.staff), f"/campaigns/{scenario.campaign_id}/board"
-    task_url = submit(staff, f"/campaigns/{scenario.campaign_id}/tables", on=board).headers["Location"]
+    staff = client_with_new_seat(app, scenario.staff)
+    task_url = submit(staff, f"/campaigns/{scenario.campaign_id}/tables", on="/account").headers["Location"]
     assert staff.get(task_url).status_code == 200
     member = client_with_new_seat(app, scenario.one)
     assert submit(member, f"/campaigns/{scenario.campaign_id}/tables", on="/account").status_code == 403

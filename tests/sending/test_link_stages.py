@@ -20,12 +20,10 @@ from portal.sending import service as sending
 from portal.sending.signers import parse_signers
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
 from tests.application.html_checks import ValidatingClient
 from tests.sending.conftest import LETTER, LINES
 from tests.signoffs.requests.helpers import anonymous_actor, configure
-from tests.signoffs.views.test_voting import Site
 from tests.support.sessions import restore_step_up
 
 JANE, YAMADA = "jane@acme.example", "yamada@aozora.example"
@@ -329,18 +327,6 @@ def test_expired_link_can_request_replacement_but_stays_expired(app, letter):
         assert jane.open(jane.link).status == 404
         statuses = {jane.open(jane.link).press("Email me a new link").status for _ in range(4)}
         assert 429 in statuses
-
-
-def test_staff_see_a_locked_link_and_resend_it_while_comments_are_open(app, letter):
-    circulate(letter)
-    execute(
-        sa.update(SignatureRequest).where(SignatureRequest.email == JANE).values(wrong_codes=MAX_WRONG_CODES)
-    )
-    site, path = Site(app, letter), f"/drafts/{letter.letter.id}"
-    assert "Link locked" in site.get(letter.staff, path)
-    site.post(letter.staff, f"{path}/signers/{letter.members['Acme, Inc.']}/resend", page=path)
-    assert "Link locked" not in site.get(letter.staff, path)
-    assert "Comment on the draft" in Visitor(app).start_session().text
 
 
 # --- Scope ---

@@ -214,8 +214,8 @@ class Actors:
             result = tab.browser.submit(offer, entry.values, entry.files)
         sent_at = datetime.now(UTC)
         mails = self._deliver_mail() if offer.is_post else []
-        if tab.button.startswith(("Resend", "Send request")):
-            self._end_links(mails, sent_at, is_resent=tab.button.startswith("Resend"))
+        if tab.button.startswith(("Replace all links", "Send request")):
+            self._end_links(mails, sent_at, is_resent=tab.button.startswith("Replace all links"))
         if result.is_completion and goals.SIGN.is_met_by(offer):
             self._signed.add(tab.person.company)
         elif result.is_completion and (goals.DECLINE.is_met_by(offer) or goals.RETRACT.is_met_by(offer)):

@@ -67,7 +67,8 @@ DECIDE = Goal(
     "answer comments", _SECRETARY, ("^(Accept|Decline|Reply|Resolve)", "(?i)comment|proposal", "^Letter$")
 )
 CHANGE_SIGNER = Goal("change a signer", _SECRETARY, ("^Send request", "^Change signer\\b", *_TO_STATUS))
-RESEND = Goal("resend", _SECRETARY, ("^(Resend|Send (a )?reminder)", *_TO_STATUS))
+RESEND = Goal("resend", _SECRETARY, ("^(Remind|Send link|Send reminders)", *_TO_STATUS))
+REPLACE_LINKS = Goal("replace links", _SECRETARY, ("^Replace all links", "^Change signer\\b", *_TO_STATUS))
 ADD_COMPANY = Goal("add a company", _SECRETARY, ("^Add company", *_TO_STATUS))
 CLOSE = Goal("close signing", _SECRETARY, ("^Close signing", *_TO_STATUS))
 COUNTERSIGN = Goal("countersign", _STAFF, ("^Countersign", *_TO_STATUS))
@@ -96,7 +97,7 @@ READ = Goal("read", _COMPANY)
 WAIT = Goal("wait", ())
 """Nobody does anything for a while."""
 
-_MANAGE = {CHANGE_SIGNER: 2, RESEND: 2, LOOK_AROUND: 3, READ: 3, WAIT: 1}
+_MANAGE = {CHANGE_SIGNER: 2, RESEND: 2, REPLACE_LINKS: 1, LOOK_AROUND: 3, READ: 3, WAIT: 1}
 WEIGHTS: dict[str, dict[Goal, int]] = {
     "draft": {SEND: 4, CIRCULATE: 5, LOOK_AROUND: 1},
     "out for comments": {SEND: 7, COMMENT: 8, UPLOAD: 7, DELEGATE_LIST: 1, DECIDE: 3, **_MANAGE},

@@ -301,20 +301,21 @@ def test_campaign_board_is_sorted_and_filtered(app, staff):
         member_id=paris,
         join=True,
     )
-    client, path = client_with_new_seat(app, staff), f"/campaigns/{campaign.id}/board"
+    client, path = client_with_new_seat(app, staff), f"/campaigns/{campaign.id}/status"
     english = ("Alpha Ltd", "Midori Co.", "Zeta Inc.")
     assert sort_by_position(client.get(path).text, *english) == list(english)
-    assert sort_by_position(client.get(f"{path}?sort=state&order=desc").text, *english)[0] == "Midori Co."
+    export = f"/campaigns/{campaign.id}/board.csv"
+    assert client.get(f"{export}?sort=state&order=desc").text.splitlines()[1].startswith("Midori Co.")
     assert sort_by_position(client.get(f"{path}?sort=last").text, *english)[0] == "Midori Co."
-    for query, expected in (
-        ("state=joined", ["Midori Co."]),
-        ("category=c1", ["Midori Co."]),
-        ("q=たかはし", ["Alpha Ltd"]),
-        ("q=高橋", ["Alpha Ltd"]),
+    for url, expected in (
+        (f"{export}?state=joined", ["Midori Co."]),
+        (f"{export}?category=c1", ["Midori Co."]),
+        (f"{path}?q=たかはし", ["Alpha Ltd"]),
+        (f"{path}?q=高橋", ["Alpha Ltd"]),
     ):
-        text = client.get(f"{path}?{query}").text
-        assert [name for name in english if name in text] == expected, query
-    assert "No members match these filters." in client.get(f"{path}?q=zzz").text
+        text = client.get(url).text
+        assert [name for name in english if name in text] == expected, url
+    assert "No companies match." in client.get(f"{path}?q=zzz").text
 
 
 def test_email_list_is_paginated_filtered_and_sorted(app, staff):
@@ -402,7 +403,7 @@ def test_table_pages_render_in_each_language_with_any_query(app, staff, code):
         "/members",
         "/messages",
         "/campaigns/ask",
-        f"/campaigns/{campaign.id}/board",
+        f"/campaigns/{campaign.id}/status",
         f"/campaigns/{campaign.id}/works",
     ):
         for query in ("", "?q=x&search=x", "?page=9", "?sort=name&order=desc&select=all"):
@@ -431,7 +432,7 @@ def test_query_count_of_table_pages_is_independent_of_row_count(app, staff):
         "/members?sort=weight&signatory=no",
         "/messages",
         "/members.csv",
-        f"/campaigns/{campaign.id}/board",
+        f"/campaigns/{campaign.id}/status",
         f"/campaigns/{campaign.id}/works",
     )
 
