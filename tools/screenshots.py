@@ -110,7 +110,7 @@ def capture_issue(staff: Person, officer: Person, folder: Path) -> Path:
     officer.page.get_by_label("Your password", exact=True).first.fill(officer.password)
     officer.clicks("Countersign and issue")
     staff.page.reload()
-    staff.clicks("View issued letter")
+    staff.clicks("All files")
     staff.waits_for("Schedule of works (CSV)")
     capture_both_languages(staff, "letter-issued")
     staff.clicks("Publish letter")

@@ -112,7 +112,7 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path)
     makoto.page.get_by_label("Your password", exact=True).first.fill(makoto.password)
     makoto.clicks("Countersign and issue")
     sakura.opens(f"/rounds/{round_.id}")
-    sakura.clicks("View issued letter")
+    sakura.clicks("All files")
     sakura.waits_for("Letter (PDF")
     letter = sakura.downloads("Letter (PDF", "Public edition", tmp_path)
 

@@ -124,6 +124,7 @@ def test_status_shows_officers_and_other_staff_the_lines_that_are_not_zero(tmp_p
         "2 works lists not yet accepted": lists,
     }
     assert read_summary(site, scenario.officers[0]) == read_summary(site, scenario.staff) == expected
+    assert "waiting to be accepted" not in site.get(scenario.staff, f"/rounds/{scenario.round.id}")
 
 
 def test_renamed_works_and_a_list_submitted_after_signing_count_as_unsigned(installation):
