@@ -14,10 +14,11 @@ from portal.drafting import service as drafting
 from portal.drafting.composition.brief import brief_from_toml
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
+from portal.members.invitations.signers import Invitee
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
-from portal.signoffs.requests.signers import Invitee
 from tests.application.html_checks import links, page, text_of
+from tests.application.rows import insert
 from tests.application.small_app import client_of, client_with_new_seat, small_app
 from tests.bench.query_counter import commit_unrelated_write, count_queries
 from tests.conftest import make_actor
@@ -83,6 +84,18 @@ def test_campaign_without_a_letter_offers_to_write_one(app):
     scenario = make_works_scenario()
     status = read_status(app, scenario, client=client_with_new_seat(app, scenario.staff))
     assert (status.stage, status.primary) == ("Draft", ["Write letter"])
+
+
+def test_preview_of_an_invalid_draft_leads_to_the_editor(app):
+    scenario = build_recent_scenario()
+    draft = {"letter_id": scenario.letter_id}
+    version = db.read(drafting.get_working_copy, scenario.staff, **draft)["en"].version
+    db.run(drafting.save_texts, scenario.staff, **draft, texts={"en": "#"}, versions={"en": version})
+    preview = f"/drafts/{scenario.letter_id}/preview.pdf"
+    assert preview in links(read_status(app, scenario).main)
+    assert (
+        client_of(app, scenario.staff).get(preview).location.startswith(f"/drafts/{scenario.letter_id}/edit")
+    )
 
 
 def test_circulated_letter_is_out_for_comments_until_it_is_sent(app):
@@ -155,7 +168,10 @@ def test_former_overview_and_about_pages_lead_every_staff_role_to_status(app):
     scenario = build_recent_scenario()
     round_, campaign = open_round(scenario), f"/campaigns/{scenario.campaign_id}"
     for role in (Role.auditor, Role.counsel, Role.officer):
-        client = client_with_new_seat(app, make_actor(role, at=scenario.staff.at))
+        reader = make_actor(role, at=scenario.staff.at)
+        with db.transaction() as session:
+            insert(session, "person", id=reader.person_id, language="en")
+        client = client_with_new_seat(app, reader)
         board = read_status(app, scenario, f"{campaign}/board?q=Company+1&vote=missing", client)
         assert board.path == f"/rounds/{round_.id}?q=Company+1&vote=missing"
         about = read_status(app, scenario, campaign, client)

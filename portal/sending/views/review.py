@@ -236,9 +236,12 @@ def preview(letter_id: str) -> ResponseReturnValue:
     """Download the unsent letter as a draft PDF. It is rendered with the default threshold."""
     act = current_actor()
     signers = db.read(service.list_signers, act, letter_id=letter_id)
-    pdf = service.render_preview(
-        act, letter_id=letter_id, signers=signers, rule="2/3", house=current_installation()
-    )
+    try:
+        pdf = service.render_preview(
+            act, letter_id=letter_id, signers=signers, rule="2/3", house=current_installation()
+        )
+    except ValidationError:
+        return _redirect_to_errors(act, letter_id)
     return send_file(
         io.BytesIO(pdf), "application/pdf", as_attachment=True, download_name="draft.pdf", max_age=0
     )
