@@ -51,22 +51,16 @@ def trigger_refresh(person: Person) -> None:
     )
 
 
-def test_status_updates_live_and_preserves_selection(
+def test_status_updates_live_and_keeps_typed_input(
     browser: Browser, portal: RunningPortal, staff: Person
 ) -> None:
     staff.clicks("View status")
-<<<<<<< HEAD
     bar = staff.page.locator("main meter")
     before = int(bar.get_attribute("value") or "")
-=======
-    staff.clicks("Overview")
-    figure = staff.page.locator(".figures > div").filter(has_text="Signatures").locator(".v")
-    before = int(figure.inner_text())
->>>>>>> cee080a5 (Say "signature" and "View status" in the remaining emails and side pages)
     staff.page.evaluate("window.untouched = true")
-    staff.page.get_by_text("View as table").click()
-    boxes = staff.page.get_by_role("checkbox", name="Select", exact=False)
-    boxes.last.check()
+    staff.page.locator("summary", has_text="Add company").click()
+    staff.page.locator("#add-company").fill("Aoba Inc.")
+    staff.page.locator("h1").click()
     member = sign_in(browser, portal, demo.FEATURED_EMAILS[1])
     member.opens(member.page.locator("main a", has_text="Review and sign").first.get_attribute("href") or "")
     member.enters_password()
@@ -74,8 +68,8 @@ def test_status_updates_live_and_preserves_selection(
     trigger_refresh(staff)
     expect(bar).to_have_attribute("value", str(before + 1))
     assert staff.page.evaluate("window.untouched"), "the page was reloaded"
-    assert staff.page.locator("td input:checked").count() == 1, "the selection was lost"
-    assert staff.page.locator("details").filter(has_text="View as table").get_attribute("open") is not None
+    expect(staff.page.locator("#add-company")).to_be_visible()
+    expect(staff.page.locator("#add-company")).to_have_value("Aoba Inc.")
 
 
 def test_keyboard_shortcuts_navigate_and_can_be_disabled(staff: Person) -> None:
