@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, date, datetime
+from math import ceil
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -91,8 +92,8 @@ class EmailDraft:
         sentence = msg(
             "This letter is too large to email: it is %(size)s KB, and the limit is %(limit)s KB. "
             "Download it and send it another way.",
-            size=-(-size // 1_000),
-            limit=MAX_ATTACHMENT_BYTES // 1_000,
+            size=ceil(size / 1024),
+            limit=MAX_ATTACHMENT_BYTES // 1024,
         )
         return Conflict(sentence) if size > MAX_ATTACHMENT_BYTES else None
 
@@ -110,12 +111,17 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
         if later.reference in addenda.joined
     ]
     earlier = session.scalars(sa.select(Delivery).where(Delivery.issue_id == issue_id).order_by(Delivery.id))
+    subject = msg(
+        "%(subject)s (%(reference)s)",
+        subject=multilingual_message(record["subject"]),
+        reference=issue.reference,
+    )
     settings = house.current().settings
     return EmailDraft(
         issue=issue,
         language=language,
         to=campaigns.get_campaign(session, act, issue.campaign_id).addressee.get("email") or "",
-        subject=f"{get_localized_text(record['subject'], language)} ({issue.reference})",
+        subject=subject.render(language),
         note=_build_cover_note(record, addenda, language),
         enclosures=tuple(map(_build_enclosure, (issue, *supplements))),
         earlier=tuple(build_delivery_view(act, row) for row in earlier),

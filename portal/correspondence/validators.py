@@ -50,7 +50,8 @@ def validate_addresses(where: str, entries: Iterable[str]) -> list[str]:
     """Return the email addresses in *entries*, each of which may be a list pasted from a mail client."""
     text = _QUOTED_NAME.sub("", unicodedata.normalize("NFKC", "\n".join(entries)))
     parts = filter(None, map(str.strip, _SEPARATOR.split(text)))
-    addresses = [named[1] if (named := _NAMED_ADDRESS.fullmatch(part)) else part for part in parts]
+    bare = (named[1] if (named := _NAMED_ADDRESS.fullmatch(part)) else part for part in parts)
+    addresses = " ".join(bare).split()
     if errors := [FieldError(where, error) for error in map(get_email_error, addresses) if error]:
         raise ValidationError(errors)
     return addresses

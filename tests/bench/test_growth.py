@@ -5,10 +5,9 @@ import pytest
 from portal import db
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
-from tests.bench.association import Size, count_page_queries, open_installation, pages_of
+from tests.bench.association import Size, count_page_queries, open_installation
 from tests.bench.query_counter import QueryCounts, count_queries
 from tests.faults.coalition import acting
-from tests.support.sessions import client_for
 from tools.lighthouse import ten_pages
 
 pytestmark = pytest.mark.integration

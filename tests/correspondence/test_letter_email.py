@@ -2,6 +2,7 @@
 
 import email
 import io
+import re
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from email import policy
@@ -149,7 +150,7 @@ def test_recipient_and_copy_get_the_recipient_edition_once_and_bounce_is_reporte
     assert office.states() == ["failed", "dispatched"]
     assert office.correspondence().needs_sending
     for path in (office.status, f"/campaigns/{office.letter.campaign_id}/correspondence"):
-        assert f"Not delivered to {TO}. 5.1.1 550 5.1.1 no such user" in office.read(path)
+        assert re.search(f"Not delivered to {TO}.*Reason: .*no such user", office.read(path))
     notices = office.relay.recipients[2:]
     assert len(notices) == len(set(notices)) > 0
     assert "no such user" in office.received(notices[0])[0].get_body(("plain",)).get_content()
@@ -191,7 +192,7 @@ def test_refused_copy_fails_alone_and_is_hidden_from_members_and_the_email_log(o
 
 def test_invalid_addresses_and_oversized_letter_are_rejected(office, monkeypatch):
     too_many = [f"user{number}@recipient.example" for number in range(letter_email.MAX_ADDRESSES + 1)]
-    for to in (["legal"], [" , "], [f"{TO}\r\nBcc: {CC}"], [f"{TO} {CC}"], too_many):
+    for to in (["legal"], [" , "], [f"{TO}\r\nBcc: {CC}"], [f"jane {TO}"], too_many):
         with pytest.raises(ValidationError):
             office.send(*to)
     rejected = office.client.post(

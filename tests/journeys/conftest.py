@@ -25,3 +25,9 @@ def portal(tmp_path: Path) -> Iterator[Site]:
     with site("empty", tmp_path / "portal") as running:
         create_association()
         yield running
+
+
+@pytest.fixture
+def portal_env() -> dict[str, str]:
+    """Return the settings of the portal that the ``start`` fixture runs. A module may override this."""
+    return {}

@@ -90,13 +90,12 @@ def publish_letter(coalition: Coalition) -> tuple[str, str, Path]:
 def record_delivery(coalition: Coalition, channel: str) -> None:
     staff, receipt = coalition.open_correspondence(), coalition.folder / "slip.txt"
     receipt.write_text(channel, "utf-8")
-    staff.clicks("Prepare delivery")
+    staff.clicks("I sent it another way")
     staff.picks("Delivery method", channel)
-    staff.fills("Destination", "Example Motion Labs, Legal")
-    staff.clicks("Prepare delivery")
-    staff.fills("Dispatch date", now())
+    staff.fills("Destination", f"Example Motion Labs ({channel})")
     staff.uploads_file("Proof of dispatch (postal receipt, sent email or screenshot)", receipt)
     staff.clicks("Record dispatch")
+    coalition.open_correspondence().clicks(f"Example Motion Labs ({channel})")
     staff.fills("Delivery date", now())
     staff.clicks("Record delivery")
     staff.sees("Delivery confirmed", "slip.txt", "雲野")

@@ -149,9 +149,9 @@ def report(row, counts):
 
 
 @pytest.fixture
-def start(browser, tmp_path):
+def start(browser, tmp_path, portal_env):
     journeys = []
-    with running_portal(tmp_path / "portal") as portal:
+    with running_portal(tmp_path / "portal", **portal_env) as portal:
 
         def start(language="en", *, plain=False):
             journeys.append(Journey(browser, portal, tmp_path, language, plain=plain))

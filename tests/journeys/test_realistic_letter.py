@@ -1,25 +1,32 @@
-"""A letter that is commented on, corrected, changed and published, without a single member account.
+"""A letter that is commented on, corrected, changed, delivered and published, without a single member account.
 
 Every link in an email is opened in a new browser, as it would be on another day or another device.
 """
 
 import csv
 import io
+import subprocess
+import sys
 from dataclasses import dataclass, field
 
 import pytest
 from playwright.sync_api import expect
 
 from portal.core.i18n.messages import msg
+from tests.cli.runner import build_environment
 from tests.journeys.counting import Counts
 from tests.journeys.test_main_path import CODE, PHONE, SIGN_LINK, start
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.notifications.relay import Relay
+from tests.notifications.test_bounces import make_report
 
 __all__ = ["start"]
 
 pytestmark = pytest.mark.browser
 
 FIRST_COMMENT = Counts(4, 3, 1)
+SEND_TO_RECIPIENT = Counts(2, 1, 0)
+RECIPIENT = "registry@commission.example"
 LETTER = """\
 **Re: Use of our members' works**
 
@@ -52,6 +59,21 @@ class Company:
     @property
     def titles(self):
         return {work["title"] for work in self.works}
+
+
+@pytest.fixture
+def relay(tmp_path):
+    """Yield the mail server. It saves what it receives where the journey looks for mail."""
+    folder = tmp_path / "portal" / "outbox"
+    folder.mkdir(parents=True)
+    server = Relay(folder=folder)
+    yield server
+    server.stop()
+
+
+@pytest.fixture
+def portal_env(relay):
+    return {"RENSHO_MAIL": relay.url, "RENSHO_MAIL_FROM": "portal@printers.example"}
 
 
 def build_companies(catalogue):
@@ -268,7 +290,32 @@ def check_edition(journey, secretary, edition, companies, named):
     assert {title for title in every_title if strip_whitespace(title) in text} == listed
 
 
-def test_six_companies_take_a_letter_from_comments_to_publication(start, shared_data):
+def send_to_recipient(journey, secretary, relay):
+    """Send the letter, submit the same form again, and have the email bounce. Return its attachment."""
+    secretary.take_counts()
+    secretary.press("Send to recipient")
+    secretary.fill("To", RECIPIENT)
+    with secretary.page.expect_request(lambda request: request.method == "POST") as submission:
+        secretary.press("Send letter")
+    counts = secretary.take_counts()
+    assert counts.is_within(SEND_TO_RECIPIENT), f"Send to recipient: {counts}"
+    assert "already been submitted" in secretary.page.request.fetch(submission.value).text()
+    _, mail = journey.mail.take(RECIPIENT, "/verify/")
+    (attachment,) = mail.iter_attachments()
+    expect(secretary.page.locator("main")).to_contain_text("Dispatched", timeout=30_000)
+
+    report = journey.folder / "bounce.eml"
+    report.write_bytes(make_report(mail["Message-ID"], RECIPIENT))
+    environment = build_environment(RENSHO_DATA=str(journey.portal.data))
+    subprocess.run([sys.executable, "-m", "portal", "bounces", report], env=environment, check=True)
+    journey.mail.take(secretary.email, "no such user", subject="Not delivered")
+    secretary.open(secretary.page.url)
+    secretary.see(f"Not delivered to {RECIPIENT}.")
+    assert relay.recipients.count(RECIPIENT) == 1
+    return attachment.get_content()
+
+
+def test_six_companies_take_a_letter_from_comments_to_publication(start, relay, shared_data):
     companies = build_companies(shared_data / "catalogue" / "works")
     harbour, northgate, aoba, phare, kumo, delta = companies
     journey = start()
@@ -306,6 +353,9 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start, shared_
     decline(journey, delta)
 
     journey.countersign(secretary)
+    received = send_to_recipient(journey, secretary, relay)
+    secretary.press("All files")
+    assert received == secretary.page.request.get(f"{secretary.page.url}/addressee/letter.pdf").body()
     check_edition(journey, secretary, "addressee", companies, [harbour, northgate, aoba, phare])
     check_edition(journey, secretary, "public", companies, [harbour, aoba, phare])
     expand(secretary, "Publish letter")

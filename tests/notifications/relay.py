@@ -3,6 +3,7 @@
 import socketserver
 import ssl
 import threading
+import time
 from base64 import b64decode
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
@@ -27,13 +28,16 @@ def write_certificate(path):
 
 
 class Relay(socketserver.ThreadingTCPServer):
-    """Accepts everything, unless ``replies`` has an entry for the command line or its verb ("." ends DATA)."""
+    """Accepts everything, unless ``replies`` has an entry for the command line or its verb ("." ends DATA).
+
+    With a *folder*, it also saves each message there as an ``.eml`` file.
+    """
 
     daemon_threads = allow_reuse_address = True
 
-    def __init__(self, port=0):
+    def __init__(self, port=0, folder=None):
         super().__init__(("127.0.0.1", port), _Session)
-        self.port = self.server_address[1]
+        self.port, self.folder = self.server_address[1], folder
         self.url = f"smtp://localhost:{self.port}"
         self.replies, self.commands, self.messages, self.credentials = {}, [], [], []
         self.connections, self.tls, self.session_limit = 0, None, None
@@ -95,8 +99,12 @@ class _Session(socketserver.BaseRequestHandler):
         self.reply("354 continue")
         lines = []
         while (line := self.reader.readline()) not in {b".\r\n", b""}:
-            lines.append(line)
+            lines.append(line.removeprefix(b"."))
         if "." not in self.server.replies:
             self.server.messages.append((self.recipient, b"".join(lines)))
             self.accepted += 1
+            if self.server.folder:
+                partial = self.server.folder / f"{time.time_ns()}.part"
+                partial.write_bytes(b"".join(lines))
+                partial.rename(partial.with_suffix(".eml"))
         return self.reply(self.server.replies.get(".", "250 accepted"))

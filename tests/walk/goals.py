@@ -72,6 +72,16 @@ REPLACE_LINKS = Goal("replace links", _SECRETARY, ("^Replace all links", "^Chang
 ADD_COMPANY = Goal("add a company", _SECRETARY, ("^Add company", *_TO_STATUS))
 CLOSE = Goal("close signing", _SECRETARY, ("^Close signing", *_TO_STATUS))
 COUNTERSIGN = Goal("countersign", _STAFF, ("^Countersign", *_TO_STATUS))
+DELIVER = Goal(
+    "send to the recipient",
+    _SECRETARY,
+    ("^Send (letter|to the test inbox)", "^Send to recipient", *_TO_STATUS),
+)
+RECORD_DELIVERY = Goal(
+    "record a delivery",
+    _SECRETARY,
+    ("^Record dispatch", "^I sent it another way", "^(Send to recipient|Delivery)$", *_TO_STATUS),
+)
 PUBLISH = Goal("publish", _STAFF, ("^Publish( letter| now)?$", *_TO_ISSUE))
 SUPPLEMENT = Goal("add signers", _SECRETARY, (_SEND, "(?i)supplement|^Add signers", _CODE, *_TO_ISSUE))
 WITHDRAW_LETTER = Goal("withdraw the letter", _STAFF, ("^Withdraw letter", *_TO_ISSUE))
@@ -107,8 +117,8 @@ WEIGHTS: dict[str, dict[Goal, int]] = {
     },
     "answered": {CLOSE: 6, SIGN: 6, CHANGE: 4, CORRECT: 2, CONFIRM: 2, **_MANAGE, WAIT: 8},
     "approved": {COUNTERSIGN: 20, RETRACT: 1, **_MANAGE},
-    "issued": {PUBLISH: 12, SUPPLEMENT: 2, SIGN: 2, RETRACT: 2, WITHDRAW_LETTER: 1, **_MANAGE},
-    "published": {WITHDRAW_LETTER: 5, SUPPLEMENT: 2, SIGN: 2, RETRACT: 5, **_MANAGE},
+    "issued": {PUBLISH: 12, DELIVER: 5, RECORD_DELIVERY: 2, SUPPLEMENT: 2, SIGN: 2, RETRACT: 2, WITHDRAW_LETTER: 1, **_MANAGE},
+    "published": {WITHDRAW_LETTER: 5, DELIVER: 2, SUPPLEMENT: 2, SIGN: 2, RETRACT: 5, **_MANAGE},
     "withdrawn": {SIGN: 1, RETRACT: 1, **_MANAGE},
 }  # fmt: skip
 """How often each goal is chosen, by the stage at which people believe the letter to be.

@@ -24,7 +24,7 @@ from portal.letters.preflight import service as preflight
 from portal.letters.seal.signer import load_sealer
 from portal.letters.verification import service as verification
 from portal.letters.verification.verifier import verify_bytes
-from portal.notifications import delivery, mailer
+from portal.notifications import delivery, mailer, outbox
 from portal.ops.backup import create, restore
 from portal.ops.backup import recovery as backup_recovery
 from portal.ops.settings.service import use_stored_settings
@@ -35,6 +35,7 @@ from portal.signoffs.rounds import closing
 from tests.conftest import _postgres
 from tests.letters.authorities import FakeAuthorities
 from tests.letters.world import _build_settings
+from tests.notifications.test_delivery import enqueue_mail
 from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
 from tests.ops.settings.test_issuance import install_seal
 from tests.signoffs.requests import helpers as requests
@@ -310,6 +311,7 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
     requests.get_code(token, minutes=2)
     for member in range(3):
         scenario.sign(member)
+    enqueue_mail(template=outbox.COVER_NOTE)
     backup = back_up(database, installation, tmp_path / "night.zip")
     (tmp_path / "checkpoint.last").write_text(installation.log_key.sign(10_000, bytes(32)))
     with pytest.raises(log.LogInconsistentError, match="--recover"):
@@ -322,6 +324,9 @@ def test_recovery_ends_sessions_and_gives_signers_a_new_link_and_time_to_check(
     assert not query("SELECT id FROM session WHERE revoked_at IS NULL")
     assert not query("SELECT id FROM signature_request WHERE code_hash IS NOT NULL")
     assert not query("SELECT id FROM message WHERE template = 'signoffs/code' AND state = 'queued'")
+    assert query(f"SELECT last_error FROM message WHERE template = '{outbox.COVER_NOTE}'") == [
+        outbox.RESTORED
+    ]
     (secret,) = query(
         f"SELECT secret FROM message WHERE template = 'signoffs/recovered' AND recipient = '{requests.EMAIL}'"
     )
