@@ -74,7 +74,7 @@ def build_table_spec(status: CampaignStatus) -> TableSpec:
             TableColumn("name", msg("Company")),
             TableColumn("signer", msg("Signer"), sorts=False),
             TableColumn("email", msg("Email"), sorts=False),
-            *([TableColumn("works", msg("Works list"), falls=True)] if has_works else []),
+            *([TableColumn("works", msg("Works"), falls=True)] if has_works else []),
             TableColumn("answer", msg("Answer")),
             TableColumn("last", msg("Last activity"), falls=True),
         ),

@@ -148,7 +148,7 @@ def _find_last_event(
         (line.last, PROGRESS_LABELS[line.did][0], line.did.value),
         (commented_at, msg("Commented"), "commented"),
         *((reminder.at, msg("Reminder"), "signoffs/reminder") for reminder in reminders),
-        *((one.emailed_at, msg("Email with link"), "signoffs/request") for one in signers if one.has_link),
+        *((one.emailed_at, msg("Request email"), "signoffs/request") for one in signers if one.has_link),
         *((mail.at, KIND_LABELS.get(mail.template, msg("Email")), mail.template) for mail in mails),
     ]
     return max(events, key=lambda event: event[0].timestamp() if event[0] else 0)

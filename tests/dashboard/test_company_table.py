@@ -47,7 +47,7 @@ class Status:
         assert response.status_code == 200
         self.url, self.page = response.request.full_path, lxml.html.fromstring(response.text)
         self.text = " ".join(self.page.text_content().split())
-        rows = self.page.xpath("//table[contains(@class, 'records')]/tbody/tr")
+        rows = self.page.xpath("//table[contains(@class, 'records')]/tbody/tr[th]")
         self.rows = {row.xpath("string(th//span)"): row for row in rows}
         return self
 

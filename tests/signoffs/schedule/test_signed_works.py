@@ -160,7 +160,7 @@ def test_changed_works_list_prompts_new_signature_and_delays_auto_close(site, sc
     path, signatory = f"/rounds/{scenario.round.id}", site.member(2)
     assert "signature covers submission 1 of its list (2 works)" in site.get(signatory, f"{path}/sign")
     assert "Review the list and sign again" in site.client(signatory).get("/", follow_redirects=True).text
-    assert "List changed after signing</strong> The signature covers 2 works." in site.get(
+    assert "List changed after signing</strong>: The signature covers 2 works." in site.get(
         scenario.staff, path
     )
     scenario.sign(2)
