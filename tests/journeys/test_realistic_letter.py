@@ -335,7 +335,7 @@ def test_six_companies_take_a_letter_from_comments_to_publication(start, relay, 
         sign(journey, user, naming=naming, has_code=True)
     declare_joint_ownership(user)
     correct_typo(secretary, status)
-    secretary.see("3 / 6")
+    secretary.see("3 of 6 signed")
 
     status = change_sentence(secretary)
     replace_signer(journey, secretary, phare)
