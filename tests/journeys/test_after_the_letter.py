@@ -144,11 +144,7 @@ def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[s
 def close_and_countersign(coalition: Coalition, vote: str) -> None:
     coalition.staff.opens(vote)
     coalition.staff.clicks("Close signing now")
-<<<<<<< HEAD
     coalition.officer.opens(vote)
-=======
-    coalition.officer.opens(f"{vote}/countersign")
->>>>>>> cee080a5 (Say "signature" and "View status" in the remaining emails and side pages)
     coalition.officer.page.get_by_label("Your password", exact=True).first.fill(PASSWORD)
     coalition.officer.clicks("Countersign and issue")
 

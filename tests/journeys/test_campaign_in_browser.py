@@ -218,17 +218,9 @@ def close_vote(sakura: Person) -> None:
     sakura.clicks("Letters")
     sakura.sees("Enough companies have signed")
     sakura.clicks("View status")
-<<<<<<< HEAD
     sakura.sees("Quorum met")
     sakura.clicks("Close signing now")
     sakura.sees("Signing closed. Officers have been asked to countersign.")
-=======
-    sakura.clicks("Overview")
-    sakura.sees("Signed")
-    sakura.clicks("Status")
-    sakura.clicks("Close signing now")
-    sakura.sees("Signing has closed and the letter is approved. Officers have been asked to countersign.")
->>>>>>> cee080a5 (Say "signature" and "View status" in the remaining emails and side pages)
 
 
 def open_issued_letter(sakura: Person) -> None:

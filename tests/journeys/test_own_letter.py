@@ -104,11 +104,7 @@ def test_a_pasted_letter_is_edited_amended_and_issued(browser, portal, tmp_path)
     naoko.clicks("Approve and sign")
     sakura.opens(f"/rounds/{round_.id}")
     sakura.clicks("Close signing now")
-<<<<<<< HEAD
     makoto.opens(f"/rounds/{round_.id}")
-=======
-    makoto.opens(f"/rounds/{round_.id}/countersign")
->>>>>>> cee080a5 (Say "signature" and "View status" in the remaining emails and side pages)
     makoto.page.get_by_label("Your password", exact=True).first.fill(makoto.password)
     makoto.clicks("Countersign and issue")
     sakura.opens(f"/rounds/{round_.id}")

@@ -155,11 +155,7 @@ def test_pages_and_api_count_withdrawals_and_publicly_name_only_consenting_membe
         assert "2 members have withdrawn" in "\n".join(checked.lines("en"))
         assert checked.as_json("en")["withdrawn_since"]["total"] == 2
         staff_client = client_of(app, scenario.staff)
-<<<<<<< HEAD
         assert f"2 members have withdrawn their signatures from {reference}" in staff_client.get("/").text
-=======
-        assert f"2 companies have withdrawn their signatures from {reference}" in staff_client.get("/").text
->>>>>>> cee080a5 (Say "signature" and "View status" in the remaining emails and side pages)
         staff = staff_client.get(f"/issues/{issue.id}").text
         assert shown in staff
         assert hidden in staff
