@@ -134,7 +134,7 @@ def test_letter_goes_from_brief_to_countersignature_through_pages(site):
     for expected in (
         "Countersign",
         "Preview letter (PDF)",
-        "2 (2 required)",
+        "2 of 3 signed",
         "Officer 0, President",
         "株式会社第0社",
         'id="your-countersignature"',
