@@ -5,12 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
+from heapq import nlargest
 from typing import Final, NamedTuple
 
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
-from portal.core.normalization import build_search_texts, matches_search, parse_search_query
+from portal.core.normalization import (
+    build_search_text_cached,
+    build_search_texts,
+    matches_search,
+    parse_search_query,
+)
 from portal.letters import service as letters
 from portal.letters.record import schedule
 from portal.letters.record.redaction import get_localized_name
@@ -19,6 +25,8 @@ from portal.lib.storage.store import FileStore
 
 _MAX_UNCACHED_WORKS: Final = 1_000
 """A shorter schedule is parsed on every request, so that it never evicts a long one from the cache."""
+_MAX_SEARCH_WORDS: Final = 6
+"""Bounds the time that an anonymous search of a long schedule takes."""
 
 
 class _Source(NamedTuple):
@@ -37,21 +45,19 @@ class PublicSchedule:
     rows: tuple[ScheduleRow, ...]
 
     def search(self, query: str) -> Sequence[ScheduleRow]:
-        """Return the rows whose titles, owners or identifiers contain every word of *query*."""
-        if not (words := parse_search_query(query)):
+        """Return the rows whose titles, owners or identifiers contain the longest words of *query*."""
+        words = tuple(nlargest(_MAX_SEARCH_WORDS, parse_search_query(query), key=lambda forms: len(forms[0])))
+        if not words:  # Some titles consist of symbols.
             return [row for row in self.rows if query in row.title] if query else self.rows
-        rows = zip(self.rows, self._search_texts, strict=True)
-        return [row for row, text in rows if matches_search(text, words)]
+        rows = zip(self.rows, *self._search_columns, strict=True)
+        return [row for row, titles, owners in rows if matches_search(f"{titles}\n{owners}", words)]
 
     @cached_property
-    def _search_texts(self) -> list[str]:
-        texts = [
-            " ".join(
-                (row.title, row.title_ja, row.title_en, *row.owners_en, *row.owners_ja, *row.identifiers)
-            )
-            for row in self.rows
-        ]
-        return build_search_texts([texts])
+    def _search_columns(self) -> tuple[list[str], list[str]]:
+        """The search text of each row's titles, and of its owners, which many rows share."""
+        titles = [" ".join({row.title, row.title_ja, row.title_en, *row.identifiers}) for row in self.rows]
+        owners = [build_search_text_cached(row.owners_en + row.owners_ja) for row in self.rows]
+        return build_search_texts([titles]), owners
 
 
 def load_public_schedule(
@@ -84,7 +90,7 @@ def _read_sources(files: FileStore, sources: tuple[_Source, ...]) -> PublicSched
     return PublicSchedule(tuple(ScheduleRow(number, *row[1:]) for number, row in enumerate(rows, start=1)))
 
 
-_read_sources_cached = lru_cache(maxsize=3)(_read_sources)
+_read_sources_cached = lru_cache(maxsize=2)(_read_sources)
 
 
 def _iter_rows(files: FileStore, source: _Source) -> Iterator[ScheduleRow]:

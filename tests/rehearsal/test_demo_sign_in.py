@@ -306,7 +306,7 @@ def test_front_page_leads_to_the_secretary_the_signers_email_and_a_verdict(app):
     email = client.get("/demo/email", follow_redirects=True).text
     assert demo_letter.SIGNER_EMAIL in email
     assert "Request for advance notice of changes to store fees" in email
-    link = re.search(r'href="http://[^/]+(/s/[^"]+)"', email)[1]
+    link = re.search(r'href="http://[^/]+(/sign/[^"]+)"', email)[1]
     assert "Find the code in the test inbox" in submit(client, link, on=link, task="view").text
 
     assert 'href="/demo/verify"' in front_page
