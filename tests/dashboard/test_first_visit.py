@@ -41,8 +41,10 @@ def test_invited_member_sees_steps_and_can_open_every_link(app):
     home = f"/campaigns/{scenario.campaign_id}"
     assert submit(client, f"{home}/answer", on=home, answer="join").status_code == 303
     after, _ = open_home(client)
-    assert f"{home}/exhibits" in after.text
-    assert client.get(f"{home}/exhibits").status_code == 200
+    assert f"{home}/exhibits" not in after.text  # There are none yet.
+    for tab in ("works", "correspondence"):
+        assert f'href="{home}/{tab}"' in after.text
+        assert client.get(f"{home}/{tab}").status_code == 200
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,6 @@ from datetime import timedelta
 from types import SimpleNamespace
 
 import pytest
-from portal.signoffs.requests.signers import Invitee
 
 from portal import db
 from portal.core.permissions import Role
