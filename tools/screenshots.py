@@ -51,7 +51,7 @@ def main() -> None:
         capture_works_preview(sign_in_demo_user(browser, portal, WORKS_CONTRIBUTOR), folder)
         staff = sign_in_demo_user(browser, portal, demo.STAFF_EMAIL)
         capture_both_languages(staff, "staff-home")
-        staff.clicks("View status")
+        staff.clicks("Fable Video 2: use of members’ works")
         capture_both_languages(staff, "status")
         capture_signing(sign_in_demo_user(browser, portal, demo.FEATURED_EMAILS[1]))
         for email in OTHER_SIGNERS:

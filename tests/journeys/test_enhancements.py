@@ -54,7 +54,7 @@ def trigger_refresh(person: Person) -> None:
 def test_status_updates_live_and_keeps_typed_input(
     browser: Browser, portal: RunningPortal, staff: Person
 ) -> None:
-    staff.clicks("View status")
+    staff.clicks("Fable Video 2: use of members’ works")
     bar = staff.page.locator("main meter")
     before = int(bar.get_attribute("value") or "")
     staff.page.evaluate("window.untouched = true")
