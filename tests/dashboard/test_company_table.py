@@ -23,7 +23,7 @@ from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds import follow_up
 from portal.web.components.tables import parse_table_query
 from tests.bench.query_counter import count_queries
-from tests.sending.conftest import LINES, app, office, office_on_each_database
+from tests.sending.conftest import LINES, Office, app, office, office_on_each_database
 from tests.sending.test_link_stages import JANE, YAMADA, Visitor, circulate, execute, read_mail
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.views.test_voting import Site
@@ -106,6 +106,14 @@ def test_draft_lists_chosen_signers_as_not_asked_and_exports_them_as_text(app, o
     assert (row["signer_name"], row["signer_email"], row["answer"]) == ("'=Jane", JANE, "not_asked")
 
 
+def test_companies_without_comments_come_first_while_the_draft_is_out(app, office):
+    circulate(office)
+    Visitor(app).press("Add comment", comment="Say which fees.").enter_code("Confirm and send")
+    status = Status(app, office)
+    assert [status.cell(name, "Answer") for name in status.rows] == ["No comments yet", "Commented 1 comment"]
+    assert list(status.open("?vote=missing").rows) == [AOZORA]
+
+
 def test_email_state_is_that_of_the_latest_link_and_never_sent_for_the_test_inbox(app, office):
     office.send()
     status = Status(app, office)
@@ -153,20 +161,19 @@ def test_original_request_is_sent_once_the_reminder_limit_is_reached(app, office
     assert count_reminders(office, view) == 0
 
 
-@pytest.mark.parametrize(
-    ("send", "subject"), [(circulate, "Please comment"), (lambda office: office.send(), "Reminder")]
-)
+@pytest.mark.parametrize(("send", "subject"), [(circulate, "Please comment"), (Office.send, "Reminder")])
 def test_button_replaces_a_locked_link_with_one_email(app, office, send, subject):
-    send(office)
-    old = Visitor(app, YAMADA)
-    lock_link(YAMADA)
+    zenith, ren = "Zenith Ltd", "ren@zenith.example"
+    send(office, f"ACME, Jane Smith, {JANE}\n{zenith}, Ren Ito, {ren}")
+    old = Visitor(app, ren)
+    lock_link(ren)
     status = Status(app, office)
-    assert list(status.rows) == [AOZORA, ACME]
-    assert "Link locked" in status.cell(AOZORA, "Email")
-    assert "Link locked" not in status.press(AOZORA).cell(AOZORA, "Email")
+    assert list(status.rows) == [zenith, ACME]
+    assert "Link locked" in status.cell(zenith, "Email")
+    assert "Link locked" not in status.press(zenith).cell(zenith, "Email")
     assert old.open(old.link).status == 404
-    assert len(read_mail(YAMADA)) == 1
-    assert Visitor(app, YAMADA).start_session().status == 200
+    assert len(read_mail(ren)) == 1
+    assert Visitor(app, ren).start_session().status == 200
     status.press(ACME)
     assert read_mail(JANE)[-1].startswith(subject)
 
