@@ -40,13 +40,14 @@ OFFICER_EMAIL: Final = "makoto@alliance.example"
 FEATURED_EMAILS: Final = ("naoko@takahashi-eizo.example", "shota@ginga-doga.example")
 """A member user who has signed off, and one who has not."""
 
+_SIGNER: Final = msg("Company signer")
 _SIGN_IN_USERS: Final = {
     STAFF_EMAIL: (msg("Secretary"), msg("Writes, sends and issues the association’s letters.")),
     OFFICER_EMAIL: (msg("Officer"), msg("Countersigns a letter once enough companies have signed.")),
-    FEATURED_EMAILS[0]: (msg("Company signer"), msg("Has signed, and can download a receipt.")),
+    FEATURED_EMAILS[0]: (_SIGNER, msg("Has signed, and can download a receipt.")),
     **dict.fromkeys(
         (FEATURED_EMAILS[1], "aoi@midorinomori.example", "seun@northlight.example"),
-        (msg("Company signer"), msg("Has a letter to sign.")),
+        (_SIGNER, msg("Has a letter to sign.")),
     ),
 }
 """The role and description of everyone a visitor needs to take the open letter to issue."""
@@ -64,8 +65,8 @@ class DemoUser:
     id: str
     email: str
     name: str
-    role: LazyMessage
     description: LazyMessage
+    role: LazyMessage = _SIGNER
 
 
 def ensure_demo_data(at: datetime, house: Installation, *, language: str = SOURCE_LANGUAGE) -> list[str]:
@@ -90,7 +91,7 @@ def list_sign_in_users(session: Session, act: Actor) -> tuple[DemoUser, ...]:
     for email, (role, description) in _SIGN_IN_USERS.items():
         person = identity.find_person(session, email) if email in with_authenticator else None
         if person and not person.disabled and _has_demo_password(session, person.id):
-            users.append(DemoUser(person.id, email, person.name, role, description))
+            users.append(DemoUser(person.id, email, person.name, description, role))
     return tuple(users)
 
 

@@ -84,6 +84,7 @@ def _send_letter(staff: Actor, signers: list[sending.Signer]) -> signoffs.RoundV
 def _sign_letter(
     signer: Actor, staff: Actor, round_: signoffs.RoundView, row: Mapping[str, Any], house: Installation
 ) -> None:
+    assert signer.member_id is not None
     campaign_id, member_id = round_.campaign_id, signer.member_id
     db.run(campaigns.answer_invitation, signer, campaign_id=campaign_id, member_id=member_id, join=True)
     logo = members.prepare_logo((EXAMPLE / "logos" / f"{row['slug']}.png").read_bytes())
