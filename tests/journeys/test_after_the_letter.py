@@ -80,7 +80,7 @@ def publish_letter(coalition: Coalition) -> tuple[str, str, Path]:
     """Publish the letter, and return its page URL, reference and public PDF."""
     staff = coalition.staff
     staff.page.reload()  # The status page of the vote.
-    staff.clicks("View issued letter")
+    staff.clicks("All files")
     staff.waits_for("Schedule of works (CSV)")
     staff.clicks("Publish letter")
     pdf = staff.downloads("Letter (PDF", "Public edition", coalition.folder)
