@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -303,7 +303,7 @@ def install_link_holders() -> None:
 
 def create_mailer(house: Installation) -> mailer.Mailer:
     configured = delivery.create_mailer(house.settings, partial(_get_recipient_preferences, house.settings))
-    later = {
+    later: dict[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]] = {
         "signoffs/receipt": partial(build_checkpoint_context, house.log_key),
         "letters/issued": partial(build_download_context, house),
         outbox.COVER_NOTE: letter_email.check_before_sending,

@@ -47,8 +47,8 @@ def _collect_jobs(installation: Installation) -> JobRegistry:
     letters.register_jobs(jobs, installation)
     works.register_jobs(jobs)
     identity.register_jobs(jobs)
-    notifications.register_jobs(jobs)
     correspondence.register_jobs(jobs)
+    notifications.register_jobs(jobs)
     task_handlers = {
         **works.get_task_handlers(temp_files),
         **letters.get_task_handlers(installation),

@@ -15,7 +15,7 @@ from portal.tasks.runner import TaskHandler
 
 def register_jobs(jobs: JobRegistry) -> None:
     jobs.add_periodic(
-        Lane.mail,
+        Lane.fast,
         "correspondence.record_outcomes",
         every=timedelta(seconds=2),
         run=partial(db.run, email_outcomes.record_outcomes),

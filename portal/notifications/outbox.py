@@ -375,8 +375,8 @@ def get_message_statuses(session: Session, *, keys: Iterable[str]) -> Mapping[st
         query = sa.select(
             Message.key, Message.state, Message.last_error, Message.sent_at, Message.accepted_as
         )
-        for key, state, *rest in session.execute(query.where(Message.key.in_(key_list[start : start + 500]))):
-            statuses[key] = MessageStatus(state.value, *rest)
+        for row in session.execute(query.where(Message.key.in_(key_list[start : start + 500]))):
+            statuses[row.key] = MessageStatus(row.state.value, row.last_error, row.sent_at, row.accepted_as)
     return statuses
 
 

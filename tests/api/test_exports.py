@@ -23,7 +23,7 @@ from tests.support.sessions import client_for
 @pytest.mark.integration
 def test_every_api_list_can_be_exported_as_a_table(portal, api):
     assert {name for name, item in OPERATIONS.items() if item.paging} == {
-        f"list_{name}" for name in (*exports.EXPORT_TABLES, "works")
+        f"list_{name}" for name in (*exports.EXPORT_TABLES, "works", "letter_deliveries")
     }
     for submission in api.get(api_scenario.operation_path(OPERATIONS["list_submissions"])).json["items"][:2]:
         api.post(f"/api/v1/submissions/{submission['id']}/return", json={"reason": "One is missing."})
