@@ -281,10 +281,9 @@ def count_statements_by_stage(app, members):
         round_id=scenario.round.id,
         invitees=list_invitees(scenario),
     )
-    for member in range(members // 2):
-        scenario.sign(member)
+    scenario.sign(0)
     measure()
-    scenario.carry(*range(members // 2, members))
+    scenario.carry(*range(1, members))
     measure()
     scenario.countersign()
     house = app.extensions["rensho-house"]

@@ -103,7 +103,7 @@ def _load_rows(
     submissions = works.get_latest_submissions_for(session, status.campaign.id, ids)
     unsigned = {}
     if round_ and round_.leads_to_letter and round_.frozen_at is None:
-        unsigned = find_unsigned_lists(session, round_, answers.values())
+        unsigned = find_unsigned_lists(session, round_, answers.values(), submissions)
     return listing.of(page), tuple(
         CompanyRow(
             line,

@@ -77,7 +77,8 @@ def _count_works(
     public = len(list_edition_works(record, EditionKind.public, listed))
     shown = len(list_edition_works(record, EditionKind.addressee, listed))
     signed = {signoff.member_id: signoff.submission_id for signoff in frozen.signoffs}
-    latest = works.get_latest_submissions_for(session, frozen.campaign_id, signed)
+    submissions = works.get_latest_submissions(session, frozen.campaign_id)
+    latest = {member_id: submissions[member_id] for member_id in signed if member_id in submissions}
     return WorksContents(
         scheduled=Visibility(public, shown - public, len(listed) - shown),
         disputed=count_disputed_works(session, frozen.round_id, frozen.campaign_id, frozen.signoffs),

@@ -19,6 +19,7 @@ from portal.signoffs.requests.links import get_sending_progress
 from portal.signoffs.rounds import progress, reminders
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.signoffs.voiding.review import ApprovalReview, review_approvals
+from portal.works import service as works
 
 
 @dataclass(frozen=True)
@@ -33,7 +34,7 @@ class RoundOverview:
     """Whether it could close but for a correction's objection period."""
     closes_automatically: bool
     unsigned_lists: int
-    """The number of companies whose works list has changed since they signed."""
+    """If it can close, the number of companies whose works list has changed since they signed."""
     reservations: tuple[SignoffView, ...]
     approvals: ApprovalReview
     unapplied: UnappliedChanges
@@ -49,13 +50,14 @@ def get_round_overview(session: Session, act: Actor, view: RoundView) -> RoundOv
     at, is_open = view.counted_at(act.at), view.takes_acts(act.at)
     answers = tally.current_signoffs(session, view.id, at)
     can_close = is_open and progress.is_quorum_certain(session, view.id, at)
+    submissions = works.get_latest_submissions(session, view.campaign_id) if can_close else {}
     until = tally.get_objection_deadline(session, view, act.at)
     return RoundOverview(
         is_open=is_open,
         can_close=can_close,
         awaits_objections_only=until is not None and progress.is_quorum_certain(session, view.id, until),
         closes_automatically=is_open and progress.is_sent_for_signature(session, view.id),
-        unsigned_lists=len(find_unsigned_lists(session, view, answers.values())) if can_close else 0,
+        unsigned_lists=len(find_unsigned_lists(session, view, answers.values(), submissions)),
         reservations=tuple(answer for answer in answers.values() if answer.reservation),
         approvals=review_approvals(session, act, view=view),
         unapplied=get_unapplied_changes(session, act, view=view),

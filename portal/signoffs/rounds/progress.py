@@ -18,6 +18,7 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Round, RoundState
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
+from portal.works import service as works
 
 
 class Milestone(StrEnum):
@@ -62,7 +63,10 @@ def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
         return False
     if recovery.find_recovery_since(session, max(view.opened_at, at - recovery.CHECKING_PERIOD)):
         return False
-    return not find_unsigned_lists(session, view, tally.current_signoffs(session, view.id, at).values())
+    answers = tally.current_signoffs(session, view.id, at).values()
+    return not find_unsigned_lists(
+        session, view, answers, works.get_latest_submissions(session, view.campaign_id)
+    )
 
 
 def _find_new_milestone(session: Session, row: Round, at: datetime) -> Milestone | None:

@@ -19,19 +19,26 @@ from portal.works import service as works
 
 
 def find_unsigned_lists(
-    session: Session, view: RoundView, signoffs: Iterable[SignoffView]
+    session: Session,
+    view: RoundView,
+    signoffs: Iterable[SignoffView],
+    submissions: Mapping[str, works.SubmissionView] | None = None,
 ) -> dict[str, works.SubmissionView]:
     """Return, by member id, the current submissions that differ from what these approvals cover.
 
-    A returned list is not included, because it cannot be signed. The caller checks access.
+    A returned list is not included, because it cannot be signed. Pass the members' latest *submissions* if
+    they are already loaded. The caller checks access.
     """
     signed = {signoff.member_id: signoff.submission_digest for signoff in signoffs if signoff.approves}
     if not signed or not has_schedule(view.frame):
         return {}
+    if submissions is None:
+        submissions = works.get_latest_submissions_for(session, view.campaign_id, signed)
     return {
         member_id: latest
-        for member_id, latest in works.get_latest_submissions_for(session, view.campaign_id, signed).items()
-        if latest.state is not works.ListState.returned and latest.digest != signed[member_id]
+        for member_id, latest in submissions.items()
+        if latest.state is not works.ListState.returned
+        and latest.digest != signed.get(member_id, latest.digest)
     }
 
 
