@@ -5,7 +5,7 @@ removed. ``--collect fr`` starts a catalogue for another language.
 
 The portal's languages are simply the catalogues that exist. One with the header ``X-Complete: yes`` must
 translate every message. In the others, missing messages are counted and appear in English. Every translation
-must use the same placeholders (``%(name)s``) as its message.
+must use the same placeholders (``%(name)s``) as its message. Pages and emails must not call signing a vote.
 
 Messages are extracted from the source on each run, so that a new one cannot be missed.
 """
@@ -26,6 +26,14 @@ from portal.config import ROOT
 FOLDER = ROOT / "portal" / "translations"
 KEYWORDS = {**DEFAULT_KEYWORDS, "_l": None, "msg": (1,), "msg_plural": (1, 2), "ReceiptPhrase": (1,)}
 _PLACEHOLDERS = re.compile(r"%(?:\((\w+)\))?[sd]")
+_VOTE = re.compile(r"\bvot(?:e[ds]?|ers?|ing(?! weight))\b", re.IGNORECASE)
+_MAY_SAY_VOTE = (
+    "portal/api/rest/",
+    "portal/api/v1/",
+    "portal/letters/timeline.py",
+    "portal/signoffs/quorum/rules.py",
+)
+"""The API's descriptions and the certificate's wording, which keep the term that they were released with."""
 
 
 @cache
@@ -78,6 +86,17 @@ def find_catalogue_problems(wanted: Catalog, translated: Catalog, *, complete: b
         elif bad := [form for form in _forms(entry) if not _placeholders_match(message, form)]:
             problems.append(f"{_format_location(message)}: placeholders differ: {key} → {bad[0]}")
     return problems
+
+
+def find_vocabulary_problems(wanted: Catalog) -> list[str]:
+    """Return one line per place where a message says "vote" instead of "signing" or "signing round"."""
+    return [
+        f"{name}:{line}: say “signing”, not “vote”: {_key(message)}"
+        for message in wanted
+        if _VOTE.search(_PLACEHOLDERS.sub("", _key(message)))
+        for name, line in message.locations
+        if not name.startswith(_MAY_SAY_VOTE)
+    ]
 
 
 def _forms(message: Message) -> list[str]:
@@ -154,6 +173,9 @@ def main(arguments: list[str], folder: Path = FOLDER) -> int:
         for language in languages(folder):
             update_catalogue(language, folder)
     wanted, status = extract_messages(), 0
+    for line in find_vocabulary_problems(wanted):
+        print(line)
+        status = 1
     for language in languages(folder):
         path = catalogue(language, folder)
         data = path.read_bytes()

@@ -80,6 +80,22 @@ def test_catalogue_check_requires_every_plural_form_of_the_language():
     assert translations.find_catalogue_problems(extracted, complete) == []
 
 
+@pytest.mark.parametrize(
+    ("text", "path", "is_reported"),
+    [
+        ("Votes on this letter", "templates/x.html", True),
+        ("Voting has closed.", "portal/x.py", True),
+        ("Voting weight", "templates/x.html", False),
+        ("Signing round %(vote)s", "templates/x.html", False),
+        ("List votes", "portal/api/v1/rounds.py", False),
+    ],
+)
+def test_vocabulary_check_reports_vote_in_page_messages(text: str, path: str, is_reported: bool) -> None:
+    extracted = Catalog()
+    extracted.add(text, locations=[(path, 1)])
+    assert bool(translations.find_vocabulary_problems(extracted)) == is_reported
+
+
 @pytest.mark.integration
 def test_missing_translations_fail_only_a_catalogue_declared_complete(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
