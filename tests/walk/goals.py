@@ -133,7 +133,7 @@ _STAGE_CUES = {
     "draft": "^(Signing cancelled|Not enough signatures|Letter (returned|sent back))",
     "out for comments": "^Draft circulated",
     "out for signature": "^Letter sent for signature|[Pp]lease sign again",
-    "approved": "(?i)^(please )?countersign|^Letter approved|^The vote passed",
+    "approved": "(?i)^(please )?countersign|^Letter approved|^Signing has closed and the letter is approved",
     "issued": "^(Letter issued|Issued)",
     "published": "has been published|^Published",
     "withdrawn": r"\d has been withdrawn|^Withdrawn",
@@ -151,7 +151,7 @@ _OUT_OF_SCOPE_PATHS = re.compile(
     r"|^/(calendar|work/|work$|static)|/brief|/heard"
 )
 _OUT_OF_SCOPE_LABELS = re.compile(r"^(New letter|Sign in|Upload edited Word|Export data)")
-_FINAL_LABELS = re.compile(r"^(Abandon|Cancel|Withdraw|Leave|Void|Send back|Do not proceed)")
+_FINAL_LABELS = re.compile(r"^(Abandon|Cancel|Withdraw|Stop taking part|Void|Send back|Do not proceed)")
 _WITHOUT_DETOURS = {SET_UP, INVITE_OFFICER, SIGN_IN, START}
 _DETOUR_RATE = 0.07
 

@@ -184,7 +184,7 @@ def send_manual_reminder_batch(
     row = db.lock_row(session, Round, round_id)
     state = _load_reminder_state(session, act.at, row)
     if not state.view.takes_acts(act.at):
-        raise Conflict(msg("Reminders cannot be sent because this vote is no longer accepting answers."))
+        raise Conflict(msg("Reminders cannot be sent because signing has closed."))
     on_roll = set(session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id)))
     requested = on_roll if member_ids is None else set(member_ids)
     if not requested <= on_roll:
