@@ -173,6 +173,7 @@ def test_works_are_searched_and_paged_without_reading_the_file_again(site, monke
     issued.run(letters.publish_issue)
     monkeypatch.setattr(public, "_WORKS_PER_PAGE", 2)
     first_page = visitor.open(q="company 0")
+    assert "Film · 2001" in first_page.text_content()
     (officer,) = issued.letter.editions[1].projection["countersignatures"]
     signature = first_page.find_class("signature-block")[0].text_content()
     assert officer["names"]["en"] in signature

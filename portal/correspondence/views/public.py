@@ -24,7 +24,6 @@ from portal.correspondence.views.base import (
 )
 from portal.letters import embargo
 from portal.letters import service as letters
-from portal.letters.pdf.labels import get_work_kind_label
 from portal.letters.record.schedule import write_schedule
 from portal.letters.verification.service import count_verification
 from portal.letters.views.base import current_installation
@@ -32,6 +31,7 @@ from portal.web.access import public, route
 from portal.web.components import tables
 from portal.web.context import current_actor, current_language
 from portal.web.responses import flash_and_redirect
+from portal.works.service import KIND_LABELS
 
 LOCALES = {"en": "en_GB", "ja": "ja_JP"}
 """Open Graph locales, which need a country as well as a language."""
@@ -70,7 +70,7 @@ def letter(reference: str) -> ResponseReturnValue:
         work_count=len(schedule.rows),
         works=tables.TablePage(tuple(found[first : first + _WORKS_PER_PAGE]), number, pages, len(found)),
         query=query,
-        kind_label=get_work_kind_label,
+        kinds=KIND_LABELS,
         site=current_installation().settings.base_url,
     )
 
