@@ -100,7 +100,9 @@ def test_sole_staff_user_applies_correction_alone_and_signatures_are_kept(vote):
     assert "1 signature will be kept" in vote.edit("feees", "fees").text
     vote.submit()
     status = vote.get()
-    assert all(text in status for text in ("1 of 2 signed", "Waiting for 1 company", "Objections possible until"))
+    assert all(
+        text in status for text in ("1 of 2 signed", "Waiting for 1 company", "Objections possible until")
+    )
     assert "have not been sent" not in status
     assert all(text in vote.get("/") for text in ("1 of 2 signed", "Objections possible until"))
     assert "signoffs/correction" not in vote.office.column("SELECT template FROM message")
