@@ -18,6 +18,7 @@ from portal.lib.charts.bars import QuorumMeter, StackedBar
 from portal.lib.charts.shapes import ChartDrawing, ChartLabels
 from portal.lib.charts.timelines import ApprovalCaptions, ApprovalHistory, StageMarker, TimelineEvent
 from portal.signoffs.quorum.evaluation import ConditionResult, Tally
+from portal.signoffs.quorum.page_wording import reword_rule
 from portal.web.components.charts import (
     ChartFigure,
     build_chart_table,
@@ -91,7 +92,7 @@ def _build_meters(
         more = condition.have > condition.need and condition.kind != "declines_at_most"
         template = gettext("%(have)s (%(need)s required)") if more else gettext("%(have)s of %(need)s")
         text = template % {"have": condition.have, "need": condition.need}
-        label = condition.sentence.render(current_language())
+        label = reword_rule(condition.sentence).render(current_language())
         meters.append(QuorumMeter(label, condition.have, condition.need, best_case.have, text, depth))
         meters += _build_meters(condition.parts, best_case.parts, depth + 1)
     return meters

@@ -127,7 +127,7 @@ def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[s
     staff.opens(letter)
     staff.clicks("Supplements")
     staff.clicks("Create supplement for these members")
-    staff.sees("4 companies", "least 1 member approves")  # One was invited and never answered.
+    staff.sees("4 companies", "least 1 member signs")  # One was invited and never answered.
     staff.clicks("Send for signature")
     vote, joiners = staff.page.url, [coalition.signatory(act) for act in coalition.late]
     for joiner in joiners:

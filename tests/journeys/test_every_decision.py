@@ -13,6 +13,7 @@ from portal.core.ids import new_id
 from portal.rehearsal.scenario import PASSWORD, approve_round, get_displayed_digests
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.quorum.page_wording import reword_rule
 from tests.application.demo_after_issue import _signatories
 from tests.browser import pages
 from tests.browser.scenes.votes import correct_typo
@@ -136,7 +137,7 @@ def test_printed_signing_page_contains_consents_digests_and_rule(
         *ballot.line.names.values(),
         *(text for texts in view.consent_texts["texts"].values() for text in texts.values()),
         *(view.revision_digest, view.consent_digest, view.frame_digest),
-        *(view.rule_sentence.render(language), view.subject[language], act.person_name),
+        *(reword_rule(view.rule_sentence).render(language), view.subject[language], act.person_name),
         *(view.frame["addressee"]["names"].values()),
         *(user.translate(label) for label in ("Your reservation", "Reason for declining", "Abstain")),
     ]

@@ -24,6 +24,7 @@ from portal.signoffs.forms.answers import (
     ROUND_STATE_LABELS,
     VISIBILITY_LABELS,
 )
+from portal.signoffs.quorum.page_wording import reword_rule
 from portal.signoffs.receipts.labels import CONSENT_LABELS, CONSENT_VALUE_LABELS
 from portal.signoffs.rounds.coalition import render_coalition_paragraph
 from portal.signoffs.rounds.frame import describe_signatory_order, get_assurance, has_schedule
@@ -33,6 +34,7 @@ from portal.web.forms import Form
 
 bp = Blueprint("signoffs", __name__)
 bp.add_app_template_filter(render_coalition_paragraph, "behalf")  # Used by the published letter's page.
+bp.add_app_template_filter(reword_rule)
 bp.add_app_template_test(has_schedule, "with_schedule")
 
 

@@ -21,6 +21,7 @@ from portal.signoffs.quorum.evaluation import (
     parse_rule_file,
     parse_share,
 )
+from portal.signoffs.quorum.page_wording import reword_rule
 from tests.signoffs.quorum.brute_force import evaluate_by_brute_force
 from tests.support.tiers import sample_size
 
@@ -288,6 +289,27 @@ def test_rule_description_states_threshold_and_named_members():
     rule = bind_members(parse_rule({"kind": "must_include", "members": ["foo"]}), {"foo": "m2"})
     assert list_named_members(rule) == ("m2",)
     assert "Foo Music" in str(describe_quorum_rule(rule, {"m2": {"en": "Foo Music"}}))
+
+
+@pytest.mark.parametrize(
+    ("condition", "clause"),
+    [
+        ({"kind": "count", "at_least": 1}, "at least 1 member signs"),
+        ({"kind": "category_at_least", "category": "music", "at_least": 2}, "at least 2 members in the category “music” sign"),
+        ({"kind": "must_include", "members": ["m1"]}, "A Inc. signs"),
+        ({"kind": "works_at_least", "at_least": 5}, "the signatories have listed at least 5 works"),
+        ({"kind": "share", "more_than": "1/2"}, "more than 1/2 of all eligible members sign"),
+        ({"kind": "share", "at_least": "1"}, "all eligible members sign"),
+        ({"kind": "share", "at_least": "1", "of": "answered"}, "all responding members sign"),
+        ({"kind": "share", "at_least": "1", "by": "weight"}, "all eligible members (by voting weight) sign"),
+    ],
+)  # fmt: skip
+def test_pages_state_rule_in_terms_of_signatures(condition, clause):
+    sentence = reword_rule(describe_quorum_rule(parse_rule(condition), {"m1": {"en": "A Inc."}}))
+    assert str(sentence) == (
+        f"The letter is approved if {clause}. Members that abstain are counted as declining. "
+        "Signatures with a reservation are counted."
+    )
 
 
 def test_nested_conditions_are_described_with_parentheses():

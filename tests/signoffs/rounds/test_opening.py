@@ -274,21 +274,21 @@ def press(site, page, status=200, **more):  # noqa: F811
 
 
 def get_rule_description(page):
-    return re.search(r'<p lang="en">(The vote passes if.*?)</p>', page).group(1)
+    return re.search(r'<p lang="en">(The letter is approved if.*?)</p>', page).group(1)
 
 
 @pytest.mark.integration
 def test_open_vote_page_builds_nested_rule_with_buttons(site):  # noqa: F811
     page = site.get(site.scenario.staff, path(site))
-    assert "at least 2/3 of all eligible members approve." in get_rule_description(page)
+    assert "at least 2/3 of all eligible members sign." in get_rule_description(page)
     assert "成立" in page
     page = press(site, page, do="add rule", rule__new="category_at_least")
     page = press(site, page, do="group rule.2")
     page = press(site, page, do="add rule.2", **{"rule.2.new": "count"})
     page = press(site, page, check="1", **{"rule.2.2.at_least": "3", "rule.2.1.category": "music"})
     assert (
-        "approve and (at least 1 member in the category “music” approves or at least 3 members "
-        "approve)." in get_rule_description(page)
+        "sign and (at least 1 member in the category “music” signs or at least 3 members "
+        "sign)." in get_rule_description(page)
     )
     url = press(site, page, 303, open="1")
     view = db.read(signoffs.get_round, site.scenario.staff, round_id=url.rsplit("/", 1)[1])
@@ -322,7 +322,7 @@ def test_open_vote_page_accepts_json_rule_and_redisplays_invalid_json(site):  # 
         check="1",
     )
     assert get_rule_description(page).startswith(
-        "The vote passes if at least 2 members approve. Abstentions are excluded"
+        "The letter is approved if at least 2 members sign. Abstentions are excluded"
     )
     for text in ("{", "[]", '{"kind": "count", "at_least": "two"}'):
         page = press(site, first, 422, own=text, open="1")
