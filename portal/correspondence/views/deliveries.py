@@ -48,8 +48,8 @@ STATE_TONES = {
 STATE_LABELS = {
     DeliveryState.prepared: msg("Prepared"),
     DeliveryState.queued: msg("Queued"),
-    DeliveryState.test_inbox: msg("In the test inbox only"),
-    DeliveryState.dispatched: msg("Dispatched"),
+    DeliveryState.test_inbox: msg("In test inbox"),
+    DeliveryState.dispatched: msg("Sent"),
     DeliveryState.confirmed: msg("Delivery confirmed"),
     DeliveryState.failed: msg("Delivery failed"),
     InquiryState.open: msg("Open"),
