@@ -33,7 +33,7 @@ def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
     assert " required" not in staff.get(f"{home}/invite").text  # The browser must allow any subset.
     assert submit(staff, f"{home}/invite").status_code == 422
     assert submit(staff, f"{home}/invite", members=[actors.member.member_id]).status_code == 303
-    assert "Fable Systems Inc." in get_page_text(staff.get(home))
+    assert "Fable Systems Inc." in get_page_text(staff.get(home, follow_redirects=True))
     assert (
         "動画生成モデル" in get_page_text(staff.get(f"{home}/edit"))
         or "動画生成モデル" in staff.get(f"{home}/edit").text
@@ -43,8 +43,8 @@ def test_staff_create_campaign_and_invited_member_joins_through_pages(app):
     assert "Take part" in get_page_text(member.get(home))
     assert submit(member, f"{home}/answer", on=home, answer="join").status_code == 303
     assert "Your company is taking part." in get_page_text(member.get(home))
-    assert submit(staff, f"{home}/stage", on=home, stage="letter").status_code == 303
-    assert submit(staff, f"{home}/stage", on=home, stage="nowhere").status_code == 422
+    assert submit(staff, f"{home}/stage", on=f"{home}/status", stage="letter").status_code == 303
+    assert submit(staff, f"{home}/stage", on=f"{home}/status", stage="nowhere").status_code == 422
     assert "Joint letter" in get_page_text(member.get(home))
     assert member.get(f"{home}/edit").status_code == 403
 
@@ -55,5 +55,5 @@ def test_member_cannot_see_other_invited_members(app):
     created = submit(staff, "/campaigns/new", title_en="Case", addressee_en="X", order_rule="gojuon")
     home = created.headers["Location"].removesuffix("/invite")
     submit(staff, f"{home}/invite", members=[actors.member.member_id, actors.other_member.member_id])
-    assert actors.other_member.member_id in staff.get(home).text
+    assert actors.other_member.member_id in staff.get(home, follow_redirects=True).text
     assert actors.other_member.member_id not in member.get(home).text

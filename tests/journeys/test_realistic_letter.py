@@ -302,7 +302,8 @@ def send_to_recipient(journey, secretary, relay):
     assert "already been submitted" in secretary.page.request.fetch(submission.value).text()
     _, mail = journey.mail.take(RECIPIENT, "/verify/")
     (attachment,) = mail.iter_attachments()
-    expect(secretary.page.locator("main")).to_contain_text("Dispatched", timeout=30_000)
+    deliveries = secretary.page.get_by_role("list", name="Deliveries of")
+    expect(deliveries).to_contain_text("Sent", timeout=30_000)
 
     report = journey.folder / "bounce.eml"
     report.write_bytes(make_report(mail["Message-ID"], RECIPIENT))

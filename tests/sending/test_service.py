@@ -119,7 +119,7 @@ def test_roll_includes_invited_members_and_excludes_those_that_left(office):
         office.send("Delta GmbH, B, b@delta.example")
     view = office.send()
     assert {line.member_id for line in get_roll(office, view)} & {invited, left} == {invited}
-    with pytest.raises(Conflict, match="has left"):
+    with pytest.raises(Conflict, match="Delta GmbH is no longer taking part"):
         db.run(signoffs.add_to_roll, office.staff, round_id=view.id, member_id=left)
 
 

@@ -31,7 +31,7 @@ from portal.correspondence import service as correspondence
 from portal.letters.installation import Installation
 from portal.members import service as members
 
-api = OperationGroup("deliveries", msg("Correspondence"))
+api = OperationGroup("deliveries", msg("Deliveries"))
 READ, WRITE, SEND = Scope.deliveries_read, Scope.deliveries_write, Scope.deliveries_send
 _Addresses = list[Annotated[str, Field(max_length=320, examples=["legal@recipient.example"])]]
 
