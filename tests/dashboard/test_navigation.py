@@ -11,10 +11,13 @@ from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import msg
 from tests.application.html_checks import page, text_of
 from tests.application.small_app import client_with_new_seat
+from tests.correspondence.conftest import app_and_letter
 from tests.signoffs.scenario import build_scenario
 from tests.signoffs.views import test_links
 from tests.support.sessions import client_for
 from tests.works.sample_lists import make_works_scenario
+
+__all__ = ["app_and_letter"]
 
 NOW = datetime.now(UTC)
 site, round_id = test_links.site, test_links.round_id  # fixtures
@@ -59,6 +62,15 @@ def test_signing_is_the_only_step_shown_when_signature_is_pending(site, round_id
     assert steps.count("To do") == 1
     for other in ("Take part", "Taking part", "Upload your works list"):
         assert other not in steps
+
+
+@pytest.mark.integration
+def test_checklist_asks_for_nothing_once_the_letter_is_issued(app_and_letter):
+    app, letter = app_and_letter
+    silent = client_for(app, letter.member(5).person_id)
+    steps = silent.get(f"/campaigns/{letter.scenario.campaign_id}/steps").text
+    assert f"{letter.letter.reference} has been issued." in steps
+    assert "To do" not in steps
 
 
 @pytest.mark.integration

@@ -175,15 +175,13 @@ def _build_checklist(steps: MemberChecklist) -> list[dict[str, Any]]:
         },
     ]
     signoff, letter = _build_signoff_item(steps), _build_letter_item(steps)
+    done = [item for item in items if item["state"] == "done" and joined]
     if _is_signature_wanted(steps):
         # Signing implies taking part, and the signing page shows the letter and asks for the works list.
         is_returned = steps.campaign.collects_works and steps.submission is not None and not submitted
-        return [
-            *(item for item in items if item["state"] == "done" and joined),
-            signoff,
-            *([works_item] if is_returned else []),
-            letter,
-        ]
+        return [*done, signoff, *([works_item] if is_returned else []), letter]
+    if steps.issue is not None:
+        return [*done, signoff, letter]
     return [*items, signoff, letter]
 
 
