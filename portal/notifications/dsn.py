@@ -164,4 +164,5 @@ def _get_recipients(block: Message) -> tuple[str, ...]:
 def _get_reason(block: Message) -> str:
     status = _get_field(block, "Status")[:20]
     text = _get_field(block, "Diagnostic-Code").partition(";")[2] or _get_field(block, "Diagnostic-Code")
-    return redact_server_text(f"{status} {text}".strip() or "returned by the mail server")
+    reason = text if status in text else f"{status} {text}"
+    return redact_server_text(reason.strip() or "returned by the mail server")

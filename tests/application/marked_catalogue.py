@@ -45,7 +45,7 @@ _MACHINE_TEXT = re.compile(
     r"https?://\S+|[\w.+-]+@[\w.-]+|(?:sha256:)?[0-9a-f]{8,64}…?|[A-Z]{2,6}-(?:R-)?\d{4}-\d{4}"
     r"|[\w.-]+:\d+/[\w/]*|[A-Za-z0-9+/]{40,}=*"  # A log origin, a key.
     r"|(?-i:\b(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)\b)|\d+月\d+日"  # A date in a chart.
-    r"|[\w-]+\.(?:pdf|json|csv|xlsx|png|mp4|txt|eml|toml|bin)|\b[\w.-]+\.example\b|(?<![\w/])/[\w/<>.{}-]+",
+    r"|[\w-]*\.(?:pdf|json|csv|xlsx|png|mp4|txt|eml|toml|bin)|\b[\w.-]+\.example\b|(?<![\w/])/[\w/<>.{}-]+",
     re.IGNORECASE,
 )
 _CODE = re.compile(r"[a-z][a-z_:/.-]*")

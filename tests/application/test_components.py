@@ -21,6 +21,7 @@ COMPONENT_TEMPLATES = (
 )
 NOT_IN_STYLEGUIDE = {
     "within": "part of the base template of campaign pages",
+    "todo_link": "a part of ui.also and ui.letters",
     "tab": "a part of ui.within",
     "masthead": "holds the main heading of a public letter, and a page has only one",
     "hint_and_errors": "a part of ui.field",

@@ -80,7 +80,8 @@ def test_campaign_without_works_lists_never_mentions_works_in_pages_files_or_ema
             )
             for path, answer in answers.items():
                 assert answer.status_code in {200, 303}, path
-                texts[path] = texts.get(path, "") + read_text(answer.mimetype, answer.data)
+                if answer.status_code == 200:
+                    texts[path] = texts.get(path, "") + read_text(answer.mimetype, answer.data)
 
         monkeypatch.setattr(crawl, "resolve_local_url", follow)
         with app.test_request_context():

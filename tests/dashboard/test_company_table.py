@@ -153,6 +153,15 @@ def test_company_that_has_answered_gets_its_link_and_no_reminder(app, office):
     assert count_reminders(office, view) == 0
 
 
+@pytest.mark.parametrize(
+    ("naming", "note"), [("addressee", "Named to the recipient only"), ("unnamed", "Counted but not named")]
+)
+def test_row_says_when_a_company_is_not_named_publicly(app, office, naming, note):
+    office.send()
+    Visitor(app).press("Approve and sign", title="Counsel", naming=naming).enter_code("Confirm and sign")
+    assert Status(app, office).text.count(note) == 1
+
+
 def test_original_request_is_sent_once_the_reminder_limit_is_reached(app, office):
     configure(vote_reminders_most=0)
     view = office.send()

@@ -66,7 +66,8 @@ def watch_progress(person: Person) -> list[int]:
         match = re.search(r"(\d+) %", person.reads())
         if match and (not percentages or percentages[-1] != int(match[1])):
             percentages.append(int(match[1]))
-        time.sleep(0.05)
+        person.page.clock.run_for(10_000)  # Poll at once, however quickly the task finishes.
+        time.sleep(0.1)
     return percentages
 
 
@@ -74,6 +75,7 @@ def test_upload_progress_updates_without_reload_and_links_to_preview(
     browser: Browser, portal: RunningPortal, works: Path
 ):
     person = sign_in_member(browser, portal)
+    person.page.clock.install()
     start_upload(person, works)
     loads: list[str] = []
     person.page.on("framenavigated", lambda frame: loads.append(frame.url))

@@ -184,7 +184,7 @@ def create_campaign_and_invite_member(sakura: Person) -> None:
     sakura.sees("Saved. Next, invite members to take part.")
     sakura.chooses("Takahashi Eizo Inc.", begins=True)
     sakura.clicks("Invite selected members")
-    sakura.sees("Participants", "Invited")
+    sakura.sees("1 member invited to take part.", "Takahashi Eizo Inc.")
 
 
 def write_letter_and_publish_revision(sakura: Person, folder: Path) -> None:
@@ -301,7 +301,7 @@ def mark_revision_as_read(naoko: Person) -> None:
 def sign_letter(naoko: Person) -> None:
     naoko.opens_email("Please review and sign")
     naoko.follows_email_link("/rounds/")
-    naoko.page.get_by_text(naoko.translate("How signing works")).click()
+    naoko.page.get_by_text(naoko.translate("About signing")).click()
     naoko.sees(
         "Takahashi Eizo Inc.", "髙橋映像株式会社", "General Counsel, power of attorney of 1 April 2026"
     )

@@ -200,7 +200,11 @@ def test_single_staff_user_can_add_late_signer_and_issue_letter(start, language,
     secretary = journey.set_up()
     journey.send_letter(secretary, ["aiko@harbour.example"], works=True)
     secretary.activate(secretary.page.locator("summary", has_text=secretary.translate("Add company")))
-    for label, text in (("Company", LATE_COMPANY), ("Name", "Ren Aoki"), ("Email address", LATE_EMAIL)):
+    for label, text in (
+        ("Company", LATE_COMPANY),
+        ("Signer’s name", "Ren Aoki"),
+        ("Email address", LATE_EMAIL),
+    ):
         secretary.fill(label, text)
     secretary.press("Add company and send request")
     journey.sign("aiko@harbour.example", works=True, checked=True)

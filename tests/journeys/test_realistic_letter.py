@@ -157,7 +157,7 @@ def declare_joint_ownership(user):
 
 def rewrite(user, label, old, new):
     """Replace the paragraph that contains *old* in the rich-text editor."""
-    editor = user.page.get_by_role("textbox", name=label)
+    editor = user.page.get_by_role("textbox", name=user.translate(label))
     editor.locator("p", has_text=old).click(click_count=3)
     user.page.keyboard.insert_text(new)
     expect(editor).to_contain_text(new)
@@ -196,11 +196,13 @@ def comment_and_propose(journey, company):
 
 
 def accept_and_send(secretary):
-    letter_page = secretary.page.url
-    secretary.press("View comments and proposals")
+    status = secretary.page.url
+    secretary.open(status)  # Reload to see the comments that have arrived.
+    with secretary.page.expect_navigation():
+        secretary.activate(secretary.page.locator("main a[href*='/comments']").first)
     secretary.see("Could we ask for all of them?")
     secretary.press("Accept proposal")
-    secretary.open(letter_page)
+    secretary.open(status)
     secretary.press("Review and send")
     secretary.fill("Changes and reasons", "We now ask for the findings in full.")
     secretary.press("Send for signature")
@@ -249,7 +251,9 @@ def change_sentence(secretary):
 def replace_signer(journey, secretary, company):
     former = open_email(journey, company, SIGN_AGAIN)
     company.signer, company.email = "Luc Perrin", "luc@phare.example"
-    secretary.press(f"Change signer ({company.name})")
+    row = secretary.page.get_by_role("row", name=company.name)
+    with secretary.page.expect_navigation():
+        secretary.activate(row.get_by_role("link", name=secretary.translate("Change signer")))
     secretary.fill("Name", company.signer)
     secretary.fill("Email address", company.email)
     secretary.press("Send request")

@@ -82,7 +82,7 @@ def test_bounce_is_matched_by_message_id_or_recipient(database, inbox, header):
         "unknown": 0,
     }
     states = {message.id: (message.state, message.last_error) for message in list_message_rows()}
-    assert states[row.id] == (MessageState.bounced, "5.1.1 550 5.1.1 no such user")
+    assert states[row.id] == (MessageState.bounced, "550 5.1.1 no such user")
     assert states[other.id][0] is MessageState.sent
     assert process(make_report(header.format(id=row.id)))["known"] == 1  # A repeated report changes nothing.
     assert db.read(outbox.list_messages, make_actor(Role.auditor), state="bounced")[1] == 1

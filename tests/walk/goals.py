@@ -38,7 +38,7 @@ _STAFF, _COMPANY = (Role.secretary, Role.officer), (Role.signer, Role.uploader)
 _TO_STATUS = ("^(View status|Status)$",)
 _TO_REVIEW = ("^Save and continue", "^Continue$", "^(Review and send|Send for signature)")
 _TO_EDITOR = ("^Edit (letter|draft)", "^View all revisions", *_TO_STATUS, "^Letter$")
-_TO_ISSUE = ("^View (issued )?letter", *_TO_STATUS)
+_TO_ISSUE = ("^(View (issued )?letter|All files)", *_TO_STATUS)
 _SEND = "^Send for signature"
 _CODE = "^(Continue|Email me a (code|new link))$"
 

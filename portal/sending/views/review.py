@@ -178,7 +178,7 @@ def _submit(
             sentence = msg(
                 "Everyone has already been asked to comment on this draft, so no emails were sent."
             )
-        return flash_and_redirect(sentence, "drafting.letter", letter_id=current.letter.id)
+        return flash_and_redirect(sentence, "desk.status", campaign_id=current.letter.campaign_id)
     view = db.run(
         send_on_terms,
         act,
