@@ -22,6 +22,8 @@ from tests.works.workbooks import (
     xlsx_sheet,
 )
 
+pytestmark = pytest.mark.usefixtures("read_workbooks_in_process")
+
 DISPLAYED = [
     (7, '"VOL-"000', "VOL-007"),
     (1020083, "000\\-0000", "102-0083"),
