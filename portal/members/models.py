@@ -116,6 +116,9 @@ class Member(Base):
     search_key: Mapped[str] = mapped_column(sa.Text, comment="names, reading, codes: kernel.folding.stored")
     created_at: Mapped[datetime] = mapped_column(Instant, comment="entered the registry")
     left_at: Mapped[datetime | None] = mapped_column(Instant, comment="since when it is no member")
+    is_supporter: Mapped[bool] = mapped_column(
+        server_default=sa.false(), default=False, comment="signed through a sign-on link; not in the registry"
+    )
 
     __table_args__ = (sa.CheckConstraint("weight >= 1", name="weight"),)
 

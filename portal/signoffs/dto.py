@@ -14,6 +14,7 @@ from portal.drafting.text.document import Document
 from portal.signoffs.amendment_rules import AmendmentView
 from portal.signoffs.consents import Consents, Naming
 from portal.signoffs.models import (
+    SUPPORTER_KIND,
     CloseCode,
     CountersigningState,
     Decision,
@@ -43,6 +44,12 @@ class RollLine:
     added_at: datetime | None = None
     """When staff added the member, or None if it was on the roll from the start."""
     legal_name: str = ""
+    location: str = ""
+    """A supporter's country or location, as it typed it."""
+
+    @property
+    def is_supporter(self) -> bool:
+        return self.kind == SUPPORTER_KIND
 
 
 @dataclass(frozen=True)

@@ -14,6 +14,9 @@ from sqlalchemy.orm import Mapped, mapped_column
 
 from portal.db import PERMANENT_FILES, Base, Digest, Id, Instant, Json, append_only, enum_type
 
+SUPPORTER_KIND: Final = "supporter"
+"""The `RollEntry.kind` of an organization that signs without being a member. It never counts."""
+
 
 class RoundState(StrEnum):
     """The state of a round."""
@@ -226,6 +229,9 @@ class RollEntry(Base):
     submission_digest: Mapped[str | None] = mapped_column(Digest)
     works: Mapped[int] = mapped_column(comment="works in that submission")
     added_at: Mapped[datetime | None] = mapped_column(Instant, comment="None: on the roll from the start")
+    location: Mapped[str] = mapped_column(
+        sa.Text, server_default=sa.text("''"), comment="of a supporter, in its own words"
+    )
 
 
 class Signoff(Base):
