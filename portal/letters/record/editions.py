@@ -32,6 +32,7 @@ from portal.letters.record.schema import (
     compute_commitment,
     summarize_schedule,
 )
+from portal.letters.record.supporters import list_supporters
 from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.disclosure.passages import iter_exhibit_mentions, iter_letter_mentions, list_party_names
 from portal.signoffs.rounds import coalition
@@ -96,8 +97,10 @@ class HiddenContent:
 def get_hidden_content(
     full: Mapping[str, Any], edition: EditionKind, works: Sequence[ScheduledWork], *, hide_all: bool = False
 ) -> HiddenContent:
-    """Split the members and *works* by whether *edition* shows them. With *hide_all*, it shows none."""
+    """Split the members, supporters and *works* by whether *edition* shows them. *hide_all* hides them all."""
     visible, hidden = _split_by_visibility(full, edition)
+    for supporter in list_supporters(full):
+        (visible if _is_named(supporter, edition) else hidden).append(supporter)
     if hide_all:
         return HiddenContent([*visible, *hidden], works, (), (), list_party_names(full))
     listed = list_edition_works(full, edition, works)
@@ -142,23 +145,19 @@ def project_record(
     listed = filter_edition_works(edition, signatories, works)
     if len(listed) < len(works):
         schedule = build_csv(listed)
-    named = [
-        {**{key: value for key, value in signatory.items() if key != "member"}, "position": position}
-        for position, signatory in enumerate(visible, start=1)
-    ]
-    for signatory in named:  # That staff recorded the answer is public, but the channel is not.
-        if "recorded" in signatory:
-            signatory["recorded"] = True
+    named = _project_signatories(visible, edition)
     omitted = find_omitted_fields(full, edition, works) if full["layout"] >= 5 else set()
     projection = {key: value for key, value in full.items() if key not in _PRIVATE_KEYS}
     projection |= {
         "kind": "projection",
         "edition": edition.value,
-        "signatories": {"total": full["signatories"]["total"], "named": named},
+        "signatories": {**full["signatories"], "named": named},
         "schedule": summarize_schedule(listed, schedule) if declared else None,
         "exhibits": redact_exhibits(get_edition_exhibits(full, edition), omitted),
         "commitment": compute_commitment(full),
     }
+    if supporters := list_supporters(full):
+        projection["signatories"]["supporters"] = _project_signatories(supporters, edition)
     if full["layout"] >= 5:
         # The voting rule and the other answers are internal to the association.
         approved = full["quorum"]["tally"]["approved"]
@@ -187,6 +186,25 @@ def project_record(
     return projection, schedule
 
 
+def _project_signatories(
+    signatories: Iterable[Mapping[str, Any]], edition: EditionKind
+) -> list[dict[str, Any]]:
+    """Return the entries that *edition* names, renumbered and without member IDs."""
+    visible = (signatory for signatory in signatories if _is_named(signatory, edition))
+    named = [
+        {**{key: value for key, value in signatory.items() if key != "member"}, "position": position}
+        for position, signatory in enumerate(visible, start=1)
+    ]
+    for signatory in named:  # That staff recorded the answer is public, but the channel is not.
+        if "recorded" in signatory:
+            signatory["recorded"] = True
+    return named
+
+
+def _is_named(signatory: Mapping[str, Any], edition: EditionKind) -> bool:
+    return Consent(signatory["consent"]) in VISIBLE_CONSENTS[edition]
+
+
 def _iter_titles(works: Iterable[ScheduledWork]) -> Iterable[str]:
     return (title for work in works for title in work.all_titles)
 
@@ -209,10 +227,8 @@ def _split_by_visibility(
     full: Mapping[str, Any], edition: EditionKind
 ) -> tuple[list[Mapping[str, Any]], list[Mapping[str, Any]]]:
     named = full["signatories"]["named"]
-    visible = [signatory for signatory in named if Consent(signatory["consent"]) in VISIBLE_CONSENTS[edition]]
-    hidden = [
-        signatory for signatory in named if Consent(signatory["consent"]) not in VISIBLE_CONSENTS[edition]
-    ]
+    visible = [signatory for signatory in named if _is_named(signatory, edition)]
+    hidden = [signatory for signatory in named if not _is_named(signatory, edition)]
     hidden += [{"member": member, "names": names} for member, names in full["others"].items()]
     return visible, hidden
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from portal.letters.record.supporters import list_all_named
 from portal.lib.pdf.images import PdfImage, read_image
 
 
@@ -25,7 +26,7 @@ def iter_image_refs(record: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
     association = record["association"]
     yield from (association[part] for part in ("logo", "stamp") if association.get(part))
     yield from (officer["signature"] for officer in record["countersignatures"] if officer.get("signature"))
-    yield from (member["logo"] for member in record["signatories"]["named"] if member.get("logo"))
+    yield from (member["logo"] for member in list_all_named(record) if member.get("logo"))
     yield from (exhibit["picture"] for exhibit in record.get("exhibits") or () if exhibit.get("picture"))
 
 

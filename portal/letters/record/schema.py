@@ -58,7 +58,7 @@ VISIBLE_CONSENTS: Final[Mapping[EditionKind, frozenset[Consent]]] = {
 
 @dataclass(frozen=True)
 class Signatory:
-    """An approving member as printed: its names by language, primary language and consent.
+    """An approving member or a supporter as printed: its names by language, primary language and consent.
 
     Signatories are listed in the letter's order. ``signoff`` is the digest of the sign-off's evidence.
     ``recorded`` is the channel of an offline answer recorded by staff (`portal.signoffs.offline.validation`).
@@ -198,31 +198,19 @@ def build_full_record(
     salt: str,
     others: Mapping[str, Text] | None = None,
     counted: Mapping[str, Any] | None = None,
+    supporters: Sequence[Signatory] = (),
 ) -> dict[str, Any]:
     """Build the full record. *salt* is 64 random hexadecimal digits, unique to each letter.
 
     *others* maps member IDs to the names of members on the roll that did not sign. A quorum rule may require
     one of them, and no edition may name them. *counted* is the vote summary
     (`portal.letters.issuance.vote_summary`), used by the certificate and omitted from both editions.
+    *supporters* are listed apart from the members (`portal.letters.record.supporters`).
 
     Raise `ValueError` for inconsistent input: a text missing in one of the letter's languages, a duplicate
     member, a work whose owner is not a signatory, or a total that differs from the tally.
     """
-    _validate_record_input(letter, signatories, works, salt)
-    named = [
-        {
-            "position": position,
-            "member": signatory.member_id,
-            "names": dict(signatory.names),
-            "language": signatory.language,
-            "category": signatory.category,
-            "consent": signatory.consent.value,
-            "signoff": signatory.signoff,
-            **({} if signatory.recorded is None else {"recorded": signatory.recorded}),
-            **signatory.details,
-        }
-        for position, signatory in enumerate(signatories, start=1)
-    ]
+    _validate_record_input(letter, signatories, supporters, works, salt)
     escaped = is_schedule_escaped({"layout": LAYOUT})
     record = {
         "format": FORMAT,
@@ -242,7 +230,15 @@ def build_full_record(
         "sections": {language: list(parts) for language, parts in letter.sections.items()},
         "quorum": dict(letter.quorum),
         "order": dict(letter.order),
-        "signatories": {"total": len(named), "named": named},
+        "signatories": {
+            "total": len(signatories),
+            "named": _serialize_signatories(signatories),
+            **(
+                {"supporters_total": len(supporters), "supporters": _serialize_signatories(supporters)}
+                if supporters
+                else {}
+            ),
+        },
         "others": {member: dict(names) for member, names in (others or {}).items()},
         "schedule": summarize_schedule(works, build_schedule_csv(works, signatories, escaped=escaped))
         if letter.has_schedule
@@ -298,6 +294,23 @@ def compute_commitment(full: Mapping[str, Any]) -> str:
     )
 
 
+def _serialize_signatories(signatories: Iterable[Signatory]) -> list[dict[str, Any]]:
+    return [
+        {
+            "position": position,
+            "member": signatory.member_id,
+            "names": dict(signatory.names),
+            "language": signatory.language,
+            "category": signatory.category,
+            "consent": signatory.consent.value,
+            "signoff": signatory.signoff,
+            **({} if signatory.recorded is None else {"recorded": signatory.recorded}),
+            **signatory.details,
+        }
+        for position, signatory in enumerate(signatories, start=1)
+    ]
+
+
 def _serialize_exhibit(number: int, exhibit: ExhibitRecord) -> dict[str, Any]:
     return {
         "number": exhibit.number or number,
@@ -313,7 +326,11 @@ def _serialize_exhibit(number: int, exhibit: ExhibitRecord) -> dict[str, Any]:
 
 
 def _validate_record_input(
-    letter: LetterContent, signatories: Sequence[Signatory], works: Sequence[ScheduledWork], salt: str
+    letter: LetterContent,
+    signatories: Sequence[Signatory],
+    supporters: Sequence[Signatory],
+    works: Sequence[ScheduledWork],
+    salt: str,
 ) -> None:
     if not letter.languages or letter.prevails not in letter.languages:
         raise ValueError("the language that prevails is not one of the letter's")
@@ -323,9 +340,12 @@ def _validate_record_input(
     if any(set(letter.languages) - set(text) for text in texts):
         raise ValueError("a text is missing in one of the letter's languages")
     members = {signatory.member_id for signatory in signatories}
-    if len(members) != len(signatories):
+    everyone = [*signatories, *supporters]
+    if supporters and letter.options.get("layout", LAYOUT) < 6:
+        raise ValueError("layouts before 6 cannot print supporters")
+    if len({signatory.member_id for signatory in everyone}) != len(everyone):
         raise ValueError("a member is among the signatories twice: one company, one voice")
-    if any(signatory.consent is Consent.withheld or not signatory.names for signatory in signatories):
+    if any(signatory.consent is Consent.withheld or not signatory.names for signatory in everyone):
         raise ValueError("a signatory needs a name, and consents to public, addressee or unnamed")
     if any(not work.owners or set(work.owners) - members for work in works):
         raise ValueError("a work is listed by nobody, or by somebody who is no signatory")
