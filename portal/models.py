@@ -20,6 +20,7 @@ _PACKAGES: Final = (
     "sending",
     "signoffs",
     "signoffs.requests",
+    "signoffs.sign_on",
     "tasks",
     "web.submissions",
     "works",

@@ -32,6 +32,7 @@ ENCRYPTED_TABLES: Final = {
     "webhook_endpoint": "webhooks",
     "message": "outbox",
     "stored_setting": "settings",
+    "sign_on_link": "sign-on",
 }
 """Tables with an encrypted ``secret`` column, and the key purpose of each (`portal.core.encryption`)."""
 

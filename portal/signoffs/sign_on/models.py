@@ -1,0 +1,80 @@
+"""Database models for sign-on links and the requests that arrive through them."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from enum import StrEnum
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Mapped, mapped_column
+
+from portal.db import PERMANENT_FILES, Base, Digest, Id, Instant, Json, enum_type
+from portal.signoffs.consents import Naming
+
+REQUEST_CONFIRMED: Final = "signoffs:sign_on:requested"
+"""The kind of log entry for a confirmed request. Its subject is the request, and it names the ``letter``."""
+
+
+class RequestState(StrEnum):
+    """The state of a request. Staff never see an unconfirmed one. A pending one lapses with its text."""
+
+    unconfirmed = "unconfirmed"
+    pending = "pending"
+    accepted = "accepted"
+    rejected = "rejected"
+    lapsed = "lapsed"
+
+
+class SignOnLink(Base):
+    """A letter's link. It belongs to the original letter, never to a supplement."""
+
+    __tablename__ = "sign_on_link"
+
+    letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"), primary_key=True)
+    token_hash: Mapped[str] = mapped_column(sa.String(64), unique=True, comment="SHA-256 of the token")
+    secret: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="the encrypted token, to show it again")
+    eligibility: Mapped[str] = mapped_column(sa.Text, comment="who may sign, as staff wrote it")
+    is_open: Mapped[bool] = mapped_column()
+    is_public: Mapped[bool] = mapped_column(comment="offered on the letter's public page")
+
+
+class SignOnRequest(Base):
+    """What a visitor entered. Until staff accept it, this row is the only trace of that text."""
+
+    __tablename__ = "sign_on_request"
+
+    id: Mapped[str] = mapped_column(Id, primary_key=True)
+    letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("sign_on_link.letter_id"))
+    round_id: Mapped[str] = mapped_column(
+        Id, sa.ForeignKey("round.id"), comment="the original letter's round that was shown"
+    )
+    state: Mapped[RequestState] = mapped_column(enum_type(RequestState, "sign_on_state"))
+    token_hash: Mapped[str] = mapped_column(
+        sa.String(64), unique=True, comment="SHA-256 of the token of the visitor's own link"
+    )
+    organisation: Mapped[str] = mapped_column(sa.Text, comment="as it should be printed")
+    location: Mapped[str] = mapped_column(sa.Text)
+    name: Mapped[str] = mapped_column(sa.String(200))
+    title: Mapped[str] = mapped_column(sa.Text, comment="job title")
+    email: Mapped[str] = mapped_column(sa.String(320))
+    email_key: Mapped[str] = mapped_column(sa.String(320), index=True)
+    language: Mapped[str] = mapped_column(sa.String(35))
+    naming: Mapped[Naming] = mapped_column(enum_type(Naming, "naming"))
+    corrections: Mapped[bool] = mapped_column(default=True, comment="allows editorial corrections")
+    logo: Mapped[Any] = mapped_column(Json, nullable=True, comment="as member.logo", info=PERMANENT_FILES)
+    revision_digest: Mapped[str] = mapped_column(Digest, comment="of the text that was shown")
+    consent_digest: Mapped[str] = mapped_column(Digest)
+    frame_digest: Mapped[str] = mapped_column(Digest)
+    code_hash: Mapped[str | None] = mapped_column(sa.String(64), comment="HMAC of the unused code")
+    code_sent_at: Mapped[datetime | None] = mapped_column(Instant)
+    wrong_codes: Mapped[int] = mapped_column(default=0)
+    created_at: Mapped[datetime] = mapped_column(Instant)
+    confirmed_at: Mapped[datetime | None] = mapped_column(Instant, comment="when the code was entered")
+    decided_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it left the pending state")
+    decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
+    member_id: Mapped[str | None] = mapped_column(
+        Id, comment="the supporter or member for which it was accepted"
+    )
+
+    __table_args__ = (sa.Index("ix_sign_on_request_letter_id_state", "letter_id", "state"),)
