@@ -6,8 +6,9 @@ need no vote and are recorded as notices in the register.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Final
 
 from sqlalchemy.orm import Session
@@ -15,7 +16,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.campaigns import service as campaigns
-from portal.core.actor import Actor, require_permission, step_up_binding
+from portal.core.actor import Actor, require_permission, step_up_binding, system_actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
@@ -29,10 +30,17 @@ from portal.letters.register import queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.public_text import check_public_text
 from portal.members import service as members
+from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 
 MAX_TEXT: Final = 2_000
 """Maximum length of a notice, in characters per language."""
+SUPPLEMENT_RULE: Final = "1"
+AWAITING_ADDITION_MESSAGE: Final = msg(
+    "The signatures gathered so far must be countersigned and added before more signers can join."
+)
+_GATHERING_PERIOD: Final = timedelta(days=30)
+"""How long a round stays open if staff chose no deadline."""
 
 
 @dataclass(frozen=True)
@@ -72,10 +80,51 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
     """Return the ID of the supplement letter in progress, creating one if there is none.
 
     Only one is open at a time, so that no company is on two rolls. Raise `Conflict` if the letter is not in
-    force, is itself a supplement, or has nobody left to join it.
+    force or is itself a supplement.
     """
     require_permission(act, Permission.letter_create)
     row = db.lock_row(session, Issue, issue_id)  # A withdrawal must find the supplement in order to end it.
+    _require_original_in_force(session, row)
+    campaigns.lock_campaign(session, row.campaign_id)
+    if pending := _find_pending_supplement(session, row):
+        return pending
+    text = load_revision(
+        session, tally.get_revision_by_digest(session, row.letter_id, row.record["revision"]["digest"]).id
+    )
+    return follow_ups.create_supplement_letter(
+        session, act, letter_id=row.letter_id, text=text.document, of=_describe_original(session, row)
+    ).id
+
+
+def get_or_open_round(session: Session, act: Actor, *, letter_id: str) -> str:
+    """Return the ID of the round that gathers late signatures for an issued letter, opening one if needed.
+
+    A new round has nobody on its roll. Raise `Conflict` if the letter is not issued and in force, or while
+    the signatures of a closed round are waiting to be added.
+    """
+    if (row := queries.find_live_issue(session, letter_id)) is None:
+        raise Conflict(msg("The letter has not been issued yet."))
+    supplement_id = start_supplement(session, act, issue_id=row.id)
+    for view in tally.list_letter_rounds(session, supplement_id):
+        current = signoffs.close_round_if_due(session, system_actor(act.at, act.language), view.id)
+        if current.takes_acts(act.at):
+            return current.id
+        if current.leads_to_letter:
+            raise Conflict(AWAITING_ADDITION_MESSAGE)
+    original = signoffs.get_round_unchecked(session, row.round_id)
+    terms = signoffs.RoundTerms(act.at + _GATHERING_PERIOD, original.visibility, original.officers_needed)
+    return _open_round(session, act, supplement_id, terms, ())
+
+
+def _open_round(
+    session: Session, act: Actor, letter_id: str, terms: signoffs.RoundTerms, member_ids: Collection[str]
+) -> str:
+    return signoffs.open_round(
+        session, act, letter_id=letter_id, rule=SUPPLEMENT_RULE, only=member_ids, notify=False, **vars(terms)
+    ).id
+
+
+def _require_original_in_force(session: Session, row: Issue) -> None:
     view = service.build_issue_view(session, row)
     service.require_in_force(view)
     if view.supplements:
@@ -84,20 +133,11 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
                 "Members can be added only to the original letter, %(reference)s.", reference=view.supplements
             )
         )
-    campaigns.lock_campaign(session, view.campaign_id)
-    if pending := _find_pending_supplement(session, row):
-        return pending
-    if not _list_unsigned_ids(session, row):
-        raise Conflict(msg("All members taking part have signed. Invite more members first."))
-    of = SupplementedLetter(
-        row.reference, row.record["date"], row.round_id, sorted(_get_signatory_ids(session, row))
-    )
-    text = load_revision(
-        session, tally.get_revision_by_digest(session, row.letter_id, row.record["revision"]["digest"]).id
-    )
-    return follow_ups.create_supplement_letter(
-        session, act, letter_id=row.letter_id, text=text.document, of=of
-    ).id
+
+
+def _describe_original(session: Session, row: Issue) -> SupplementedLetter:
+    signed = members.include_merge_targets(session, _get_signatory_ids(session, row))
+    return SupplementedLetter(row.reference, row.record["date"], row.round_id, sorted(signed))
 
 
 def _find_pending_supplement(session: Session, row: Issue) -> str | None:

@@ -72,6 +72,7 @@ def open_round(
     also: Collection[str] = (),
     notify: bool = True,
     accept_typed_signatories: bool = True,
+    only: Collection[str] | None = None,
 ) -> RoundView:
     """Open a round on the letter's latest revision for the members that have joined the campaign.
 
@@ -83,6 +84,7 @@ def open_round(
     caller knows it. *include_invited* and *also* widen the roll (see `build_roll`). Without *notify*, the
     caller emails the members. Without *accept_typed_signatories*, signatories typed into the text block the
     round. A caller that accepts them must show the warning, or have had it confirmed.
+    *only*, if given, holds the ids of the whole roll, which may be empty.
 
     Raises `ValidationError` for an invalid rule, `Conflict` if a readiness check or the preflight blocks the
     round, and `StaleDataError` if anything in *seen* has changed.
@@ -91,7 +93,11 @@ def open_round(
     # Lock the campaign so that its participants, addressee and exhibits cannot change before they are frozen.
     campaigns.lock_campaign(session, drafting.load_letter(session, letter_id).campaign_id)
     letter = drafting.lock_letter(session, letter_id)
-    lines = build_roll(session, letter, include_invited=include_invited, also=also)
+    lines = (
+        build_roll(session, letter, include_invited=include_invited, also=also)
+        if only is None
+        else build_roll_lines(session, letter.campaign_id, sorted(only))
+    )
     bound = parse_rule_for_roll(rule, lines)
     if not 1 <= officers_needed <= MAX_OFFICERS:
         raise ValidationError(
@@ -105,7 +111,7 @@ def open_round(
     facts = collect_readiness_facts(
         session, act, letter, lines, bound, deadline, officers_needed=officers_needed, seal=seal
     )
-    items = readiness.check_round_readiness(facts)
+    items = readiness.check_round_readiness(replace(facts, allows_empty_roll=only is not None))
     if readiness.allows_opening(items):
         items += preflight.check_latest_revision(session, act, letter, lines, bound, letter_frame)
     if not readiness.allows_opening(items) or letter.latest is None:

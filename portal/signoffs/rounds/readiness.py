@@ -73,6 +73,7 @@ class RoundReadinessFacts:
     seal: SealFacts | None = None
     """None if the caller has no information about the seal."""
     collects_works: bool = True
+    allows_empty_roll: bool = False
 
 
 def check_round_readiness(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
@@ -102,7 +103,7 @@ def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
 
 
 def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
-    if not facts.roll:
+    if not facts.roll and not facts.allows_empty_roll:
         sentence = msg("No companies are taking part yet, so there is nobody to ask to sign.")
         return (CheckResult("roll", Severity.stop, sentence, "campaign"),)
     items = [
