@@ -39,6 +39,15 @@ class SignatoryStatus:
 
 
 @dataclass(frozen=True)
+class SupporterGroup:
+    """The outside organisations that ``signed`` one sealed letter, of which ``gone`` have withdrawn."""
+
+    signed: int = 0
+    gone: int = 0
+    names: tuple[SignatoryStatus, ...] = ()
+
+
+@dataclass(frozen=True)
 class RegisterNotice:
     """A ``correction``, ``withdrawal`` or ``unnaming`` notice, and how many ``members`` it concerns."""
 
@@ -88,6 +97,7 @@ class LetterAddenda:
 
     ``first`` is the letter that this one supplements, and ``supplements`` are the letters through which
     members joined it. ``stands`` means in force; a supplement is in force only while its letter is.
+    ``date`` is the date on the letter, in ISO format. Supporters are counted only in ``supporters``.
     """
 
     signed: int = 0
@@ -97,6 +107,9 @@ class LetterAddenda:
     supplements: tuple[RelatedLetter, ...] = ()
     first: RelatedLetter | None = None
     stands: bool = True
+    supporters: SupporterGroup = SupporterGroup()
+    date: str = ""
+    round_id: str = ""
 
     @property
     def joined(self) -> dict[str, LetterAddenda]:
@@ -111,6 +124,19 @@ class LetterAddenda:
     def total(self) -> int:
         """The number of members that currently support the letter."""
         return self.signed - self.gone + sum(supplement.total for supplement in self.joined.values())
+
+    @property
+    def supporter_total(self) -> int:
+        """The number of outside organisations that currently support the letter."""
+        added = sum(supplement.supporter_total for supplement in self.joined.values())
+        return self.supporters.signed - self.supporters.gone + added
+
+    @property
+    def has_only_additions(self) -> bool:
+        """Whether the supplements in `joined` are all that has happened since the issue."""
+        letters = (self, *self.joined.values())
+        is_changed = any(letter.gone or letter.supporters.gone or letter.notices for letter in letters)
+        return not is_changed and len(self.joined) == len(self.supplements)
 
     @property
     def backers(self) -> list[Mapping[str, str]]:

@@ -13,7 +13,14 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.drafting import follow_ups
 from portal.letters.models import IN_FORCE_STATES, Edition, Issue, IssueState, Notice, NoticeKind
-from portal.letters.register.addenda import LetterAddenda, RegisterNotice, RelatedLetter, SignatoryStatus
+from portal.letters.record.supporters import count_supporters, list_all_named, list_supporters
+from portal.letters.register.addenda import (
+    LetterAddenda,
+    RegisterNotice,
+    RelatedLetter,
+    SignatoryStatus,
+    SupporterGroup,
+)
 from portal.signoffs import tally
 
 
@@ -33,12 +40,18 @@ def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
         if "supplements" in projection
         else None
     )
+    names = tuple(_iter_signatory_statuses(row, projection, withdrawn, get_name_removals(entered, edition)))
+    named_members = len(projection["signatories"]["named"])
+    supporters_gone = (
+        sum(entry["member"] in withdrawn for entry in list_supporters(row.record)) if withdrawn else 0
+    )
     return LetterAddenda(
         signed=projection["signatories"]["total"],
-        gone=len(withdrawn),
-        names=tuple(
-            _iter_signatory_statuses(row, projection, withdrawn, get_name_removals(entered, edition))
-        ),
+        gone=len(withdrawn) - supporters_gone,
+        names=names[:named_members],
+        supporters=SupporterGroup(count_supporters(projection), supporters_gone, names[named_members:]),
+        date=projection["date"],
+        round_id=row.round_id,
         notices=tuple(
             RegisterNotice(notice.number, notice.kind.value, notice.at, notice.text, len(notice.members))
             for notice in entered
@@ -131,11 +144,11 @@ def _iter_signatory_statuses(
 ) -> Iterator[SignatoryStatus]:
     # Only the full record maps lines to members. It is large, so load it only when needed.
     member_ids = (
-        {signatory["signoff"]: signatory["member"] for signatory in row.record["signatories"]["named"]}
+        {signatory["signoff"]: signatory["member"] for signatory in list_all_named(row.record)}
         if gone or removed
         else {}
     )
-    for signatory in projection["signatories"]["named"]:
+    for signatory in list_all_named(projection):
         member = member_ids[signatory["signoff"]] if member_ids else ""
         # Omit the other details of a removed name, which could identify its line in the sealed file.
         if member in removed:
