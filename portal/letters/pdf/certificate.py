@@ -32,6 +32,7 @@ from portal.letters.pdf.page_template import (
 )
 from portal.letters.pdf.signatories import layout_countersignatures
 from portal.letters.record.schema import compute_commitment
+from portal.letters.record.supporters import list_supporters
 from portal.lib.pdf.canvas import BLACK, GREY, PdfCanvas, get_sans_family, get_serif_family
 from portal.lib.pdf.images import PdfImage
 from portal.lib.pdf.metadata import PdfMetadata
@@ -91,14 +92,12 @@ def _layout_certificate(letter: LayoutContext) -> Iterator[FlowBlock]:
     yield _build_tally_table(letter)
     yield from _layout_mandate(letter)
     yield from layout_certificate_charts(letter)
-    yield build_heading(
-        multilingual_label("signoffs", languages), main, level=2, bookmark=label("signoffs", main)
-    )
-    yield _build_signoffs_table(letter)
+    yield from _layout_signoffs(letter, "signoffs", letter.record["signatories"]["named"])
     others = letter.record.get("others") or {}
     if others:
         yield build_heading(multilingual_label("others", languages), main, level=2)
         yield _build_others_table(letter, others)
+    yield from _layout_signoffs(letter, "supporters", list_supporters(letter.record))
     yield from _layout_voided(letter)
     yield from layout_countersignatures(letter)
     yield build_heading(
@@ -178,6 +177,8 @@ def _build_tally_table(letter: LayoutContext) -> TableBlock:
         for key in _TALLY
         if key in tally
     ]
+    if supporters := list_supporters(letter.record):
+        fields.append((multilingual_label("supporters", languages, "\n"), format_count(len(supporters))))
     # Print the raw rule too: the vote was counted by it, and the sentence above only describes it.
     fields.append((multilingual_label("rule", languages), canonical_json(quorum["rule"]).decode("utf-8")))
     return build_details_table(letter, "facts", fields)
@@ -187,11 +188,18 @@ def _format_verdict(letter: LayoutContext, verdict: str) -> str:
     return multilingual_label("verdict_reached", letter.languages) if verdict == "reached" else verdict
 
 
-def _build_signoffs_table(letter: LayoutContext) -> TableBlock:
-    """Build the table of approvals: each company's names, naming consent and evidence."""
+def _layout_signoffs(
+    letter: LayoutContext, heading: str, named: Sequence[Mapping[str, Any]]
+) -> Iterator[FlowBlock]:
+    """Yield a table of approvals, if there are any: each company's names, naming consent and evidence."""
+    if not named:
+        return
     languages = letter.languages
+    yield build_heading(
+        multilingual_label(heading, languages), letter.main, level=2, bookmark=label(heading, letter.main)
+    )
     rows: list[PdfRow] = []
-    for signatory in letter.record["signatories"]["named"]:
+    for signatory in named:
         lines = [*dict.fromkeys([*signatory["names"].values(), *filter(None, [signatory.get("legal_name")])])]
         if signatory.get("recorded"):
             lines.append(multilingual_label(f"recorded_{signatory['recorded']}", languages, "\n"))
@@ -202,7 +210,7 @@ def _build_signoffs_table(letter: LayoutContext) -> TableBlock:
         rows += _build_answer_rows(
             letter, str(signatory["position"]), company, evidence, signatory["signoff"]
         )
-    return _build_answers_table(letter, rows)
+    yield _build_answers_table(letter, rows)
 
 
 def _build_others_table(letter: LayoutContext, others: Mapping[str, Mapping[str, str]]) -> TableBlock:

@@ -243,6 +243,7 @@ WORDS: Mapping[str, Mapping[str, str]] = {
     "tally_abstained": {"en": "Abstained", "ja": "棄権"},
     "tally_unanswered": {"en": "No answer", "ja": "未回答"},
     "signoffs": {"en": "Sign-offs", "ja": "承認の一覧"},
+    "supporters": {"en": "Supporters (outside the quorum)", "ja": "賛同団体（定足数の対象外）"},
     "recorded_telephone": {"en": "* recorded by staff, by telephone", "ja": "* 事務局が記録（電話）"},
     "recorded_paper": {"en": "* recorded by staff, on paper", "ja": "* 事務局が記録（書面）"},
     "recorded_mail": {"en": "* recorded by staff, by e-mail", "ja": "* 事務局が記録（電子メール）"},

@@ -19,6 +19,7 @@ from portal.letters.preflight.findings import Finding
 from portal.letters.record import editions
 from portal.letters.record import schema as records
 from portal.letters.record.schedule import is_schedule_escaped
+from portal.letters.record.supporters import Entries, list_supporters, replace_entries
 from portal.lib.pdf.pagination import BlockTooTallError
 from portal.lib.pdf.text import font_fallback as fonts
 
@@ -113,6 +114,9 @@ def _iter_entered_texts(
         yield from ((text, fix, "") for text in iter_strings(full.get(part)))
     for signatory in full["signatories"]["named"]:
         yield from ((text, "member", signatory["member"]) for text in iter_strings(signatory))
+    yield from (
+        (text, "letter", "") for supporter in list_supporters(full) for text in iter_strings(supporter)
+    )
     yield from ((text, "works", "") for work in works for text in _list_work_texts(work))
 
 
@@ -129,11 +133,11 @@ def _replace_schedule(full: Mapping[str, Any], works: Sequence[records.Scheduled
 
 
 def _sample_signatories(projection: Mapping[str, Any]) -> Mapping[str, Any]:
-    largest = heapq.nlargest(
-        SAMPLE_SIZE, projection["signatories"]["named"], key=lambda entry: sum(map(len, iter_strings(entry)))
-    )
-    named = sorted(largest, key=lambda entry: entry["position"])
-    return {**projection, "signatories": {**projection["signatories"], "named": named}}
+    def sample(entries: Entries) -> Entries:
+        largest = heapq.nlargest(SAMPLE_SIZE, entries, key=lambda entry: sum(map(len, iter_strings(entry))))
+        return sorted(largest, key=lambda entry: entry["position"])
+
+    return replace_entries(projection, sample)
 
 
 def _find_layout_error(projection: Mapping[str, Any], schedule: bytes) -> ValueError | None:

@@ -18,6 +18,7 @@ from portal.letters.preflight.disclosure import get_fix
 from portal.letters.preflight.findings import Finding
 from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
+from portal.letters.record.supporters import list_all_named, replace_entries
 from portal.signoffs import tally
 from portal.signoffs.disclosure.matcher import TermKind
 
@@ -68,11 +69,13 @@ def apply_publication_choice(full: Mapping[str, Any], choice: Publication | None
     if choice is not Publication.letter:
         return dict(full)
     public, addressee = records.Consent.public.value, records.Consent.addressee.value
-    named = [
-        {**entry, "consent": addressee, "agreed": public} if entry["consent"] == public else entry
-        for entry in full["signatories"]["named"]
-    ]
-    return {**full, "signatories": {**full["signatories"], "named": named}}
+    return replace_entries(
+        full,
+        lambda entries: [
+            {**entry, "consent": addressee, "agreed": public} if entry["consent"] == public else entry
+            for entry in entries
+        ],
+    )
 
 
 def check_publication(
@@ -107,7 +110,7 @@ def find_publication_warning(session: Session, issue_id: str) -> LazyMessage | N
     choice = find_publication_choice(session, letter_id, edition.projection["sections"])
     if choice is Publication.nothing:
         return msg("This letter was not drafted for publication.")
-    if choice is Publication.letter and edition.projection["signatories"]["named"]:
+    if choice is Publication.letter and list_all_named(edition.projection):
         return msg(
             "This letter states that it is published without member names, but its public edition "
             "includes them."

@@ -97,7 +97,7 @@ class HiddenContent:
 def get_hidden_content(
     full: Mapping[str, Any], edition: EditionKind, works: Sequence[ScheduledWork], *, hide_all: bool = False
 ) -> HiddenContent:
-    """Split the members, supporters and *works* by whether *edition* shows them. *hide_all* hides them all."""
+    """Split the members, supporters and *works* by whether *edition* shows them. *hide_all* hides all."""
     visible, hidden = _split_by_visibility(full, edition)
     for supporter in list_supporters(full):
         (visible if _is_named(supporter, edition) else hidden).append(supporter)

@@ -7,8 +7,11 @@ counts only members.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
+
+Entries = list[Mapping[str, Any]]
+"""A record's list of members or of supporters."""
 
 
 def list_supporters(record: Mapping[str, Any]) -> list[Mapping[str, Any]]:
@@ -24,3 +27,9 @@ def count_supporters(record: Mapping[str, Any]) -> int:
 def list_all_named(record: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """Return the members that the record names, then the supporters."""
     return [*record["signatories"]["named"], *list_supporters(record)]
+
+
+def replace_entries(record: Mapping[str, Any], change: Callable[[Entries], Entries]) -> dict[str, Any]:
+    """Return the record with *change* applied to its list of members and to any list of supporters."""
+    lists = {key: change(value) for key, value in record["signatories"].items() if isinstance(value, list)}
+    return {**record, "signatories": {**record["signatories"], **lists}}

@@ -99,7 +99,17 @@ class VerificationResult:
         if self.entry and (later := self.entry.successor):
             yield msg("View the replacement letter, %(reference)s.", reference=later).render(language)
         facts = self.verdict.facts
-        for key in ("reference", "edition", "date", "total", "sha256", "signer", "signed_at", "reason"):
+        for key in (
+            "reference",
+            "edition",
+            "date",
+            "total",
+            "supporters",
+            "sha256",
+            "signer",
+            "signed_at",
+            "reason",
+        ):
             if facts.get(key) is not None:
                 yield f"  {key}: {facts[key]}"
         if self.entry and self.entry.copy:

@@ -19,6 +19,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.record import images
 from portal.letters.record.schedule import read_schedule
 from portal.letters.record.schema import FORMAT
+from portal.letters.record.supporters import count_supporters
 from portal.letters.verification.limits import is_environment_error
 from portal.letters.verification.signature import (
     PinnedCertificate,
@@ -47,6 +48,7 @@ RECORD_FACTS: Final = (
     "addressee",
     "total",
     "named",
+    "supporters",
     "works",
     "draft",
 )
@@ -202,6 +204,8 @@ def get_record_facts(projection: Mapping[str, Any]) -> dict[str, Any]:
         "named": [signatory["names"] for signatory in projection["signatories"]["named"]],
         "works": projection["schedule"]["works"] if projection["schedule"] is not None else 0,
     }
+    if supporters := count_supporters(projection):
+        facts["supporters"] = supporters
     return {**facts, "draft": True} if projection.get("draft") else facts
 
 

@@ -107,9 +107,9 @@ class Verdict:
     ``facts`` is JSON for display: ``sha256``, ``size`` (bytes) and, where known, ``reference``, ``edition``,
     ``date``, ``rehearsal``, ``draft`` (drafts only), ``association``, ``addressee``, ``total``, ``named``,
     ``works``, ``signer``, ``fingerprint``, ``signed_at``, ``timestamp``, ``log_origin``, ``log_index``,
-    ``log_size`` and ``reason`` (for the withdrawal). For an *altered*, *unknown* or *draft* file, the facts
-    from its record are under ``claimed`` instead. Anyone could have written them, so never present them as
-    true.
+    ``log_size``, ``reason`` (for the withdrawal) and ``supporters`` (their number, which ``total`` excludes).
+    For an *altered*, *unknown* or *draft* file, the facts from its record are under ``claimed`` instead.
+    Anyone could have written them, so never present them as true.
     """
 
     finding: VerificationStatus

@@ -43,6 +43,11 @@ def format_evidence_time(at: datetime) -> str:
     return at.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
+def is_sign_on(act: Mapping[str, Any]) -> bool:
+    """Return True if an evidence document is for a signature that staff accepted from a sign-on link."""
+    return "accepted_at" in (act["evidence"].get("signature_request") or {})
+
+
 def build_signoff_binding(round_id: str, shown: DisplayedDigests) -> str:
     """Return the step-up binding for a sign-off: the round and all displayed digests."""
     return step_up_binding(round_id, *shown.as_json().values())

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from portal.core.i18n.dates import DateStyle, format_instant
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg, multilingual_message
+from portal.signoffs.receipts.document import is_sign_on
 
 ANSWER_LABELS: Final[Mapping[str, LazyMessage]] = {
     # The certificate prints this. In the catalogue, "Approved" is a letter's stage, translated differently.
@@ -67,6 +68,7 @@ def summarize_receipt(receipt: Mapping[str, Any], language: str) -> list[tuple[L
         (msg("Letter"), str(get_localized_text(receipt["subject"], language))),
         (msg("Revision"), str(receipt["revision"]["number"])),
         *describe_receipt_answer(receipt, language),
+        *(describe_receipt_authority(receipt, language) if is_sign_on(receipt["act"]) else ()),
     ]
 
 
@@ -77,10 +79,15 @@ def describe_receipt_answer(receipt: Mapping[str, Any], language: str) -> list[t
         return describe_voiding(act, language)
     recorded = act.get("recorded")
     person = recorded["said_by"] if recorded else act["evidence"]["person"]
+    at = (
+        act["evidence"]["signature_request"]["confirmed_at"]
+        if is_sign_on(act)
+        else act["evidence"]["signed_at"]
+    )
     lines = [
         (msg("Answer"), ANSWER_LABELS[act["decision"]].render(language)),
         (msg("Answered by"), str(person["name"])),
-        (msg("Answered at"), _format_time(act["evidence"]["signed_at"], language)),
+        (msg("Answered at"), _format_time(at, language)),
     ]
     if recorded:
         staff = [recorded[part]["person"]["name"] for part in ("entered", "confirmed")]
@@ -104,6 +111,8 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
     if act.get("recorded"):  # The evidence describes the staff who recorded the answer, not the signer.
         office = act["recorded"]["said_by"].get("office")
         return [(msg("Basis of authority"), str(office))] if office else []
+    if is_sign_on(act):
+        return _describe_sign_on(act["evidence"], language)
     evidence, prepared = act["evidence"], act.get("prepared")
     record, proof = evidence.get("authority_record") or {}, evidence.get("proof") or {}
     checked = (
@@ -128,6 +137,17 @@ def describe_receipt_authority(receipt: Mapping[str, Any], language: str) -> lis
         (msg("Identity confirmed with"), _format_factors(proof.get("factors") or (), language)),
     ]
     return [(name, str(value)) for name, value in rows if value]
+
+
+def _describe_sign_on(evidence: Mapping[str, Any], language: str) -> list[tuple[LazyMessage, str]]:
+    request = evidence["signature_request"]
+    declared = msg("%(title)s (declared by the signer, not verified)", title=evidence["authority"])
+    return [
+        (msg("Signed through"), msg("The letter’s sign-on link").render(language)),
+        (msg("Email address confirmed with a code"), _format_time(request["confirmed_at"], language)),
+        (msg("Basis of authority"), declared.render(language)),
+        (msg("Accepted by"), f"{request['accepted_by']} {_format_time(request['accepted_at'], language)}"),
+    ]
 
 
 def _describe_request(request: Mapping[str, Any] | None, language: str) -> list[tuple[LazyMessage, str]]:

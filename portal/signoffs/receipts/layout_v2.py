@@ -24,11 +24,12 @@ LANGUAGES = layout_v1.LANGUAGES
 
 def render_pdf(proof: Mapping[str, Any], language: str) -> bytes:
     """Render a proof document in one of `LANGUAGES`."""
-    list_rows = partial(_list_rows, proof.get("voiding"))
-    return layout_v1.render_pages(proof, WordingV2(language), _list_letter_lines, list_rows)
+    return layout_v1.render_pages(
+        proof, WordingV2(language), list_letter_lines, partial(list_rows, proof.get("voiding"))
+    )
 
 
-def _list_rows(
+def list_rows(
     voiding: Mapping[str, Any] | None, receipt: Mapping[str, Any], wording: Wording
 ) -> Iterator[tuple[str, str]]:
     """Yield the first table, which starts with the voiding if the receipt is or has one."""
@@ -69,7 +70,8 @@ def _list_request_rows(request: Mapping[str, Any], wording: Wording) -> Iterator
     yield "requested_to", request["sent_to"]
 
 
-def _list_letter_lines(letter: Document, language: str) -> Iterator[RedlineRow]:
+def list_letter_lines(letter: Document, language: str) -> Iterator[RedlineRow]:
+    """Yield the letter's subject and text in *language*."""
     yield RedlineRow("", "subject", DiffKind.same, (_plain(letter.subject[language]),))
     for section in letter.sections[language]:
         if section.heading:

@@ -4,8 +4,8 @@ The pages depend only on that file, the layout and the language. Verification re
 bytes, so a released layout must never change. To change a receipt's wording, design or languages:
 
 - Add a module with copies of the parts that change, as ``layout_v2.py`` does. Keep the attachment's name.
-- Add the new layout to `LAYOUTS`. New receipts use the highest number; verification tries them all, so the
-  PDF does not need to state its layout.
+- Add the new layout to `LAYOUTS`. New receipts use the first of `list_layout_numbers`; verification tries
+  them all, so the PDF does not need to state its layout.
 - Add a baseline to ``tests/upgrade`` when it is released.
 """
 
@@ -16,7 +16,8 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from portal.core.i18n.messages import match_language
-from portal.signoffs.receipts import layout_v1, layout_v2
+from portal.signoffs.receipts import layout_v1, layout_v2, layout_v3
+from portal.signoffs.receipts.document import is_sign_on
 
 PROOF_ATTACHMENT_NAME: Final = layout_v1.ATTACHMENT_NAME
 """The name of the embedded proof document."""
@@ -28,12 +29,26 @@ class ReceiptLayout:
 
     render: Callable[[Mapping[str, Any], str], bytes]
     languages: tuple[str, ...]
+    for_sign_on: bool = False
+    """A layout prints either signatures from a sign-on link or all other answers."""
 
 
 LAYOUTS: Final[Mapping[int, ReceiptLayout]] = {
     1: ReceiptLayout(layout_v1.render_pdf, layout_v1.LANGUAGES),
     2: ReceiptLayout(layout_v2.render_pdf, layout_v2.LANGUAGES),
+    3: ReceiptLayout(layout_v3.render_pdf, layout_v3.LANGUAGES, for_sign_on=True),
 }
+
+
+def list_layout_numbers(proof: Mapping[str, Any]) -> list[int]:
+    """Return the layouts that describe this proof document truthfully, newest first."""
+    act = proof["receipt"]["act"]
+    oldest = 2 if "voiding" in proof or "voided" in act else 1  # Layout 1 would conceal a voiding.
+    return [
+        number
+        for number in sorted(LAYOUTS, reverse=True)
+        if number >= oldest and LAYOUTS[number].for_sign_on == is_sign_on(act)
+    ]
 
 
 def render_receipt_pdf(proof: Mapping[str, Any], language: str) -> bytes:
@@ -41,5 +56,5 @@ def render_receipt_pdf(proof: Mapping[str, Any], language: str) -> bytes:
 
     Raises `KeyError`, `ValueError`, `TypeError` or `ValidationError` if *proof* is malformed.
     """
-    layout = LAYOUTS[max(LAYOUTS)]
+    layout = LAYOUTS[list_layout_numbers(proof)[0]]
     return layout.render(proof, match_language(language, layout.languages) or layout.languages[0])

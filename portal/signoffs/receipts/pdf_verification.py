@@ -9,7 +9,7 @@ from typing import Any
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import LANGUAGES, msg
 from portal.signoffs.receipts import layout_v1
-from portal.signoffs.receipts.pdf import LAYOUTS
+from portal.signoffs.receipts.pdf import LAYOUTS, list_layout_numbers
 from portal.signoffs.receipts.verification import ReceiptCheck, ReceiptVerification, verify_proof_document
 
 
@@ -36,14 +36,12 @@ def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> R
 
 def _render_candidates(document: Mapping[str, Any]) -> Iterator[bytes | None]:
     """Yield each PDF that a release may have printed for *document*, newest layout first."""
-    shows_voiding = "voiding" in document or "voided" in document["receipt"]["act"]
-    for number in sorted(LAYOUTS, reverse=True):
-        if number == 1 and shows_voiding:  # Layout 1 predates voiding, and its pages would conceal it.
-            return
+    numbers = list_layout_numbers(document)
+    for number in numbers:
         for language in LAYOUTS[number].languages:
             yield _try_render(LAYOUTS[number].render, document, language)
     for language in LANGUAGES:
-        if language not in layout_v1.LANGUAGES:
+        if 1 in numbers and language not in layout_v1.LANGUAGES:
             yield _try_render(layout_v1.render_legacy_pdf, document, language)
 
 

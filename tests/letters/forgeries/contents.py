@@ -47,7 +47,7 @@ def add_fake_signatory(projection: Mapping[str, Any]) -> dict[str, Any]:
         "position": len(signatories["named"]) + 1,
         "names": {"en": "Harbour Giant Studios, Inc.", "ja": "港湾巨大撮影所"},
     }
-    changed = {"total": signatories["total"] + 1, "named": [*signatories["named"], giant]}
+    changed = {**signatories, "total": signatories["total"] + 1, "named": [*signatories["named"], giant]}
     return {**projection, "signatories": changed}
 
 
@@ -89,6 +89,30 @@ def merged_editions(letter: GenuineLetter) -> bytes:
             edition.projection, edition.schedule, embed=(other.projection, other.schedule)
         ),
     )
+
+
+@forgery(StepName.record, "pages do not match")
+def added_supporter(letter: GenuineLetter) -> bytes:
+    """The pages list a supporter that never signed, and the members are untouched."""
+    projection, schedule = letter.own.projection, letter.own.schedule
+    signed = projection["signatories"]
+    supporters = signed.get("supporters", [])
+    fake = {"position": len(supporters) + 1, "names": {"en": "Harbour Giant Guild"}, "language": "en"}
+    added = {"supporters": [*supporters, fake], "supporters_total": signed.get("supporters_total", 0) + 1}
+    forged = {**projection, "signatories": signed | added}
+    return reseal_letter(letter, render_with_attachments(forged, schedule, embed=(projection, schedule)))
+
+
+@forgery(StepName.record, "pages do not match")
+def swapped_supporter(letter: GenuineLetter) -> bytes | None:
+    """The pages and counts are as issued, but programs that read the record find another supporter."""
+    projection, schedule = letter.own.projection, letter.own.schedule
+    if "supporters" not in (signed := projection["signatories"]):
+        return None
+    first, *rest = signed["supporters"]
+    swapped = [{**first, "names": {"en": "Harbour Giant Guild"}}, *rest]
+    forged = {**projection, "signatories": {**signed, "supporters": swapped}}
+    return reseal_letter(letter, render_with_attachments(projection, schedule, embed=(forged, schedule)))
 
 
 @forgery(StepName.record, "cannot be regenerated")

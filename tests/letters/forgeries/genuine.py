@@ -53,6 +53,14 @@ def make_signatories(count: int) -> tuple[Signatory, ...]:
     )
 
 
+def make_supporters(count: int) -> tuple[Signatory, ...]:
+    """Return fictional supporters that cover every kind of consent."""
+    return tuple(
+        Signatory(f"s{n}", {"en": f"Example Guild {n}"}, "en", "", CONSENTS[(n - 1) % 4], f"sha256:{n:064x}")
+        for n in range(1, count + 1)
+    )
+
+
 def make_scheduled_works(members: tuple[Signatory, ...], each: int) -> tuple[ScheduledWork, ...]:
     return tuple(
         ScheduledWork(
@@ -131,7 +139,7 @@ def make_log_proofs(entries: list[bytes], signer: Signer = LOG) -> list[str]:
 
 
 LETTER_SPECS = (
-    ("short, both languages", EditionKind.addressee, ("en", "ja"), (SIGNATORIES, WORKS), {}),
+    ("short, both languages", EditionKind.addressee, ("en", "ja"), (SIGNATORIES, WORKS), {"supporters": 4}),
     ("short, English, rehearsal", EditionKind.public, ("en",), (SIGNATORIES, WORKS), {"rehearsal": True}),
     (
         "12 members, Japanese, time-stamped, with an image",
@@ -168,6 +176,7 @@ def get_genuine_letters() -> tuple[GenuineLetter, ...]:
             members,
             works,
             salt=SALT,
+            supporters=make_supporters(options.get("supporters", 0)),
         )
         if options.get("image"):
             chart = {"id": "p2", "kind": "image", "text": "図", "image": describe_image(CHART)}

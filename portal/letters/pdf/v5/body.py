@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from itertools import chain
@@ -25,6 +25,7 @@ from portal.letters.pdf.v5.letter_text import LetterText
 from portal.letters.pdf.v5.opening import layout_opening
 from portal.letters.pdf.v5.signature import layout_signature_block
 from portal.letters.pdf.v5.text import JAPANESE_CLOSINGS, TextLayout
+from portal.letters.record.supporters import count_supporters
 from portal.lib.pdf.canvas import GREY, get_serif_family
 from portal.lib.pdf.keep import keep_end_with_next
 from portal.lib.pdf.pagination import FlowBlock, PageBreak
@@ -55,6 +56,18 @@ _LABELS: Final = {
         " deadline is extended.",
         "ja": "本追補を承認した会員は、同書面の賛同会員に加わります。以下は同書面と同一の文面であり、"
         "期限に変更はありません。",
+    },
+    "supplement_signs": {
+        "en": "Those who signed this supplement join that letter. Its text follows unchanged,"
+        " and no deadline is extended.",
+        "ja": "本追補に署名した者は、同書面に賛同する者に加わります。以下は同書面と同一の文面であり、"
+        "期限に変更はありません。",
+    },
+    "supplement_supporters": {
+        "en": "Supporters joining: {joining}. Withdrawn so far: {withdrawn}. Total as of this"
+        " supplement: {total}.",
+        "ja": "今回加わる賛同団体の数は{joining}、これまでに撤回した賛同団体の数は{withdrawn}、"
+        "本追補の時点における賛同団体の数は{total}です。",
     },
     "supplement_count": {
         "en": "Members joining: {joining}. Withdrawn so far: {withdrawn}. Total as of this"
@@ -178,7 +191,8 @@ def _layout_text(letter: LayoutContext, layout: LetterText) -> Iterator[FlowBloc
     body, closing = _split_closing(sections)
     before, after = split_at_coalition(body)
     blocks = [*layout.layout_sections(before)]
-    if coalition := letter.record.get("coalition"):
+    has_only_supporters = count_supporters(letter.record) and not letter.record["signatories"]["total"]
+    if (coalition := letter.record.get("coalition")) and not has_only_supporters:
         blocks.append(layout.build_plain_paragraph(render_coalition_paragraph(coalition, language)))
     if _has_particulars(sections, language):
         closing = closing.removesuffix("以上")  # That stays at the end.
@@ -191,14 +205,26 @@ def _layout_text(letter: LayoutContext, layout: LetterText) -> Iterator[FlowBloc
 
 
 def _layout_supplement_preamble(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
-    """Yield a supplement's preamble: the letter that it joins and the new number of supporters."""
+    """Yield a supplement's preamble: the letter that it joins and the new totals."""
     first, joining = letter.record["supplements"], letter.record["signatories"]["total"]
     day = format_date(letter, date.fromisoformat(first["date"]), language)
     title = _label("supplement", language, reference=first["reference"], date=day)
     yield build_paragraph(title, language, style=get_serif_family(language, bold=True), after=2)
-    yield build_paragraph(_label("supplement_joins", language), language, after=2)
-    counts = {"joining": joining, "withdrawn": first["withdrawn"], "total": first["before"] + joining}
-    yield build_paragraph(_label("supplement_count", language, **counts), language, after=12)
+    supporters = count_supporters(letter.record)
+    lines = [_label("supplement_signs" if supporters else "supplement_joins", language)]
+    earlier = first.get("supporters", {"before": 0, "withdrawn": 0})
+    has_supporters = bool(supporters or "supporters" in first)
+    if not has_supporters or joining or first["before"] or first["withdrawn"]:
+        lines.append(_format_joining("supplement_count", language, joining, first))
+    if has_supporters:
+        lines.append(_format_joining("supplement_supporters", language, supporters, earlier))
+    for number, line in enumerate(lines, 1):
+        yield build_paragraph(line, language, after=2 if number < len(lines) else 12)
+
+
+def _format_joining(key: str, language: str, joining: int, earlier: Mapping[str, int]) -> str:
+    total = earlier["before"] + joining
+    return _label(key, language, joining=joining, withdrawn=earlier["withdrawn"], total=total)
 
 
 def _layout_precedence_clause(letter: LayoutContext, layout: LetterText) -> Iterator[FlowBlock]:

@@ -10,6 +10,7 @@ from portal.letters.pdf.labels import format_count
 from portal.letters.pdf.page_template import LayoutContext, build_paragraph, build_small_text
 from portal.letters.pdf.v5.annex_headings import build_annex_heading
 from portal.letters.record.schedule import ScheduleRow
+from portal.letters.record.supporters import count_supporters
 from portal.lib.pdf.page_balance import OptionalPageBreak
 from portal.lib.pdf.pagination import FlowBlock, PageBreak
 
@@ -46,7 +47,9 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     yield build_annex_heading(letter, "schedule")
     languages = list(dict.fromkeys("ja" if tag == "ja" else "en" for tag in letter.languages))
     if not works:
-        key = "empty" if letter.record["signatories"]["total"] else "pending"
+        key = (
+            "empty" if letter.record["signatories"]["total"] or count_supporters(letter.record) else "pending"
+        )
         for language in languages:
             yield build_paragraph(_LABELS[key][language], language, keep=language != languages[-1])
         return

@@ -1,4 +1,4 @@
-"""Lay out the members that join the letter, below its signature: by name, with signers or with logos."""
+"""Lay out the members and supporters, below its signature: by name, with signers or with logos."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from portal.letters.pdf.page_template import (
     fit_image_size,
 )
 from portal.letters.pdf.v5.conventions import format_date, format_person_name, is_american
+from portal.letters.record.supporters import count_supporters, list_supporters
 from portal.lib.pdf.canvas import BLACK, GREY, HAIRLINE_GREY, Colour, PdfCanvas, get_serif_family
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock
 from portal.lib.pdf.text.line_breaks import wrap_to_width
@@ -51,6 +52,7 @@ _WORDS: Final[Mapping[str, Mapping[str, str]]] = {
     "unnamed_one": {"en": "one member not named in this edition", "ja": "名称を記載しない1者"},
     "signatories": {"en": "Signatories", "ja": "賛同会員"},
     "other_signatories": {"en": "Other signatories", "ja": "その他の賛同会員"},
+    "supporters": {"en": "Supporters", "ja": "賛同団体"},
     "bracketed": {"en": "{text} ({note})", "ja": "{text}（{note}）"},
     "all_named": {"en": "{total}", "ja": "{total}者"},
     "some_named": {
@@ -98,7 +100,10 @@ _MAX_REPEATED: Final = 60
 """A longer list is printed only after the text in the first language."""
 _MAX_UNSPLIT_HEIGHT: Final = 200.0
 """From layout 6, a list no taller than this, in points, is not split across pages."""
+_MAX_SPACIOUS: Final = 60
+"""A longer list of supporters' names is set in smaller type, in three columns if that is shorter."""
 _NUMBER_WIDTH: Final = 22.0
+_SIZES: Final = {"names": 9.5, "signers": 9.5, "logos": 8.5, "compact": 7.5}
 _GUTTER: Final = 12.0
 _LOGO_BOX: Final = (112.0, 40.0)
 _LOGO_AREA: Final = 2_400.0
@@ -174,10 +179,40 @@ def _word(key: str, text_language: str, /, count: int = 0, **values: object) -> 
 
 
 def layout_signatories(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
-    """Yield the heading and the list that follow the signature. Joint issuers are in neither."""
-    if not letter.record["signatories"]["total"]:
+    """Yield the lists that follow the signature: the members, then the supporters."""
+    has_supporters = bool(count_supporters(letter.record))
+    if not letter.record["signatories"]["total"] and not has_supporters:
         yield build_paragraph(_word("placeholder", language), language, colour=GREY, before=18)
         return
+    yield from _layout_members(letter, language)
+    if has_supporters:
+        yield from _layout_supporters(letter, language)
+
+
+def _layout_supporters(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
+    named, name = list_supporters(letter.record), _word("supporters", language)
+    is_listed = language == letter.main or len(named) <= _MAX_REPEATED
+    count = _format_count(letter, language, len(named), count_supporters(letter.record), is_listed=is_listed)
+    title, has_list = _word("bracketed", language, text=name, note=count), is_listed and bool(named)
+    yield build_heading(title, language, level=2, before=20, after=6, keep=has_list, bookmark=title, depth=1)
+    for style, group in _group_supporters(letter, named) if has_list else ():
+        widths = {"logos": [3], "compact": [2, 3]}.get(style, [min(len(group), 2)])
+        options = (list_rows(letter, group, language, style, across) for across in widths)
+        yield _build_list(min(options, key=lambda rows: sum(row.height for row in rows)), name, language)
+
+
+def _group_supporters(letter: LayoutContext, named: list[_Signatory]) -> list[tuple[str, list[_Signatory]]]:
+    """Return each style with its supporters. In a long list, those without a logo follow the logos."""
+    style = _get_style(letter, named)
+    if len(named) <= _MAX_SPACIOUS or style == "signers":
+        return [(style, named)]
+    logos = [supporter for supporter in named if supporter.get("logo")]
+    rest = _renumber((supporter for supporter in named if not supporter.get("logo")), len(logos) + 1)
+    return [(style, group) for style, group in (("logos", logos), ("compact", rest)) if group]
+
+
+def _layout_members(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
+    """Yield the members' heading and list. Joint issuers are in neither."""
     named, total = _list_named(letter), letter.record["signatories"]["total"] - len(letter.joint_issuers)
     if not total:
         return
@@ -185,7 +220,8 @@ def layout_signatories(letter: LayoutContext, language: str) -> Iterator[FlowBlo
     if letter.layout < 6:
         title = _format_heading(letter, language, is_listed=is_listed)
     else:
-        title = _format_counted_heading(letter, language, len(named), total, is_listed=is_listed)
+        count = _format_count(letter, language, len(named), total, is_listed=is_listed)
+        title = _word("bracketed", language, text=_get_list_name(letter, language), note=count)
     has_list = is_listed and bool(named)
     yield build_heading(title, language, level=2, before=20, after=6, keep=has_list, bookmark=title, depth=1)
     if not has_list:
@@ -204,23 +240,24 @@ def _list_named(letter: LayoutContext) -> list[_Signatory]:
     named = letter.record["signatories"]["named"]
     if not letter.joint_issuers:
         return list(named)
-    others = (signatory for signatory in named if not signatory.get("issuer"))
-    return [{**signatory, "position": position} for position, signatory in enumerate(others, 1)]
+    return _renumber((signatory for signatory in named if not signatory.get("issuer")), 1)
+
+
+def _renumber(signatories: Iterable[_Signatory], start: int) -> list[_Signatory]:
+    return [{**signatory, "position": position} for position, signatory in enumerate(signatories, start)]
 
 
 def _get_list_name(letter: LayoutContext, language: str) -> str:
     return _word("other_signatories" if letter.joint_issuers else "signatories", language)
 
 
-def _format_counted_heading(
-    letter: LayoutContext, language: str, named: int, total: int, *, is_listed: bool
-) -> str:
-    """Return the heading from layout 6: "Signatories (10, including 1 not named here)"."""
+def _format_count(letter: LayoutContext, language: str, named: int, total: int, *, is_listed: bool) -> str:
+    """Return the count in a heading from layout 6: "10, including 1 not named here"."""
     key = "all_named" if named == total else "some_named" if named else "none_named"
     count = _word(key, language, total=format_count(total), unnamed=format_count(total - named))
     if not is_listed:
         count = _word("elsewhere", language, counted=count, language=get_language_name(letter.main, language))
-    return _word("bracketed", language, text=_get_list_name(letter, language), note=count)
+    return count
 
 
 def _format_heading(letter: LayoutContext, language: str, *, is_listed: bool) -> str:
@@ -249,27 +286,28 @@ def _list_notes(letter: LayoutContext, language: str) -> Iterator[str]:
         yield _word(f"order_{rule}", language, order=_word("syllabary", language))
 
 
-def _get_style(letter: LayoutContext) -> str:
-    return str((letter.record.get("presentation") or {}).get("signatories", "names"))
+def _get_style(letter: LayoutContext, named: Iterable[_Signatory]) -> str:
+    style = str((letter.record.get("presentation") or {}).get("signatories", "names"))
+    return "names" if style == "logos" and not any(signatory.get("logo") for signatory in named) else style
 
 
 def _layout_groups(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
     named, categories = _list_named(letter), letter.record.get("categories")
-    style = _get_style(letter)
-    if style == "logos" and not any(signatory.get("logo") for signatory in named):
-        style = "names"
+    style = _get_style(letter, named)
     across = 3 if style == "logos" else 2 if len(named) > 1 else 1
     for category, group in groupby(named, lambda signatory: signatory["category"] if categories else None):
         if categories:
             title = letter.one(categories[category], language) if category else _word("no_category", language)
             yield build_heading(title[:1].upper() + title[1:], language, level=3, size=9.5, colour=INK)
         rows = list_rows(letter, group, language, style, across)
-        continued = _word(
-            "bracketed", language, text=_get_list_name(letter, language), note=_word("continued", language)
-        )
         yield from (
-            rows if letter.layout < 6 else [_RowsBlock(rows, _Line(continued, language, 11, bold=True))]
+            rows if letter.layout < 6 else [_build_list(rows, _get_list_name(letter, language), language)]
         )
+
+
+def _build_list(rows: Sequence[DrawingBlock], name: str, language: str) -> _RowsBlock:
+    continued = _word("bracketed", language, text=name, note=_word("continued", language))
+    return _RowsBlock(rows, _Line(continued, language, 11, bold=True))
 
 
 def list_rows(
@@ -308,7 +346,7 @@ def _build_cell(
         return [_Line(line, tag, size, bold, colour) for line in lines]
 
     marked = add_location(letter, signatory, name, language) + (" *" if signatory.get("recorded") else "")
-    size = 8.5 if style == "logos" else 9.5
+    size = _SIZES[style]
     lines, wordmark = wrap(marked, name_language, size, bold=style == "signers"), []
     if style == "logos" and not signatory.get("logo"):
         lines, wordmark = [], wrap(marked, name_language, 10, bold=True, colour=INK)
@@ -330,7 +368,7 @@ def _build_row(
     letter: LayoutContext, cells: Sequence[_Cell], language: str, style: str, across: int, items: LazyNode
 ) -> DrawingBlock:
     has_logos, width = style == "logos", WIDTH / across
-    pad = {"names": 2.0, "signers": 5.0, "logos": 7.0}[style]
+    pad = {"names": 2.0, "signers": 5.0, "logos": 7.0, "compact": 0.8}[style]
     box = max(_LOGO_BOX[1], *(_measure(cell.wordmark) for cell in cells)) if has_logos else 0.0
     above = box + _LOGO_GAP if has_logos else 0.0
     height = above + max(_measure(cell.lines) for cell in cells) + 2 * pad
@@ -341,7 +379,7 @@ def _build_row(
             if style == "signers":
                 sheet.rule(left, top, left + width - _GUTTER, weight=0.4, colour=HAIRLINE_GREY)
             if not has_logos:
-                number = _Line(f"{cell.signatory['position']}", "en", 9.5, colour=GREY)
+                number = _Line(f"{cell.signatory['position']}", "en", _SIZES[style], colour=GREY)
                 with sheet.marked(item.add("Lbl")):
                     _draw_lines(sheet, [number], left + _NUMBER_WIDTH - 6, top - pad, "right")
             body = item.add("LBody")

@@ -9,6 +9,7 @@ from typing import Final
 from portal.letters.pdf.page_template import WIDTH, LayoutContext, build_heading, build_paragraph
 from portal.letters.pdf.v5.conventions import format_date, format_person_name, to_local_time
 from portal.letters.pdf.verification_page import QR_SIZE, build_qr_code
+from portal.letters.record.supporters import count_supporters
 from portal.lib.pdf.canvas import GREY, get_sans_family, get_serif_family
 from portal.lib.pdf.pagination import FlowBlock, PageBreak, TextBlock, paginate_blocks
 from portal.lib.pdf.tables import PdfColumn, PdfRow, PdfTableStyle, TableBlock
@@ -28,6 +29,21 @@ _WORDS: Final[Mapping[str, Mapping[str, str]]] = {
     "mandate": {
         "en": "Each member gave us its authority in these terms:",
         "ja": "各賛同会員は、次の文言により当団体に権限を与えています。",
+    },
+    "all_approval": {
+        "en": "Everyone joining in this {document} approved the text. Any later changes are limited to"
+        " editorial corrections that they allowed in advance and to which they did not object. They may"
+        " choose not to be named, but are counted in every edition. Each supporter signed through a sign-on"
+        " link, confirmed an email address and declared authority to sign, which we have not verified.",
+        "ja": "本書に賛同する者は、いずれも本書の文面を承認しています。"
+        "承認後の変更は、あらかじめ許容され、かつ、異議のなかった字句の修正に限られます。"
+        "名称の掲載を希望しない者も、全ての版で数に含めています。"
+        "賛同団体は、賛同募集リンクから署名し、メールアドレスの確認を経ています。"
+        "その署名権限は本人の申告によるものであり、当団体は確認していません。",
+    },
+    "all_mandate": {
+        "en": "All who signed gave us their authority in these terms:",
+        "ja": "賛同する者は、いずれも次の文言により当団体に権限を与えています。",
     },
     "quoted": {"en": "“{text}”", "ja": "「{text}」"},
     "seal": {
@@ -220,7 +236,10 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
     seal, mandate = record["seal"], letter.one(record["mandate"].get("text"), language)
     if letter.rehearsal:
         yield _word("rehearsal", language, document=letter.noun), 0
-    yield _join_sentences(language, "approval", "mandate" if mandate else None, document=letter.noun), 0
+    approval, authority = (
+        ("all_approval", "all_mandate") if count_supporters(record) else ("approval", "mandate")
+    )
+    yield _join_sentences(language, approval, authority if mandate else None, document=letter.noun), 0
     if mandate:
         yield _word("quoted", language, text=mandate), 16
     is_self_made = seal.get("self_made")
