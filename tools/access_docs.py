@@ -106,6 +106,11 @@ WHY_PUBLIC: Final[Mapping[str, str]] = {
         "Emails a new link to the address on record, if its holder is still the signer; rate-limited"
     ),
     "signoffs.link_code": "Code entry for a personal link; rate-limited",
+    "sending.sign_on": (
+        "An open sign-on link (256 bits) shows the letter; a request needs an emailed code; rate-limited"
+    ),
+    "sending.sign_on_image": "Only images in the text behind an open sign-on link",
+    "sending.sign_on_status": "A request's own link (256 bits), once its email address is confirmed",
     "shell.switch": "Changes the interface language",
     "policy_reports": "Receives Content Security Policy reports from browsers",
     "readyz": "Readiness check for load balancers",

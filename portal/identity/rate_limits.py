@@ -81,6 +81,12 @@ LIMITS: Final[Mapping[str, tuple[RateLimitBucket, ...]]] = {
         RateLimitBucket("code-guess", ("request",), 5),
         RateLimitBucket("code-guess-from", ("site",), 50),
     ),
+    # POST /sign-on/…, which emails a code to any address. One office may send many, and a letter thousands.
+    "sign-on": (
+        RateLimitBucket("sign-on", ("account",), 5),
+        RateLimitBucket("sign-on-from", ("site",), 100),
+        RateLimitBucket("sign-on-letter", ("letter",), 3_000, longest=_MINUTE),
+    ),
     # POST /sign/…/renew, which emails a new link to the address on record.
     "link-email": (RateLimitBucket("link-email", ("request",), 3),),
     # A signer names another signer or a colleague, which sends an email to an address of their choice.

@@ -51,6 +51,7 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "signoffs/request": msg("Signature request"),
     "signoffs/code": msg("Verification code"),
     "signoffs/works_replaced": msg("Works list replaced"),
+    "signoffs/sign_on_lapsed": msg("Request to sign lapsed"),
     "signoffs/quorum_reached": msg("Quorum met"),
     "signoffs/quorum_missed": msg("Quorum not met"),
     "signoffs/opened": msg("Signature request (to account holders)"),

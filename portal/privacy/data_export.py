@@ -64,6 +64,7 @@ def export_personal_data(session: Session, act: Actor) -> Mapping[str, Any]:
         "invitations": list(_list_invitations(session, addresses)),
         "planned_signatures": list(_list_planned_signatures(session, addresses)),
         "signature_requests": list(_list_signature_requests(session, addresses)),
+        "sign_on_requests": list(_list_sign_on_requests(session, addresses)),
         "reply_contacts": list_reply_contacts(session, addresses),
         "signed": list(_list_signoff_evidence(session, person.id)),
         "done": list(_list_references(session, person.id)),
@@ -108,6 +109,11 @@ def _list_signature_requests(session: Session, addresses: Collection[str]) -> It
     return _select_rows(
         session, "signature_request", columns, lambda c: sa.func.lower(c.email).in_(addresses)
     )
+
+
+def _list_sign_on_requests(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
+    columns = ("organisation", "location", "name", "title", "email", "state", "created_at", "decided_at")
+    return _select_rows(session, "sign_on_request", columns, lambda c: sa.func.lower(c.email).in_(addresses))
 
 
 def _list_signoff_evidence(session: Session, person_id: str) -> Iterator[dict[str, Any]]:

@@ -42,6 +42,7 @@ from portal.signoffs.requests.privacy import (
     erase_signer,
     list_requested_people,
 )
+from portal.signoffs.sign_on.lifecycle import erase_applicant, list_applicants
 
 
 @dataclass(frozen=True)
@@ -70,7 +71,7 @@ def preview_erasure(session: Session, act: Actor, *, person_id: str) -> ErasureP
     *person_id* is the id of an account or of a `RequestedPerson`, which stands for its email address.
     """
     require_permission(act, Permission.person_manage, to_look=True)
-    entries = [*list_requested_people(session), *list_planned_people(session)]
+    entries = [*list_requested_people(session), *list_planned_people(session), *list_applicants(session)]
     person, has_account = _find_person(session, act, person_id, entries)
     keys = set(map(address_key, _list_email_addresses(session, person)))
     own_entries = [entry for entry in entries if address_key(entry.email) in keys]
@@ -211,6 +212,7 @@ def erase_account(session: Session, act: Actor, *, person_id: str, shown: str) -
     )
     erase_signer(session, act, emails=addresses, name=ERASED_NAME, instead=_get_placeholder_email(person_id))
     erase_planned_signer(session, addresses)
+    erase_applicant(session, addresses)
     erase_reply_contacts(session, addresses)
     outbox.delete_messages_to(session, addresses)
     _delete_stored_responses(session, addresses)

@@ -15,6 +15,7 @@ from portal.members import privacy
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.privacy.retention import CONFIGURABLE_RULES, get_retention_period
+from portal.signoffs.sign_on.lifecycle import has_expired_requests, purge_requests
 
 
 def get_retention_periods(session: Session, act: Actor) -> Mapping[str, timedelta]:
@@ -33,6 +34,7 @@ def has_expired_data(session: Session, act: Actor) -> bool:
         identity.has_expired_identity_data(session, act, sessions_kept=retention["sessions"])
         or outbox.has_expired_messages(session, before=act.at - retention["mails"])
         or privacy.has_closed_invitations(session, before=act.at - retention["invitations"])
+        or has_expired_requests(session, act, kept=retention["sign_on"])
     )
 
 
@@ -45,6 +47,7 @@ def purge_expired_data(session: Session, act: Actor) -> Mapping[str, int]:
         ),
         "mails": outbox.purge_expired_messages(session, before=act.at - retention["mails"]),
         "invitations": privacy.purge_closed_invitations(session, before=act.at - retention["invitations"]),
+        "sign_on": purge_requests(session, act, kept=retention["sign_on"]),
     }
     deleted = {key: count for key, count in counts.items() if count}
     if deleted:

@@ -103,6 +103,16 @@ RETENTION_RULES: Final = (
         days=180,
         choice=(30, 1095),
     ),
+    RetentionRule(
+        "sign_on",
+        msg(
+            "Reviewed or lapsed requests to sign: organisation, name, job title and email address "
+            "(unconfirmed requests are deleted after 24 hours)"
+        ),
+        msg("To show the sender the result of the request"),
+        days=90,
+        choice=(7, 730),
+    ),
 )
 """All retention rules, in the order of the privacy page."""
 

@@ -32,7 +32,8 @@ from portal.sending.addressees import build_addressee, detect_addressee
 from portal.sending.terms import Terms
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.signoffs.quorum.rules import RULE_PRESETS
-from portal.web.forms import StepUpForm
+from portal.signoffs.sign_on.links import MAX_ELIGIBILITY
+from portal.web.forms import Form, StepUpForm
 
 CUSTOM_THRESHOLD: Final = "custom"
 THRESHOLD_LABELS: Final = {
@@ -102,6 +103,13 @@ class LetterForm(NewLetterForm):
         )
         addressee = build_addressee(name, split("address"), split("recipients"), split("cc"), person, office)
         return {"addressee": addressee, "collects_works": bool(self.collects_works.data)}
+
+
+class SignOnLinkForm(Form):
+    """The settings of a sign-on link."""
+
+    eligibility = StringField(_l("Who may sign (optional)"), validators=[Length(max=MAX_ELIGIBILITY)])
+    is_public = BooleanField(_l("Offer the link on the letter’s public page"))
 
 
 class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):

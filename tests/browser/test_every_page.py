@@ -48,6 +48,10 @@ EXEMPT_ENDPOINTS = {
         ("signoffs.link", "signoffs.link_code", "signoffs.delegate", "signoffs.request_works"),
         "needs a personal link at Standard assurance; test_signing_link.py checks these pages",
     ),
+    **dict.fromkeys(
+        ("sending.sign_on", "sending.sign_on_image", "sending.sign_on_status"),
+        "needs a sign-on link at Standard assurance; sending/test_sign_on.py checks these pages",
+    ),
     "static": "a style sheet, a script or an image, loaded by every page",
 }
 

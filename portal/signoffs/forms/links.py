@@ -26,7 +26,7 @@ class LinkTask(StrEnum):
     view = "view"
 
 
-_NOT_CARRIED: Final = frozenset({"csrf_token", "email_code", "password", "code", "passkey"})
+_NOT_CARRIED: Final = frozenset({"csrf_token", "email_code", "password", "code", "passkey", "logo"})
 
 
 class CodeForm(Form):

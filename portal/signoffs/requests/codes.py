@@ -8,9 +8,9 @@ from __future__ import annotations
 import hmac
 import secrets
 import unicodedata
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from datetime import timedelta
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from sqlalchemy.orm import Session
 
@@ -27,12 +27,18 @@ from portal.notifications import mailer, outbox
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import get_request_stage
+from portal.signoffs.sign_on.models import SignOnRequest
 
 CODE_LIFETIME: Final = timedelta(minutes=10)
 MAX_WRONG_CODES: Final = 20
 """Wrong guesses in a row after which a request accepts no code, until staff send it again."""
 
+WRONG_CODE_MESSAGE: Final = msg(
+    "The code is incorrect or has expired. Use the latest code or request a new one."
+)
+
 Result = TypeVar("Result")
+_CodeHolder = SignatureRequest | SignOnRequest
 
 
 def send_code(session: Session, act: Actor, *, token: str) -> None:
@@ -49,9 +55,19 @@ def send_request_code(session: Session, act: Actor, *, request_id: str | None) -
     row = _lock_for_code(session, act, request_id)
     limits = rate_limits.get_rate_limits("code-email", act, request=row.id)
     rate_limits.count_attempt(session, act, limits=limits)
+    log.append(session, act, "signoffs:code:sent", row.id, {})
+    context = {
+        "reader": row.name,
+        "member": links.get_member_names(session, row),
+        "subject": dict(get_request_stage(session, row).subject),
+    }
+    email_code(session, act, row, context)
+
+
+def email_code(session: Session, act: Actor, row: _CodeHolder, context: Mapping[str, Any]) -> None:
+    """Replace the row's code and queue the email, with *context*. The caller limits the rate."""
     code = f"{secrets.randbelow(10**6):06}"
     row.code_hash, row.code_sent_at = _hash_code(row, code), act.at
-    log.append(session, act, "signoffs:code:sent", row.id, {})
     outbox.enqueue_message(
         session,
         act,
@@ -59,14 +75,24 @@ def send_request_code(session: Session, act: Actor, *, request_id: str | None) -
         to=row.email,
         language=act.language,
         template="signoffs/code",
-        context={
-            "reader": row.name,
-            "member": links.get_member_names(session, row),
-            "subject": dict(get_request_stage(session, row).subject),
-            "minutes": CODE_LIFETIME // timedelta(minutes=1),
-        },
+        context={**context, "minutes": CODE_LIFETIME // timedelta(minutes=1)},
         secret={"code": code},
     )
+
+
+def consume_code(session: Session, act: Actor, row: _CodeHolder, code: str, *, counter: str) -> bool:
+    """Use up the locked row's code, or count a wrong guess against *counter* and return False.
+
+    The caller must commit in either case. Raises `RateLimitExceeded`.
+    """
+    limits = rate_limits.get_rate_limits("code-guess", act, request=counter)
+    rate_limits.count_attempt(session, act, limits=limits)
+    if not _is_correct(act, row, code):
+        row.wrong_codes += 1
+        return False
+    row.code_hash, row.wrong_codes = None, 0
+    rate_limits.refund_attempt(session, act, limits=limits)
+    return True
 
 
 def open_code_session(act: Actor, *, token: str, code: str) -> identity.SessionGrant:
@@ -111,19 +137,13 @@ def _use_code(
 
     def attempt(session: Session, act: Actor) -> Result | None:
         row = _lock_for_code(session, act, request_id)
-        limits = rate_limits.get_rate_limits("code-guess", act, request=row.id)
-        rate_limits.count_attempt(session, act, limits=limits)
-        if not _is_correct(act, row, code):
-            row.wrong_codes += 1
-            return None
-        row.code_hash, row.wrong_codes = None, 0
-        rate_limits.refund_attempt(session, act, limits=limits)
-        return on_success(session, act, row)
+        return (
+            on_success(session, act, row) if consume_code(session, act, row, code, counter=row.id) else None
+        )
 
     result = db.run(attempt, act)
     if result is None:
-        message = msg("The code is incorrect or has expired. Use the latest code or request a new one.")
-        raise ValidationError([FieldError("code", message)])
+        raise ValidationError([FieldError("code", WRONG_CODE_MESSAGE)])
     return result
 
 
@@ -136,14 +156,14 @@ def _lock_for_code(session: Session, act: Actor, request_id: str | None) -> Sign
     return row
 
 
-def _is_correct(act: Actor, row: SignatureRequest, code: str) -> bool:
+def _is_correct(act: Actor, row: _CodeHolder, code: str) -> bool:
     if row.code_hash is None or row.code_sent_at is None or act.at >= row.code_sent_at + CODE_LIFETIME:
         return False
     digits = "".join(unicodedata.normalize("NFKC", code).split())  # Accept full-width digits and spaces.
     return digits.isascii() and hmac.compare_digest(row.code_hash, _hash_code(row, digits))
 
 
-def _hash_code(row: SignatureRequest, code: str) -> str:
+def _hash_code(row: _CodeHolder, code: str) -> str:
     key = get_current_secret(mailer.get_mailer().secret_key).encode()
     return hmac.new(key, f"rensho/email-code/1\n{row.id}\n{code}".encode(), "sha256").hexdigest()
 

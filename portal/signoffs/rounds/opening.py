@@ -38,6 +38,7 @@ from portal.signoffs.rounds.roll import (
     parse_rule_for_roll,
     serialize_roll_line,
 )
+from portal.signoffs.sign_on.lifecycle import lapse_requests
 
 MAX_OFFICERS: Final = 20
 MAX_REASON: Final = 2_000
@@ -148,6 +149,7 @@ def open_round(
     )
     view = tally.build_round_view(session, row)
     log.append(session, act, "signoffs:round:opened", row.id, _build_log_payload(view, len(lines)))
+    lapse_requests(session, act, view)
     if notify:
         member_ids = [line.member_id for line in lines]
         emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=member_ids)

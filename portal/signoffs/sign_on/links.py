@@ -22,7 +22,7 @@ from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.drafting.text.document import check_text
+from portal.drafting.text.document import check_line
 from portal.notifications import mailer
 from portal.signoffs import tally
 from portal.signoffs.rounds.frame import get_assurance, get_campaign_assurance
@@ -90,7 +90,7 @@ def open_link(
     if obstacle := find_obstacle(session, letter_id):
         raise Conflict(obstacle)
     eligibility = " ".join(eligibility.split())
-    if eligibility and (error := check_text(eligibility, MAX_ELIGIBILITY)):
+    if eligibility and (error := check_line(eligibility, MAX_ELIGIBILITY)):
         raise ValidationError([FieldError("eligibility", error)])
     row = session.get(SignOnLink, letter_id) or _set_token(SignOnLink(letter_id=letter_id, is_public=False))
     row.eligibility, row.is_open = eligibility, True

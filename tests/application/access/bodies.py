@@ -473,6 +473,7 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.send_back": lambda world: {"back-reason": "It is another company.", "back-shown": _offline_answer_digest(world)},
     "signoffs.sign": _sign,
     "signoffs.tighten": {"visibility": "nothing"},
+    "sending.sign_on": {}, "sending.sign_on_status": {}, "sending.sign_on_link": {"do": "close"},
     "signoffs.link_resume": {"do": "resend"},
     "signoffs.comment": {}, "signoffs.link": {"task": "view"}, "signoffs.link_code": {"task": "view"},
     "signoffs.confirm_works": lambda world: {"shown": _upload_in_vote(world)},

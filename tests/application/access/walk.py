@@ -103,6 +103,7 @@ IN_STATE: Final[Mapping[str, Mapping[str, str]]] = {
             "letters.link_preview",
         )
     },
+    **{f"sending.sign_on{page}": {"token": "mailed_token"} for page in ("", "_image", "_status")},
     "signoffs.record": {"round_id": "heard_round_id"},
     "signoffs.record_withdrawal": {"round_id": "heard_round_id"},
     "signoffs.resend": {"letter_id": "voting_letter_id"},

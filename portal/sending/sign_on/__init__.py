@@ -1,0 +1,1 @@
+"""Staff's review of sign-on requests. It lives here because it needs the matcher and supplements."""

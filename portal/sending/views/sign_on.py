@@ -1,0 +1,162 @@
+"""The pages of a visitor with a sign-on link: the letter and its form, the code, and the request's state."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Final
+
+from flask import redirect, render_template, request, url_for
+from flask.typing import ResponseReturnValue
+from flask_babel import lazy_gettext as _l
+from flask_wtf.file import FileField
+from wtforms import EmailField, HiddenField, StringField
+from wtforms.validators import InputRequired
+
+from portal import db
+from portal.core.errors import FieldError, NotFound, PortalError, StaleDataError
+from portal.drafting.text.document import list_body_images
+from portal.drafting.views.images import send_image
+from portal.identity.views.security import hide_url_from_referrer
+from portal.letters.views.base import current_installation
+from portal.members.service import MAX_LOGO_BYTES
+from portal.sending.sign_on import requests
+from portal.sending.views.base import bp
+from portal.signoffs.forms.answers import restrict_consent_choices
+from portal.signoffs.forms.links import LinkForm
+from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
+from portal.signoffs.views.answers import choose_text_language
+from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields, to_form_errors
+from portal.web.access import public
+from portal.web.context import current_actor
+from portal.web.csrf import needs_emailed_code
+
+_TEXT_FIELDS: Final = ("organisation", "location", "name", "title")
+_View = Callable[[str], ResponseReturnValue]
+
+
+def _text_field(label: str, autocomplete: str) -> StringField:
+    attributes = {"autocomplete": autocomplete, "maxlength": requests.MAX_TEXT}
+    return StringField(label, validators=[InputRequired()], render_kw=attributes)
+
+
+class _SignOnForm(LinkForm):
+    """A signature with the details that staff would otherwise have entered."""
+
+    approves = True
+
+    request_token = HiddenField()
+    organisation = _text_field(_l("Organisation, as it should be printed"), "organization")
+    location = _text_field(_l("Country or location"), "country-name")
+    name = _text_field(_l("Your name"), "name")
+    title = _text_field(_l("Your job title"), "organization-title")
+    email = EmailField(_l("Your work email address"), [InputRequired()], render_kw={"autocomplete": "email"})
+    logo = FileField(_l("Logo (optional)"), render_kw={"accept": "image/png,image/jpeg,image/webp,image/gif"})
+
+    @property
+    def typed_answer(self) -> list[tuple[str, str]]:
+        fields = (self.location, self.name, self.email)
+        return [*((field.label.text, field.data) for field in fields if field.data), *super().typed_answer]
+
+    def read_application(self) -> requests.Application:
+        return requests.Application(
+            {field: " ".join((self[field].data or "").split()) for field in _TEXT_FIELDS},
+            (self.email.data or "").strip(),
+            self.naming.data or "",
+            bool(self.corrections.data),
+            self.shown,
+            self.logo.data.read(MAX_LOGO_BYTES + 1) if self.logo.data else None,
+        )
+
+
+def _unlisted(view: _View) -> _View:
+    """Keep a view's URL from search engines and other sites, and answer alike for every invalid token."""
+
+    @wraps(view)
+    def wrapper(token: str) -> ResponseReturnValue:
+        try:
+            page = view(token)
+        except NotFound:
+            page = render_template("sending/sign_on_closed.html", form=_SignOnForm()), NotFound.status
+        response = hide_url_from_referrer(page)
+        response.headers["X-Robots-Tag"] = "noindex, nofollow"
+        return response
+
+    return wrapper
+
+
+@public(bp, "/sign-on/<token>", ("GET", "POST"), most_bytes=MAX_LOGO_BYTES + (1 << 20))
+@needs_emailed_code
+@_unlisted
+def sign_on(token: str) -> ResponseReturnValue:
+    """Show the letter and the form. Posting it emails a code, and posting the code confirms the request."""
+    act, form = current_actor(), _SignOnForm()
+    page = db.read(requests.load_page, act, token=token)
+    action = request.form.get("do", "confirm" if "email_code" in request.form else "submit")
+    if request.method == "GET" or action == "change" or not form.validate():
+        return _render_form(page, form)
+    own_token = form.request_token.data or ""
+    try:
+        if action == "confirm":
+            requests.confirm_request(
+                act, token=token, request_token=own_token, code=form.email_code.data or ""
+            )
+            return redirect(url_for("sending.sign_on_status", token=own_token), 303)
+        application, files = form.read_application(), current_installation().files
+        form.request_token.data = requests.submit_request(
+            act, token=token, application=application, files=files, earlier=own_token
+        )
+    except NotFound:
+        raise
+    except PortalError as error:
+        render = _render_form if action == "submit" or isinstance(error, StaleDataError) else _render_code
+        return render(page, form, to_form_errors(error))[0], error.status
+    return _render_code(page, form)
+
+
+def _render_form(
+    page: requests.SignOnPage, form: _SignOnForm, problems: tuple[FieldError, ...] = ()
+) -> tuple[str, int]:
+    view = page.round
+    if not form.is_submitted():
+        form.fill_consents(None)
+    restrict_consent_choices(form, view.frame, "")
+    digests = {"revision": view.revision_digest, "consents": view.consent_digest, "frame": view.frame_digest}
+    problems = merge_form_errors(refresh_digest_fields(form, digests, STALE_CONTENT_MESSAGES), problems)
+    code = choose_text_language(page.document)
+    html = render_template("sending/sign_on.html", page=page, form=form, problems=problems, code=code)
+    return html, 422 if problems or form.errors else 200
+
+
+def _render_code(
+    page: requests.SignOnPage, form: _SignOnForm, problems: tuple[FieldError, ...] = ()
+) -> tuple[str, int]:
+    form.email_code.data = ""
+    names = {current_actor().language: form.organisation.data}
+    link = {"subject": page.round.subject, "masked_email": form.email.data, "member_names": names}
+    resent = request.form.get("do") == "resend"
+    html = render_template(
+        form.template, link=link, action=request.path, form=form, problems=problems, resent=resent
+    )
+    return html, 200
+
+
+@public(bp, "/sign-on/<token>/image")
+@_unlisted
+def sign_on_image(token: str) -> ResponseReturnValue:
+    """Return the image with the file digest ``of``, if the text that the link shows has it."""
+    texts = db.read(requests.load_page, current_actor(), token=token).document.sections.values()
+    file = request.args.get("of", "")
+    if all(image.file != file for sections in texts for image in list_body_images(sections)):
+        raise NotFound
+    return send_image(file)
+
+
+@public(bp, "/sign-on/requests/<token>", ("GET", "POST"), most_bytes=10_000)
+@_unlisted
+def sign_on_status(token: str) -> ResponseReturnValue:
+    """Show a request to its sender. Once it is accepted, posting leads to the signer's personal link."""
+    if request.method == "POST":
+        return redirect(db.run(requests.create_personal_link, current_actor(), token=token), 303)
+    status = db.read(requests.get_status, current_actor(), token=token)
+    return render_template("sending/sign_on_status.html", status=status)

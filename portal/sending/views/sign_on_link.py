@@ -1,0 +1,58 @@
+"""Staff's controls for the sign-on link on Status."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from flask import render_template, request
+from flask.typing import ResponseReturnValue
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.notifications import mailer
+from portal.sending.forms import SignOnLinkForm
+from portal.sending.views.base import bp
+from portal.signoffs import service as signoffs
+from portal.signoffs.sign_on import links
+from portal.signoffs.views.base import to_form_errors
+from portal.web.access import route
+from portal.web.context import current_actor
+from portal.web.responses import flash_and_redirect
+
+
+@bp.app_template_global()
+def sign_on_controls(round_id: str) -> dict[str, Any]:
+    """Return the letter's ``link``, its ``url`` and ``form``, and any ``obstacle`` to opening it."""
+    return db.read(_load_controls, current_actor(), round_id)
+
+
+def _load_controls(session: Session, act: Actor, round_id: str) -> dict[str, Any]:
+    letter_id = signoffs.get_round(session, act, round_id=round_id).letter_id
+    link = links.get_link(session, act, letter_id=letter_id)
+    form = SignOnLinkForm(formdata=None, obj=link)
+    url = mailer.get_mailer().base_url + link.path if link and link.path else ""
+    return {"link": link, "url": url, "form": form, "obstacle": links.find_obstacle(session, letter_id)}
+
+
+@route(bp, "/rounds/<round_id>/sign-on-link", Permission.round_open, methods=("POST",))
+def sign_on_link(round_id: str) -> ResponseReturnValue:
+    """Open, change, close or replace the link."""
+    act, form, action = current_actor(), SignOnLinkForm(), request.form.get("do")
+    letter_id = db.read(signoffs.get_round, act, round_id=round_id).letter_id
+    if action == "close":
+        db.run(links.close_link, act, letter_id=letter_id)
+        return flash_and_redirect(msg("Sign-on link closed."), "signoffs.show", round_id=round_id)
+    if action == "replace":
+        db.run(links.replace_link, act, letter_id=letter_id)
+        return flash_and_redirect(msg("Sign-on link replaced."), "signoffs.show", round_id=round_id)
+    settings = {"eligibility": form.eligibility.data or "", "is_public": bool(form.is_public.data)}
+    try:
+        db.run(links.open_link, act, letter_id=letter_id, **settings)
+    except (ValidationError, Conflict) as error:
+        context = {"form": form, "problems": to_form_errors(error), "round_id": round_id}
+        return render_template("sending/sign_on_link.html", **context), error.status
+    return flash_and_redirect(msg("Sign-on link saved."), "signoffs.show", round_id=round_id)

@@ -1,0 +1,76 @@
+"""End sign-on requests: lapse them with their text, and delete them on expiry or erasure."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from datetime import timedelta
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor
+from portal.identity.people.email_addresses import address_key
+from portal.notifications import outbox
+from portal.signoffs.dto import RoundView
+from portal.signoffs.requests.privacy import RequestedPerson
+from portal.signoffs.sign_on import links
+from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnRequest
+
+_UNCONFIRMED_LIFETIME: Final = timedelta(hours=24)
+
+
+def lapse_requests(session: Session, act: Actor, view: RoundView) -> None:
+    """Lapse the pending requests that were made for other content than this new round's, and say so."""
+    if (link := session.get(SignOnLink, view.letter_id)) is None:
+        return
+    path = links.get_link_path(link) if links.is_link_open(session, view.letter_id) else ""
+    shown = sa.tuple_(SignOnRequest.revision_digest, SignOnRequest.consent_digest, SignOnRequest.frame_digest)
+    lapsed = (
+        sa.update(SignOnRequest)
+        .where(SignOnRequest.letter_id == view.letter_id, SignOnRequest.state == RequestState.pending)
+        .where(shown != (view.revision_digest, view.consent_digest, view.frame_digest))
+        .values(state=RequestState.lapsed, decided_at=act.at)
+        .returning(SignOnRequest.id, SignOnRequest.email, SignOnRequest.language)
+    )
+    for row in session.execute(lapsed).all():
+        outbox.enqueue_message(
+            session,
+            act,
+            key=f"signoffs/sign_on_lapsed:{row.id}",
+            to=row.email,
+            language=row.language,
+            template="signoffs/sign_on_lapsed",
+            context={"subject": dict(view.subject)},
+            secret={outbox.PERSONAL_LINK_KEY: path} if path else None,
+        )
+
+
+def has_expired_requests(session: Session, act: Actor, *, kept: timedelta) -> bool:
+    """Return True if `purge_requests` would delete anything."""
+    return bool(session.scalar(sa.select(sa.exists().where(_is_expired(act, kept)))))
+
+
+def purge_requests(session: Session, act: Actor, *, kept: timedelta) -> int:
+    """Delete unconfirmed requests after 24 hours, and decided ones after *kept*. Return their number."""
+    deleted = sa.delete(SignOnRequest).where(_is_expired(act, kept)).returning(SignOnRequest.id)
+    return len(session.scalars(deleted).all())
+
+
+def _is_expired(act: Actor, kept: timedelta) -> sa.ColumnElement[bool]:
+    is_old = SignOnRequest.created_at <= act.at - _UNCONFIRMED_LIFETIME
+    return (is_old & SignOnRequest.confirmed_at.is_(None)) | (SignOnRequest.decided_at <= act.at - kept)
+
+
+def list_applicants(session: Session) -> list[RequestedPerson]:
+    """Return an entry for each confirmed request. The caller must check permissions."""
+    return [
+        RequestedPerson(row.id, row.name, row.email, None, row.letter_id, row.confirmed_at)
+        for row in session.scalars(sa.select(SignOnRequest).where(SignOnRequest.confirmed_at.is_not(None)))
+    ]
+
+
+def erase_applicant(session: Session, emails: Collection[str]) -> None:
+    """Delete the requests from these addresses. An accepted one's sign-off stays, as evidence."""
+    keys = list(map(address_key, emails))
+    session.execute(sa.delete(SignOnRequest).where(SignOnRequest.email_key.in_(keys)))

@@ -1,0 +1,233 @@
+"""A visitor's path through a sign-on link, and the rules against its abuse."""
+
+import io
+import re
+from dataclasses import replace
+from datetime import timedelta
+
+import lxml.html
+import pytest
+import sqlalchemy as sa
+from PIL import Image
+
+from portal import db
+from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
+from portal.core.actor import system_actor
+from portal.identity import rate_limits
+from portal.notifications import delivery, mailer
+from portal.notifications.models import Message
+from portal.privacy.purge import has_expired_data, purge_expired_data
+from portal.sending.sign_on import requests
+from portal.signoffs.requests import codes
+from portal.signoffs.sign_on import links
+from portal.signoffs.sign_on.models import SignOnRequest
+from tests.application.html_checks import ValidatingClient
+from tests.signoffs.requests.helpers import anonymous_actor
+
+DETAILS = {
+    "organisation": "Tide & <Quay> Trust",
+    "location": "Wellington",
+    "name": "Mere Parata",
+    "title": "Harbourmaster",
+    "email": "mere@tide.example",
+}
+
+
+class Visitor:
+    """An anonymous browser that has opened a sign-on link."""
+
+    def __init__(self, app, path, address="192.0.2.1"):
+        self.client = app.test_client()
+        self.client.environ_base["REMOTE_ADDR"] = address
+        self.response = self.client.get(path)
+
+    def submit(self, status=200, **fields):
+        """Submit the current page's form, follow any redirect and return the page."""
+        form = lxml.html.fromstring(self.response.text).xpath("//form[starts-with(@action, '/sign-on/')]")[0]
+        data = {**dict(form.form_values()), **fields}
+        self.response = self.client.post(form.action, data=data, follow_redirects=True)
+        assert self.response.status_code == status, self.response.text[-4000:]
+        return self.response.text
+
+    def ask(self, status=200, **changes):
+        return self.submit(status, **{**DETAILS, **changes})
+
+    def confirm(self, status=200):
+        return self.submit(status, email_code=re.search(r"\b\d{6}\b", read_emails("signoffs/code")[-1])[0])
+
+
+def read_emails(template):
+    """Return the subject and text of each queued email of this kind, oldest first."""
+    query = sa.select(Message.context, Message.secret).where(Message.template == template)
+    rows = db.read(
+        lambda session, _act: session.execute(query.order_by(sa.text("rowid"))).all(), anonymous_actor()
+    )
+    sender = mailer.get_mailer()
+    return [
+        "\n".join(delivery.render_email(template, "en", {**context, **sender.decrypt(secret)}, sender)[:2])
+        for context, secret in rows
+    ]
+
+
+def list_states(office):
+    return sorted(office.column("SELECT state FROM sign_on_request"))
+
+
+def open_link(office, **options):
+    office.send(**options)
+    return db.run(
+        links.open_link, office.staff, letter_id=office.letter.id, eligibility="Open to ports."
+    ).path
+
+
+@pytest.fixture
+def path(app, office):
+    app.test_client_class = ValidatingClient
+    return open_link(office)
+
+
+@pytest.fixture
+def visitor(app, path):
+    return Visitor(app, path)
+
+
+def test_visitor_asks_to_sign_with_three_pages_two_submissions_and_one_code(visitor, office):
+    page = visitor.response.text
+    assert all(text in page for text in ("keep the fees", "Open to ports.", "you have authority to act"))
+    assert not any(text in page for text in ("Acme", "青空", "Jane Smith"))
+    assert "Check your email" in visitor.ask()
+    assert list_states(office) == ["unconfirmed"]
+    page = visitor.confirm()
+    assert "Your request has been sent" in page
+    assert "Tide &amp; &lt;Quay&gt; Trust" in page
+    assert (list_states(office), len(read_emails("signoffs/code"))) == (["pending"], 1)
+
+
+def test_invalid_details_are_reported_and_kept(visitor, office):
+    page = visitor.ask(422, email="mere@", organisation="Tide\u202eTrust")
+    assert all(text in page for text in ('href="#email"', 'href="#organisation"', "Harbourmaster"))
+    assert not list_states(office)
+
+
+def test_changing_the_answer_updates_the_request_and_keeps_its_logo(app, office):
+    visitor = Visitor(app, open_link(office, letter_options=LetterOptions(signatories=SignatoryStyle.logos)))
+    visitor.ask(422, logo=(io.BytesIO(b"not an image"), "logo.png"))
+    image = io.BytesIO()
+    Image.new("RGB", (400, 200), "navy").save(image, "PNG")
+    visitor.ask(logo=(io.BytesIO(image.getvalue()), "logo.png"))
+    assert "Harbourmaster" in visitor.submit(do="change")
+    visitor.submit(location="Nelson")
+    visitor.confirm()
+    assert office.column("SELECT location FROM sign_on_request WHERE logo LIKE '%width%'") == ["Nelson"]
+
+
+def test_pages_are_not_indexed_and_hide_their_url(visitor):
+    assert visitor.response.headers["X-Robots-Tag"] == "noindex, nofollow"
+    assert visitor.response.headers["Referrer-Policy"] in {"no-referrer", "strict-origin"}
+
+
+@pytest.mark.parametrize("change", [links.close_link, links.replace_link])
+def test_closed_or_replaced_link_looks_unknown_and_confirms_nothing(app, office, path, visitor, change):
+    visitor.ask()
+    db.run(change, office.staff, letter_id=office.letter.id)
+    assert "Mere Parata" in visitor.confirm(404)
+    for url in (path, "/sign-on/unknown", "/sign-on/署名"):
+        response = visitor.client.get(url)
+        assert (response.status_code, "This link is not active" in response.text) == (404, True)
+    assert list_states(office) == ["unconfirmed"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "email", "address"),
+    [
+        ("sign-on", "Mere+again@tide.example", "192.0.2.2"),
+        ("sign-on-from", "other@tide.example", "192.0.2.1"),
+        ("sign-on-letter", "other@tide.example", "192.0.2.2"),
+    ],
+    ids=["address", "network", "letter"],
+)
+def test_requests_are_rate_limited(app, office, path, monkeypatch, kind, email, address):
+    buckets = [replace(b, free=-6) if b.kind == kind else b for b in rate_limits.LIMITS["sign-on"]]
+    monkeypatch.setitem(rate_limits.LIMITS, "sign-on", buckets)
+    Visitor(app, path).ask()
+    assert "Harbourmaster" in Visitor(app, path, address).ask(429, email=email)
+    assert len(read_emails("signoffs/code")) == 1
+    if kind != "sign-on-letter":
+        Visitor(app, path, "192.0.2.3").ask(email="third@tide.example")
+
+
+def test_full_queue_takes_no_more_requests_or_confirmations(app, office, path, monkeypatch):
+    monkeypatch.setattr(requests, "MAX_PENDING", 1)
+    first, second = Visitor(app, path), Visitor(app, path)
+    second.ask(email="other@tide.example")
+    first.ask()
+    first.confirm()
+    assert "Too many requests are waiting" in second.confirm(409)
+    Visitor(app, path).ask(409, email="third@tide.example")
+    assert list_states(office) == ["pending", "unconfirmed"]
+
+
+def test_wrong_codes_are_rate_limited(visitor, office):
+    visitor.ask()
+    for _ in range(5):
+        assert "The code is incorrect" in visitor.submit(422, email_code="wrong")
+    assert office.column("SELECT count FROM throttle WHERE key LIKE 'code-guess:%'") == [5]
+    assert list_states(office) == ["unconfirmed"]
+
+
+def test_request_accepts_no_code_after_too_many_wrong_ones(visitor, monkeypatch):
+    monkeypatch.setattr(codes, "MAX_WRONG_CODES", 1)
+    visitor.ask()
+    visitor.submit(422, email_code="wrong")
+    visitor.confirm(422)
+    visitor.submit(do="resend")
+    assert "Your request has been sent" in visitor.confirm()
+
+
+def test_typed_text_is_in_neither_code_email_nor_log(visitor, office):
+    visitor.ask()
+    visitor.confirm()
+    stored = str([read_emails("signoffs/code"), office.column("SELECT content FROM log_entry")])
+    assert not [word for word in ("Tide", "Wellington", "Mere", "Harbourmaster", "tide.") if word in stored]
+
+
+def test_response_is_the_same_for_a_member_and_an_unknown_organisation(app, path):
+    def list_pages(organisation, email):
+        visitor = Visitor(app, path)
+        pages = visitor.ask(organisation=organisation, email=email), visitor.confirm()
+        texts = (lxml.html.fromstring(page).text_content() for page in pages)
+        return [text.replace(organisation, "").replace(email, "") for text in texts]
+
+    assert list_pages("Acme, Inc.", "jane@acme.example") == list_pages("Tide Trust", "mere@tide.example")
+
+
+def test_unconfirmed_requests_expire_after_a_day_and_rejected_ones_after_retention(app, office, path):
+    for name in ("pending", "rejected", "unconfirmed"):
+        visitor = Visitor(app, path)
+        visitor.ask(name=name, email=f"{name}@tide.example")
+        if name != "unconfirmed":
+            visitor.confirm()
+    reject = sa.update(SignOnRequest).filter_by(name="rejected")
+    db.run(
+        lambda session, act: session.execute(reject.values(state="rejected", decided_at=act.at)), office.staff
+    )
+    for age, remaining in ((timedelta(hours=23), 3), (timedelta(hours=25), 2), (timedelta(days=91), 1)):
+        act = system_actor(office.staff.at + age)
+        assert remaining == 3 or db.read(has_expired_data, act)
+        db.run(purge_expired_data, act)
+        assert list_states(office) == ["pending", "rejected", "unconfirmed"][:remaining]
+
+
+def test_revision_lapses_pending_request_and_blocks_confirming_the_old_text(app, office, path, visitor):
+    visitor.ask()
+    visitor.confirm()
+    late = Visitor(app, path)
+    late.ask(email="late@tide.example")
+    office.edit("keep", "never raise")
+    office.send(note="Stronger.")
+    (email,) = read_emails("signoffs/sign_on_lapsed")
+    assert path in email
+    assert path in visitor.client.get(visitor.response.request.path).text
+    page = late.confirm(409)
+    assert all(text in page for text in ("never raise", "late@tide.example"))
+    assert list_states(office) == ["lapsed", "unconfirmed"]
