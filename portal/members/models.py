@@ -86,7 +86,7 @@ class Association(Base):
 
 
 class Member(Base):
-    """A company, or another association, in the registry."""
+    """A company, or another association, in the registry; or a supporter (`registry.supporters`)."""
 
     __tablename__ = "member"
 

@@ -143,6 +143,10 @@ class SignoffView:
         return bool(self.act.get("after_number"))
 
     @property
+    def is_supporter(self) -> bool:
+        return bool(self.act.get("supporter"))
+
+    @property
     def approves(self) -> bool:
         return self.decision in {Decision.approve, Decision.approve_with_reservation}
 

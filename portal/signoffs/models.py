@@ -234,6 +234,15 @@ class RollEntry(Base):
     )
 
 
+IS_MEMBER: Final = RollEntry.kind != SUPPORTER_KIND
+"""The condition that a roll entry counts. Every query of a whole roll needs it."""
+
+
+def is_supporter_id(member_id: sa.SQLColumnExpression[str]) -> sa.Exists:
+    """Return the condition that the column *member_id* refers to a supporter."""
+    return sa.exists().where(RollEntry.member_id == member_id, ~IS_MEMBER).correlate_except(RollEntry)
+
+
 class Signoff(Base):
     """A member's answer or withdrawal. The one with the highest sequence is current."""
 

@@ -25,6 +25,7 @@ from portal.signoffs.dto import (
     SignoffView,
 )
 from portal.signoffs.models import (
+    SUPPORTER_KIND,
     Amendment,
     Correction,
     Countersignature,
@@ -53,9 +54,13 @@ from portal.signoffs.schedule import snapshots
 _MIN_TIME: Final = datetime.min.replace(tzinfo=UTC)
 
 
+def _is_on_roll(round_id: str, supporters: bool) -> sa.ColumnElement[bool]:
+    return sa.and_(RollEntry.round_id == round_id, (RollEntry.kind == SUPPORTER_KIND) == supporters)
+
+
 @db.prepared_query
-def _query_roll(round_id: str) -> sa.Select[RollEntry]:
-    return sa.select(RollEntry).where(RollEntry.round_id == round_id).order_by(RollEntry.member_id)
+def _query_roll(round_id: str, supporters: bool) -> sa.Select[RollEntry]:
+    return sa.select(RollEntry).where(_is_on_roll(round_id, supporters)).order_by(RollEntry.member_id)
 
 
 @db.prepared_query
@@ -78,13 +83,14 @@ def _query_member_signoffs(round_id: str, member_id: str) -> sa.Select[Signoff]:
 
 
 @db.prepared_query
-def _query_latest_signoffs(round_id: str) -> sa.Select[Signoff]:
+def _query_latest_signoffs(round_id: str, supporters: bool) -> sa.Select[Signoff]:
     """Select each member's latest sign-off by index lookup, even if the planner thinks the table is empty."""
     own = aliased(Signoff)
     acts = sa.select(own.id).where(own.round_id == RollEntry.round_id, own.member_id == RollEntry.member_id)
+    acts = acts.where(vote_groups.is_before_numbering(own))
     latest = acts.order_by(own.sequence.desc()).limit(1).correlate(RollEntry).scalar_subquery()
     query = sa.select(Signoff).join_from(RollEntry, Signoff, Signoff.id == latest)
-    return query.where(RollEntry.round_id == round_id).order_by(RollEntry.member_id)
+    return query.where(_is_on_roll(round_id, supporters)).order_by(RollEntry.member_id)
 
 
 @db.prepared_query
@@ -106,9 +112,9 @@ def get_round_row(session: Session, round_id: str) -> Round:
 
 
 @db.cached_query
-def get_roll(session: Session, round_id: str) -> tuple[RollLine, ...]:
-    """Return the frozen roll, ordered by member id."""
-    return tuple(to_roll_line(row) for row in _query_roll(session, round_id))
+def get_roll(session: Session, round_id: str, *, supporters: bool = False) -> tuple[RollLine, ...]:
+    """Return the frozen roll's members, or its *supporters* instead, ordered by member id."""
+    return tuple(to_roll_line(row) for row in _query_roll(session, round_id, supporters))
 
 
 def get_member_round_ids(session: Session, member_id: str) -> frozenset[str]:
@@ -133,6 +139,7 @@ def to_roll_line(row: RollEntry) -> RollLine:
         row.works,
         row.added_at,
         row.legal_name,
+        row.location,
     )
 
 
@@ -232,15 +239,27 @@ def get_revision_by_digest(session: Session, letter_id: str, digest: str) -> dra
 
 
 @db.cached_query
-def get_latest_answers(session: Session, round_id: str) -> Mapping[str, SignoffView]:
-    """Return each member's latest answer, omitting members that have withdrawn.
+def get_latest_answers(
+    session: Session, round_id: str, *, supporters: bool = False
+) -> Mapping[str, SignoffView]:
+    """Return each member's latest answer, or each of the *supporters*', omitting those that have withdrawn.
 
     Use `get_answer_validities` to find out whether each still counts. Withdrawals made after the letter
     received its number are ignored.
     """
-    rows = _query_latest_signoffs(session, round_id)
-    acts = [_skip_late_withdrawal(session, round_id, signoff) for signoff in to_signoff_views(session, rows)]
+    acts = to_signoff_views(session, _query_latest_signoffs(session, round_id, supporters))
     return {signoff.member_id: signoff for signoff in acts if signoff.voice is not None}
+
+
+def list_supporter_signoffs(session: Session, round_id: str, at: datetime) -> tuple[SignoffView, ...]:
+    """Return the supporters' signatures that count for the current text at time *at*, by member id."""
+    answers = get_latest_answers(session, round_id, supporters=True)
+    validities = get_answer_validities(session, round_id, answers, at)
+    return tuple(
+        signoff
+        for member_id, signoff in answers.items()
+        if signoff.approves and validities[member_id] is AnswerValidity.counts
+    )
 
 
 def get_latest_answers_for(
@@ -306,14 +325,18 @@ def get_answer_validities(
 ) -> dict[str, AnswerValidity]:
     """Return each answer's validity for the corrected text at time *at*.
 
-    A closed round is evaluated as of its closing time.
+    A closed round is evaluated as of its closing time. Closing does not wait for the supporters' objection
+    period, so that runs until the letter gets its number.
     """
     row = get_round_row(session, round_id)
     applied = list_amendments(session, round_id)
     objected = _load_objections(session, round_id) if applied else {}
-    until = at if row.closed_at is None else row.closed_at
     return {
-        member_id: get_answer_validity(_to_answer_terms(signoff, objected), applied, until)
+        member_id: get_answer_validity(
+            _to_answer_terms(signoff, objected),
+            applied,
+            (row.frozen_at if signoff.is_supporter else row.closed_at) or at,
+        )
         for member_id, signoff in given.items()
     }
 

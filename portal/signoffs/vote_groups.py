@@ -18,7 +18,17 @@ from sqlalchemy.orm import Session, aliased
 from portal import db
 from portal.signoffs.amendment_rules import AmendmentView, AnswerTerms, AnswerValidity, get_answer_validity
 from portal.signoffs.dto import get_vote_choice
-from portal.signoffs.models import Amendment, Decision, Objection, Reservation, RollEntry, Round, Signoff
+from portal.signoffs.models import (
+    IS_MEMBER,
+    Amendment,
+    Decision,
+    Objection,
+    Reservation,
+    RollEntry,
+    Round,
+    Signoff,
+    is_supporter_id,
+)
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, list_named_members
 
 
@@ -53,7 +63,7 @@ class AnswerReader:
         return choice
 
 
-def _is_before_numbering(signoff: Any) -> sa.ColumnElement[bool]:
+def is_before_numbering(signoff: Any) -> sa.ColumnElement[bool]:
     """Return an SQL condition that excludes withdrawals made after the letter received its number."""
     return sa.or_(signoff.decision != Decision.withdraw, db.json_field(signoff.act, "after_number").is_(None))
 
@@ -63,7 +73,7 @@ def join_answers(query: sa.Select[Any], round_id: str, member_id: Any) -> sa.Sel
     own = aliased(Signoff)
     latest = (
         sa.select(own.sequence)
-        .where(own.round_id == round_id, own.member_id == member_id, _is_before_numbering(own))
+        .where(own.round_id == round_id, own.member_id == member_id, is_before_numbering(own))
         .order_by(own.sequence.desc())
         .limit(1)
         .correlate_except(own)
@@ -101,7 +111,7 @@ def is_on_roll(round_id: str, member_id: Any) -> sa.Exists:
 def select_roll_answers(round_id: str, *columns: Any) -> sa.Select[Any]:
     """Select *columns* and `select_answer_columns` for each member on the roll."""
     roll = sa.select(*columns, *select_answer_columns(round_id)).select_from(RollEntry)
-    return join_answers(roll, round_id, RollEntry.member_id).where(RollEntry.round_id == round_id)
+    return join_answers(roll, round_id, RollEntry.member_id).where(RollEntry.round_id == round_id, IS_MEMBER)
 
 
 @db.prepared_query
@@ -130,7 +140,9 @@ def _query_history(round_id: str) -> sa.Executable:
     return (
         sa.select(Signoff.at, Signoff.member_id, *select_answer_columns(round_id))
         .outerjoin_from(Signoff, Reservation, Reservation.signoff_id == Signoff.id)
-        .where(Signoff.round_id == round_id, _is_before_numbering(Signoff))
+        .where(
+            Signoff.round_id == round_id, is_before_numbering(Signoff), ~is_supporter_id(Signoff.member_id)
+        )
         .order_by(Signoff.member_id, Signoff.sequence)
     )
 

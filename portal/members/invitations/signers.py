@@ -42,8 +42,9 @@ class Invitee:
 
 
 def is_current_member(session: Session, member_id: str) -> bool:
-    """Return True unless the member has left the association."""
-    return session.get_one(Member, member_id).left_at is None
+    """Return True unless the member has left the association. A supporter never leaves."""
+    member = session.get_one(Member, member_id)
+    return member.left_at is None or member.is_supporter
 
 
 def has_account(session: Session, email: str) -> bool:

@@ -333,7 +333,7 @@ def list_members(
 def _query_members(
     session: Session, search: str, category: str, order: OrderRule | None, *, with_left: bool
 ) -> tuple[MemberView, ...]:
-    query = sa.select(Member).order_by(Member.reading, Member.id)
+    query = sa.select(Member).where(~Member.is_supporter).order_by(Member.reading, Member.id)
     if not with_left:
         query = query.where(Member.left_at.is_(None))
     if search.strip():
@@ -361,7 +361,7 @@ def list_member_countries(session: Session, act: Actor) -> tuple[str, ...]:
 
 @db.prepared_query
 def _select_categories_and_countries() -> sa.Executable:
-    return sa.select(Member.category, Member.country).distinct()
+    return sa.select(Member.category, Member.country).where(~Member.is_supporter).distinct()
 
 
 # --- Lookups for other packages ---

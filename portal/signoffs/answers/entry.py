@@ -83,8 +83,36 @@ def build_entry(
     session: Session, frame: Mapping[str, Any], member_id: str, signer: str, title: Mapping[str, str]
 ) -> PrintedEntry:
     """Return the entry that would be printed if *signer* signed now. The caller must check access."""
+    has_logos = get_signatory_style(frame) == "logos"
+    logo = members.load_member(session, member_id).logo if has_logos else None
+    return _build_entry(frame, member_id, signer, title, logo)
+
+
+def describe_printed(
+    frame: Mapping[str, Any],
+    member_id: str,
+    signer: str,
+    title: Mapping[str, str],
+    logo: Mapping[str, Any] | None,
+) -> dict[str, Any] | None:
+    """Return the result of `confirm_entry` for details that the signer entered on the sign-on page."""
+    logo = logo if get_signatory_style(frame) == "logos" else None
+    return _serialize_entry(_build_entry(frame, member_id, signer, title, logo))
+
+
+def _serialize_entry(entry: PrintedEntry) -> dict[str, Any] | None:
+    signer = {"signer": {"name": entry.signer, "title": dict(entry.title)}} if entry.signer else {}
+    return {**signer, "logo": dict(entry.logo)} if entry.logo else signer or None
+
+
+def _build_entry(
+    frame: Mapping[str, Any],
+    member_id: str,
+    signer: str,
+    title: Mapping[str, str],
+    logo: Mapping[str, Any] | None,
+) -> PrintedEntry:
     style = get_signatory_style(frame)
-    logo = members.load_member(session, member_id).logo if style == "logos" else None
     if not _prints_signer(frame, member_id):
         return PrintedEntry(style, logo=logo)
     is_issuer = member_id in list_issuer_ids(frame)
@@ -122,8 +150,7 @@ def confirm_entry(
         raise StaleDataError(ENTRY_CHANGED_MESSAGE)
     if act.grant is not None and authority is not None:
         entry = replace(entry, title=_clean_title({act.language: authority["basis"]}))
-    signer = {"signer": {"name": entry.signer, "title": dict(entry.title)}} if entry.signer else {}
-    return {**signer, "logo": dict(entry.logo)} if shown and entry.logo else signer or None
+    return _serialize_entry(entry if shown else replace(entry, logo=None))
 
 
 def _has_other_script(name: str) -> bool:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from datetime import datetime
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -25,9 +26,10 @@ from portal.signoffs import emails, tally
 from portal.signoffs.answers import merged_entries, preparation
 from portal.signoffs.answers.entry import add_latin_name, confirm_entry
 from portal.signoffs.consents import Consents, fit_consents, parse_consents
-from portal.signoffs.dto import ReceiptView, ReservationView, RoundView, SignoffView
+from portal.signoffs.dto import ReceiptView, ReservationView, RollLine, RoundView, SignoffView
 from portal.signoffs.models import (
     RESERVATION_TRANSITIONS,
+    SUPPORTER_KIND,
     Decision,
     Reservation,
     ReservationState,
@@ -52,7 +54,7 @@ from portal.signoffs.preconditions import (
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quorum_lost
-from portal.signoffs.rounds.frame import redact_frame
+from portal.signoffs.rounds.frame import redact_frame, restrict_to_supporter
 from portal.signoffs.seat_check import require_live_seat
 
 RESERVATION_CHANGED_MESSAGE: Final = msg("The association’s reply has changed. Read the updated reply.")
@@ -99,6 +101,7 @@ def submit_signoff(
     approves = decision in {Decision.approve, Decision.approve_with_reservation}
     authority = require_live_seat(session, act, Permission.signoff_place, binding=approves)
     view = tally.build_round_view(session, row)
+    view = restrict_to_supporter(view) if line.kind == SUPPORTER_KIND else view
     require_open(view, act)
     submission = SubmissionRef(None, None, 0)
     if approves or shown.submission:  # Other answers do not cover the list, so need not have shown it.
@@ -266,9 +269,13 @@ def _select_signed(
 ) -> list[tuple[RollEntry, SignoffView]]:
     """Return the answers that still support the numbered letter. Raise `Conflict` if none does."""
     gone = {withdrawal.member_id for withdrawal in tally.list_late_withdrawals(session, row.id)}
-    approvals = tally.filter_approvals(row.rule, tally.current_signoffs(session, row.id, act.at))
     signed = [
-        (line, answer) for line, answer in answered if answer in approvals and line.member_id not in gone
+        (line, answer)
+        for line, answer in answered
+        if line.member_id not in gone
+        and tally.filter_approvals(
+            row.rule, tally.get_member_signoff(session, row.id, line.member_id, act.at)
+        )
     ]
     if signed:
         return signed
@@ -423,10 +430,65 @@ def insert_signoff(
     *recorded* is set by `portal.signoffs.offline.service`, which sends its own notification to the member.
     So does `portal.signoffs.voiding.service`, which sets *voided*.
     """
-    if decision is not Decision.withdraw or not act.is_staff:  # Also possible after the member has left.
+    if line.kind == SUPPORTER_KIND:
+        view = restrict_to_supporter(view)
+    elif decision is not Decision.withdraw or not act.is_staff:  # Also possible after the member has left.
         campaigns.ensure_joined(session, act, view.campaign_id, line.member_id)
     last = db.first_or_none(_query_last_sequence(session, view.id, line.member_id))
-    signoff_id, sequence = new_id(), last.sequence + 1 if last else 1
+    columns = build_signoff_row(
+        act,
+        view=view,
+        line=line,
+        sequence=last.sequence + 1 if last else 1,
+        decision=decision,
+        given=given,
+        reason=reason,
+        objection=objection,
+        submission=submission,
+        key=key,
+        authority=authority,
+        printed=printed,
+        read_at=drafting.get_read_time(session, act, revision_id=view.revision_id),
+        prepared=prepared,
+        recorded=recorded,
+        after_number=after_number,
+        voided=voided,
+    )
+    store_signoffs(session, act, [columns])
+    row = Signoff(**columns)
+    if objection is not None:
+        _create_reservation(session, act, view, row, objection)
+    email_context = {
+        "decision": decision.value,
+        "digest": row.digest,
+        "signoff_id": row.id,
+        "person": act.person_name,
+        "at": receipt_document.format_evidence_time(act.at),
+        "authority": row.act["evidence"]["authority"],
+    }
+    emails.queue_receipt_emails(session, act, round_=view, signoff_id=row.id, context=email_context)
+    return build_receipt_view(session, row, view)
+
+
+def build_signoff_row(
+    act: Actor,
+    *,
+    view: RoundView,
+    line: RollEntry | RollLine,
+    sequence: int,
+    decision: Decision,
+    given: Consents | None,
+    reason: str,
+    objection: Mapping[str, str] | None,
+    submission: SubmissionRef,
+    key: str,
+    authority: Mapping[str, Any] | None,
+    printed: Mapping[str, Any] | None,
+    read_at: datetime | None = None,
+    **details: Any,
+) -> dict[str, Any]:
+    """Return the columns of a `Signoff`. *details* go to `build_signoff_document`. Package-internal."""
+    signoff_id = new_id()
     consents = None if given is None else given.as_json()
     document = receipt_document.build_signoff_document(
         act,
@@ -449,17 +511,16 @@ def insert_signoff(
         reservation=objection,
         shown=get_current_digests(view, submission.digest),
         submission=submission.as_json(),
-        read_at=drafting.get_read_time(session, act, revision_id=view.revision_id),
+        read_at=read_at,
         authority=authority,
-        prepared=prepared,
-        recorded=recorded,
-        after_number=after_number,
         printed=printed,
-        voided=voided,
+        **details,
     )
     if act.member_id not in (None, line.member_id):
         document["merged_into"] = act.member_id  # The member whose authority the evidence records.
-    columns = {
+    if line.kind == SUPPORTER_KIND:
+        document["supporter"] = True
+    return {
         "id": signoff_id,
         "round_id": view.id,
         "member_id": line.member_id,
@@ -476,22 +537,15 @@ def insert_signoff(
         "person_id": act.person_id,
         "at": act.at,
     }
-    db.bulk_insert(session, Signoff.__table__, [columns])
-    row = Signoff(**columns)
-    if objection is not None:
-        _create_reservation(session, act, view, row, objection)
-    # Omit the member and decision. The public sees only a commitment, but staff can read the payload.
-    log.append(session, act, receipt_document.SIGNOFF_LOG_KIND, row.id, {"round": view.id, "act": row.digest})
-    email_context = {
-        "decision": decision.value,
-        "digest": row.digest,
-        "signoff_id": row.id,
-        "person": act.person_name,
-        "at": receipt_document.format_evidence_time(act.at),
-        "authority": document["evidence"]["authority"],
-    }
-    emails.queue_receipt_emails(session, act, round_=view, signoff_id=row.id, context=email_context)
-    return build_receipt_view(session, row, view)
+
+
+def store_signoffs(session: Session, act: Actor, rows: Sequence[Mapping[str, Any]]) -> None:
+    """Insert and log results of `build_signoff_row`. Package-internal."""
+    db.bulk_insert(session, Signoff.__table__, rows)
+    for row in rows:
+        # Omit the member and decision. The public sees only a commitment, but staff can read the payload.
+        payload = {"round": row["round_id"], "act": row["digest"]}
+        log.append(session, act, receipt_document.SIGNOFF_LOG_KIND, row["id"], payload)
 
 
 def _create_reservation(
@@ -516,6 +570,7 @@ def _create_reservation(
 def build_receipt_view(session: Session, row: Signoff, view: RoundView | None = None) -> ReceiptView:
     """Return a sign-off's receipt. Pass the round's *view* if already loaded. Package-internal."""
     view = view or tally.build_round_view(session, session.get_one(Round, row.round_id))
+    view = restrict_to_supporter(view) if row.act.get("supporter") else view
     about = row.act["round"]
     if "subject" not in about:  # Early sign-offs stored only the letter's id.
         text = tally.get_revision_by_digest(session, view.letter_id, row.act["shown"]["revision"])

@@ -23,7 +23,7 @@ from portal.signoffs.consents import Listing, Naming
 from portal.signoffs.disclosure.matcher import Matcher, Mention, PrefixCollector, TermKind
 from portal.signoffs.disclosure.passages import iter_exhibit_mentions, iter_letter_mentions, list_party_names
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
-from portal.signoffs.models import RollEntry
+from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, list_named_members
 from portal.works import service as works
 
@@ -182,7 +182,7 @@ def _query_roll_groups(round_id: str, separate: tuple[str, ...]) -> sa.Executabl
     """Group the roll by category and weight, which make members interchangeable, except for *separate*."""
     own_group = sa.case((RollEntry.member_id.in_(separate), RollEntry.member_id)).label("own_group")
     entries = sa.select(RollEntry.member_id, RollEntry.category, RollEntry.weight, own_group)
-    roll = entries.where(RollEntry.round_id == round_id).subquery().c
+    roll = entries.where(RollEntry.round_id == round_id, IS_MEMBER).subquery().c
     return sa.select(
         sa.func.min(roll.member_id).label("member_id"),
         sa.func.count().label("size"),

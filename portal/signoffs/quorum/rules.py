@@ -27,10 +27,13 @@ Json = Mapping[str, Any]
 
 # --- Parsing ---
 
+NO_MINIMUM: Final[Json] = {"kind": "count", "at_least": 0}
+"""The condition that is always met. It cannot be combined with others."""
 RULE_PRESETS: Final[Mapping[str, Json]] = {
     "simple majority": {"kind": "share", "more_than": "1/2", "of": "roll", "by": "members"},
     "two thirds": {"kind": "share", "at_least": "2/3", "of": "roll", "by": "members"},
     "unanimity": {"kind": "share", "at_least": "1", "of": "roll", "by": "members"},
+    "no minimum": NO_MINIMUM,
 }
 _FIELDS: Final[Mapping[str, frozenset[str]]] = {
     "count": frozenset({"at_least"}),
@@ -47,9 +50,9 @@ _FIELDS: Final[Mapping[str, frozenset[str]]] = {
 def parse_rule(value: str | Json) -> dict[str, Any]:
     """Return a validated rule as JSON with all defaults filled in, ready to be frozen.
 
-    *value* is a preset ("simple majority", "two thirds", "unanimity"), a share of the roll ("2/3", "75%"), a
-    number of approvals ("24"), JSON text, a condition or a complete rule. Raises `ValidationError`, with a
-    path such as ``condition.of[2].at_least`` in each ``where``.
+    *value* is a preset ("simple majority", "two thirds", "unanimity", "no minimum"), a share of the roll
+    ("2/3", "75%"), a number of approvals ("24"), JSON text, a condition or a complete rule. Raises
+    `ValidationError`, with a path such as ``condition.of[2].at_least`` in each ``where``.
     """
     if isinstance(value, str):
         value = _parse_rule_text(value.strip())
@@ -96,7 +99,7 @@ def parse_rule_file(data: bytes, name: str) -> dict[str, Any]:
 def _parse_rule_text(text: str) -> Json:
     if text.lower() in RULE_PRESETS:
         return RULE_PRESETS[text.lower()]
-    if re.fullmatch(r"\d{1,6}", text):
+    if re.fullmatch(r"\d{1,6}", text) and int(text):
         return {"kind": "count", "at_least": int(text)}
     if re.fullmatch(r"\d{1,4}\s*/\s*\d{1,4}|\d{1,3}(\.\d{1,4})?\s*%", text):
         return {"kind": "share", "at_least": text, "of": "roll", "by": "members"}
@@ -244,7 +247,11 @@ def _parse_condition(value: object, where: str, problems: list[FieldError], dept
         return {"kind": kind, "at_most": _parse_integer(value, "at_most", problems, where, 0)}
     if kind == "must_include":
         return {"kind": kind, "members": _parse_members(value, where, problems)}
-    result: dict[str, Any] = {"kind": kind, "at_least": _parse_integer(value, "at_least", problems, where, 1)}
+    least = 0 if depth == 1 and value == NO_MINIMUM else 1
+    result: dict[str, Any] = {
+        "kind": kind,
+        "at_least": _parse_integer(value, "at_least", problems, where, least),
+    }
     if kind == "category_at_least":
         category = value.get("category")
         if not isinstance(category, str) or not category:
@@ -325,6 +332,8 @@ NamesById = Mapping[str, Mapping[str, str] | None]
 
 def describe_quorum_rule(rule: Json, names: NamesById | None = None) -> LazyMessage:
     """Describe a parsed rule in prose. *names* supplies the names of the members that it mentions."""
+    if rule["condition"] == NO_MINIMUM:
+        return msg("No minimum number of signatures is required.")
     return msg(
         "The vote passes if %(condition)s. %(abstentions)s %(reservations)s",
         condition=describe_condition(rule["condition"], names or {}),
@@ -340,6 +349,8 @@ def describe_quorum_rule(rule: Json, names: NamesById | None = None) -> LazyMess
 def describe_condition(condition: Json, names: NamesById) -> LazyMessage:
     """Describe a condition as a clause that follows "when"."""
     kind = condition["kind"]
+    if condition == NO_MINIMUM:
+        return msg("any number of members sign")
     if kind == "count":
         return msg_plural(
             "at least %(n)s member approves", "at least %(n)s members approve", condition["at_least"]

@@ -21,7 +21,7 @@ from portal.members import service as members
 from portal.notifications.email_states import select_messages
 from portal.signoffs import tally, vote_groups
 from portal.signoffs.dto import SignoffView
-from portal.signoffs.models import RollEntry, Signoff
+from portal.signoffs.models import IS_MEMBER, RollEntry, Signoff
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
@@ -123,4 +123,4 @@ def get_answers(session: Session, round_id: str, member_ids: Collection[str]) ->
 def get_late_additions(session: Session, round_id: str) -> Mapping[str, datetime | None]:
     """Return when each member that was not on the roll from the start was added. No access check."""
     query = sa.select(RollEntry.member_id, RollEntry.added_at).where(RollEntry.round_id == round_id)
-    return dict(session.execute(query.where(RollEntry.added_at.is_not(None))).all())
+    return dict(session.execute(query.where(RollEntry.added_at.is_not(None), IS_MEMBER)).all())

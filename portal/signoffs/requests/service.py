@@ -23,7 +23,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.invitations import signers
 from portal.signoffs import tally
 from portal.signoffs.dto import SignoffView
-from portal.signoffs.models import RollEntry, Round
+from portal.signoffs.models import IS_MEMBER, RollEntry, Round, is_supporter_id
 from portal.signoffs.requests import accounts, dispatch, links
 from portal.signoffs.requests.codes import MAX_WRONG_CODES, send_code
 from portal.signoffs.requests.dispatch import MAX_MESSAGE, Mailing
@@ -55,6 +55,7 @@ __all__ = [
 ]
 
 _IS_CURRENT: Final = SignatureRequest.revoked_at.is_(None)
+_IS_FOR_MEMBER: Final = ~is_supporter_id(SignatureRequest.member_id)
 
 
 def request_signature(
@@ -215,7 +216,7 @@ def list_requests(
     """Return the current requests of the members on a round's roll, by member id. A member sees its own."""
     require_permission(act, Permission.round_read)
     if act.is_staff:
-        return _to_views(session, session.scalars(_select_on_roll(round_id, for_works)))
+        return _to_views(session, session.scalars(_select_on_roll(round_id, for_works).where(IS_MEMBER)))
     return _to_views(session, _query_own_current(session, round_id, for_works, act.member_id))
 
 
@@ -225,8 +226,7 @@ def list_letter_requests(
     """Return a letter's current requests by member id, at any stage. A member sees only its own."""
     require_permission(act, Permission.round_read)
     query = _select_current(for_works).where(is_for_letter(letter_id))
-    if not act.is_staff:
-        query = query.where(SignatureRequest.member_id == act.member_id)
+    query = query.where(_IS_FOR_MEMBER if act.is_staff else SignatureRequest.member_id == act.member_id)
     return _to_views(session, session.scalars(query))
 
 
@@ -250,7 +250,7 @@ def get_latest_signers(
 ) -> Mapping[str, SignatureRequestView]:
     """Return the last requested signer of each member, in one campaign or in all. Staff only."""
     require_permission(act, Permission.member_read)
-    query = _select_current(for_works=False)
+    query = _select_current(for_works=False).where(_IS_FOR_MEMBER)
     if campaign_id is not None:
         letters = drafting.list_letters(session, act, campaign_id=campaign_id)
         query = query.where(sa.or_(sa.false(), *(is_for_letter(letter.id) for letter in letters)))

@@ -29,6 +29,7 @@ from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.dto import IssuanceSnapshot, RoundView
 from portal.signoffs.models import (
     COUNTERSIGNING_TRANSITIONS,
+    IS_MEMBER,
     ROUND_TRANSITIONS,
     CloseCode,
     Countersigning,
@@ -258,7 +259,9 @@ def _set_closed_state(row: Round, act: Actor, state: RoundState) -> None:
 
 
 def _list_member_ids(session: Session, row: Round) -> list[str]:
-    return list(session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id)))
+    return list(
+        session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id, IS_MEMBER))
+    )
 
 
 def _join_messages(sentences: tuple[LazyMessage, ...]) -> LazyMessage:

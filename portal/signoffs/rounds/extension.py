@@ -21,7 +21,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import DeadlineExtension, RoundView
-from portal.signoffs.models import DeadlineChange, RollEntry, Round, RoundState, Visibility
+from portal.signoffs.models import IS_MEMBER, DeadlineChange, RollEntry, Round, RoundState, Visibility
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds.closing import MAX_REASON
 from portal.signoffs.tally import get_round_row
@@ -71,7 +71,9 @@ def extend_round(
         template="signoffs/extended",
         round_=view,
         about=f"{change.number}:",
-        member_ids=session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id)).all(),
+        member_ids=session.scalars(
+            sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id, IS_MEMBER)
+        ).all(),
         context={"earlier": format_evidence_time(change.earlier), "reason": reason},
     )
     return view

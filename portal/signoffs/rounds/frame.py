@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from sqlalchemy.orm import Session
@@ -27,8 +28,8 @@ from portal.evidence.printing import get_printed_details
 from portal.members import names
 from portal.members import service as members
 from portal.signoffs import consents
-from portal.signoffs.dto import RollLine
-from portal.signoffs.models import Round
+from portal.signoffs.dto import RollLine, RoundView
+from portal.signoffs.models import Round, Visibility
 from portal.signoffs.rounds import coalition
 from portal.works import service as works
 
@@ -194,6 +195,21 @@ def redact_frame(frame: Mapping[str, Any]) -> dict[str, Any]:
     """
     config = frame.get("coalition")
     return dict(frame) if config is None else {**frame, "coalition": digest_of(config)}
+
+
+def takes_supporters(frame: Mapping[str, Any]) -> bool:
+    """Return True unless the round is at Strict assurance, or its layout cannot print supporters."""
+    return get_assurance(frame) is Assurance.standard and frame.get("layout", 0) >= 6
+
+
+def restrict_to_supporter(view: RoundView) -> RoundView:
+    """Return the round as a supporter sees and signs it: without exhibits, works, examples or counts.
+
+    Which exhibits the public edition shows is not known until the letter is issued. Idempotent.
+    """
+    frame = {key: value for key, value in view.frame.items() if key != "coalition"}
+    frame |= {"exhibits": [], "schedule": False}
+    return replace(view, frame=frame, frame_digest=digest_frame(frame), visibility=Visibility.nothing)
 
 
 def digest_frame(frame: Mapping[str, Any]) -> str:

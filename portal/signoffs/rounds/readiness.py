@@ -73,6 +73,8 @@ class RoundReadinessFacts:
     seal: SealFacts | None = None
     """None if the caller has no information about the seal."""
     collects_works: bool = True
+    has_minimum: bool = True
+    """False for the rule "no minimum", under which the roll may be empty."""
     allows_empty_roll: bool = False
 
 

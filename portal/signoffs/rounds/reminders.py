@@ -27,7 +27,7 @@ from portal.members import service as members
 from portal.signoffs import emails, tally, vote_groups
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.dto import ReminderView, RoundView
-from portal.signoffs.models import Reminder, ReminderStage, RollEntry, Round, RoundState
+from portal.signoffs.models import IS_MEMBER, Reminder, ReminderStage, RollEntry, Round, RoundState
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.extension import get_deadline_extensions
 from portal.signoffs.rounds.reminder_schedule import (
@@ -185,7 +185,9 @@ def send_manual_reminder_batch(
     state = _load_reminder_state(session, act.at, row)
     if not state.view.takes_acts(act.at):
         raise Conflict(msg("Reminders cannot be sent because signing has closed."))
-    on_roll = set(session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id)))
+    on_roll = set(
+        session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id, IS_MEMBER))
+    )
     requested = on_roll if member_ids is None else set(member_ids)
     if not requested <= on_roll:
         raise NotFound

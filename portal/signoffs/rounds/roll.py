@@ -20,6 +20,7 @@ from portal.signoffs import tally
 from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Round, RoundState
 from portal.signoffs.quorum.evaluation import VoteChoice, bind_members, evaluate_quorum, parse_rule
+from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.rounds import frame, separation_of_duties
 from portal.signoffs.rounds.readiness import RollFacts, RoundReadinessFacts, SealFacts
 from portal.works import service as works
@@ -92,6 +93,7 @@ def _to_json(line: RollLine) -> dict[str, Any]:
     fields = serialize_roll_line(line)
     if not line.legal_name:
         del fields["legal_name"]
+    del fields["location"]  # Only supporters have one, and they are not part of the digest.
     if (added_at := fields.pop("added_at")) is not None:
         fields["added_at"] = f"{added_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
     return fields
@@ -148,6 +150,7 @@ def collect_readiness_facts(
         strangers=bound.unknown if bound else (),
         seal=seal,
         collects_works=campaign.collects_works,
+        has_minimum=rule["condition"] != NO_MINIMUM,
     )
 
 

@@ -1,0 +1,30 @@
+"""Create the member rows that represent supporters.
+
+A supporter has ``left_at`` from the start, so every query and check for current members excludes it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.ids import new_id
+from portal.members.models import Member, MemberKind
+
+
+def create_supporters(
+    session: Session, act: Actor, entries: Iterable[tuple[Mapping[str, str], Mapping[str, Any] | None]]
+) -> list[str]:
+    """Create a row for each pair of names and logo, and return the ids. The caller checks permissions."""
+    blank = dict.fromkeys(("reading", "category", "country", "contact_email", "search_key"), "")
+    shared = {"kind": MemberKind.company, "weight": 1, "created_at": act.at, "left_at": act.at, **blank}
+    rows = [
+        {**shared, "id": new_id(), "names": dict(names), "logo": logo, "is_supporter": True}
+        for names, logo in entries
+    ]
+    db.bulk_insert(session, Member.__table__, rows)
+    return [str(row["id"]) for row in rows]

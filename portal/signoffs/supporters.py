@@ -1,0 +1,264 @@
+"""Turn answers given through a sign-on link into sign-offs, and list a round's supporters.
+
+A supporter has a member row, a roll entry, a signature request and ordinary sign-offs. The queries of
+`portal.signoffs.tally` leave it out unless they are asked for supporters, so it never counts.
+
+The ``evidence.signature_request`` of an accepted answer has the ``channel`` ``sign_on``, and also
+``confirmed_at``, ``accepted_by`` (a name) and ``accepted_at``. Its ``evidence.person`` has no id.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any, NamedTuple
+
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.actor import Actor, Factor, FactorKind, require_permission
+from portal.core.errors import Conflict, StaleDataError
+from portal.core.i18n.messages import msg
+from portal.core.ids import new_id
+from portal.core.permissions import Permission, Role
+from portal.drafting import service as drafting
+from portal.identity.people.email_addresses import address_key
+from portal.members.registry.supporters import create_supporters
+from portal.signoffs import tally
+from portal.signoffs.answers.entry import describe_printed
+from portal.signoffs.answers.service import build_signoff_row, insert_signoff, store_signoffs
+from portal.signoffs.consents import Consents, Listing, Naming
+from portal.signoffs.dto import RollLine, RoundView, SignoffView
+from portal.signoffs.models import SUPPORTER_KIND, Decision, RollEntry, Round
+from portal.signoffs.preconditions import CLOSED_MESSAGE, SubmissionRef, require_open, validate_answer_content
+from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
+from portal.signoffs.requests import dispatch
+from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds.frame import restrict_to_supporter, takes_supporters
+from portal.signoffs.rounds.opening import add_to_roll
+from portal.signoffs.rounds.roll import serialize_roll_line
+
+
+@dataclass(frozen=True)
+class SignOnAnswer:
+    """What a visitor entered and confirmed with a code at ``confirmed_at``.
+
+    ``shown`` holds the digests of the round that was displayed; for a supplement, that of the original letter
+    will do. ``logo`` describes a stored image, like a member's.
+    """
+
+    organisation: str
+    location: str
+    name: str
+    title: str
+    email: str
+    language: str
+    naming: Naming
+    logo: Mapping[str, Any] | None
+    shown: DisplayedDigests
+    confirmed_at: datetime
+    corrections: bool = True
+
+
+class AcceptedAnswer(NamedTuple):
+    """The rows made for an answer. ``request_id`` is None if the member already had a signer.
+
+    `portal.signoffs.requests.tokens.create_links` makes the signer's personal link from it.
+    """
+
+    member_id: str
+    signoff_id: str
+    request_id: str | None
+
+
+@dataclass(frozen=True)
+class Supporter:
+    """A supporter's names and location (``line``) and its current signature, with signer and consents."""
+
+    line: RollLine
+    signoff: SignoffView
+
+
+def list_supporters(session: Session, act: Actor, *, round_id: str) -> tuple[Supporter, ...]:
+    """Return the supporters whose signature counts for the round's text, ordered by id. Staff only."""
+    require_permission(act, Permission.board_read)
+    lines = {line.member_id: line for line in tally.get_roll(session, round_id, supporters=True)}
+    signoffs = tally.list_supporter_signoffs(session, round_id, act.at)
+    return tuple(Supporter(lines[signoff.member_id], signoff) for signoff in signoffs)
+
+
+def accept_answers(
+    session: Session, act: Actor, *, round_id: str, answers: Sequence[SignOnAnswer]
+) -> list[AcceptedAnswer]:
+    """Record each answer as a new supporter's signature, in order. The caller emails the signers.
+
+    This is possible until an officer countersigns, and takes the same number of statements for any number of
+    answers. Raises `Conflict` if the round takes no supporters, and `StaleDataError` if an answer is about
+    another text (see `find_signed_text`).
+    """
+    view = _lock_round(session, act, round_id)
+    if not view.settles:
+        raise Conflict(CLOSED_MESSAGE)
+    texts = {
+        shown: restrict_to_supporter(_require_signed_text(session, view, shown))
+        for shown in {answer.shown for answer in answers}
+    }
+    names = [{answer.language: answer.organisation} for answer in answers]
+    lines, requests, rows = [], [], []
+    ids = create_supporters(session, act, zip(names, (answer.logo for answer in answers), strict=True))
+    for member_id, own, answer in zip(ids, names, answers, strict=True):
+        line = RollLine(member_id, SUPPORTER_KIND, own, answer.language, "", "", "", 0, None, None, 0, act.at)
+        lines.append({"round_id": round_id, **serialize_roll_line(line), "location": answer.location})
+        requests.append(request := _build_request(act, view, member_id, answer))
+        signer, details = _describe_answer(
+            session, act, texts[answer.shown], member_id, answer, request["id"]
+        )
+        rows.append(build_signoff_row(signer, line=line, sequence=1, **details))
+    db.bulk_insert(session, RollEntry.__table__, lines)
+    db.bulk_insert(session, SignatureRequest.__table__, requests)
+    store_signoffs(session, act, rows)
+    return [
+        AcceptedAnswer(row["member_id"], row["id"], request["id"])
+        for row, request in zip(rows, requests, strict=True)
+    ]
+
+
+def accept_as_member(
+    session: Session, act: Actor, *, round_id: str, member_id: str, answer: SignOnAnswer
+) -> AcceptedAnswer:
+    """Record an answer as a member's signature, adding the member to the roll if necessary.
+
+    The member's users and signer get the receipt, and the caller emails the visitor, who becomes the signer
+    only if the member has none. The signature covers no works list, because none was shown.
+
+    Raises `Conflict` if the member has answered or signing has closed, and the errors of `accept_answers`.
+    """
+    view = _lock_round(session, act, round_id)
+    require_open(view, act)
+    if has_two_person_rule(session):
+        raise Conflict(msg("A member’s answer needs two people, so it cannot come from the sign-on link."))
+    line = session.get(RollEntry, (round_id, member_id))
+    if line is None:
+        add_to_roll(session, act, round_id=round_id, member_id=member_id, notify=False)
+        view = tally.build_round_view(session, session.get_one(Round, round_id))
+    elif line.kind == SUPPORTER_KIND or tally.list_signoff_history(session, round_id, member_id):
+        raise Conflict(msg("This member has already answered."))
+    signed = _require_signed_text(session, view, answer.shown)
+    request = _build_request(act, view, member_id, answer)
+    signer, details = _describe_answer(session, act, signed, member_id, answer, request["id"])
+    line = session.get_one(RollEntry, (round_id, member_id))
+    receipt = insert_signoff(session, signer, line=line, **details)
+    if any(not row.for_works for row in dispatch.lock_current(session, view.letter_id, [member_id])):
+        return AcceptedAnswer(member_id, receipt.signoff.id, None)
+    db.bulk_insert(session, SignatureRequest.__table__, [request])
+    return AcceptedAnswer(member_id, receipt.signoff.id, request["id"])
+
+
+def find_signed_text(session: Session, view: RoundView, shown: DisplayedDigests) -> RoundView | None:
+    """Return the round with the text that was *shown*, or None if that is materially out of date.
+
+    The text from before an editorial correction still serves: `amendment_rules` decides whether it counts.
+    """
+    first = drafting.load_letter(session, view.letter_id).supplements
+    rounds = [view, tally.get_round_row(session, first.round_id)] if first else [view]
+    texts = {view.revision_digest, *(amendment.before_digest for amendment in view.amendments)}
+    terms = {(round_.consent_digest, round_.frame_digest) for round_ in rounds}
+    if shown.revision not in texts or (shown.consents, shown.frame) not in terms:
+        return None
+    text = tally.get_revision_by_digest(session, view.letter_id, shown.revision)
+    return replace(
+        view,
+        revision_id=text.id,
+        revision_number=text.number,
+        revision_digest=text.digest,
+        subject=text.subject,
+    )
+
+
+def _require_signed_text(session: Session, view: RoundView, shown: DisplayedDigests) -> RoundView:
+    if (signed := find_signed_text(session, view, shown)) is None:
+        raise StaleDataError(msg("The letter has changed since this request was made."))
+    return signed
+
+
+def _lock_round(session: Session, act: Actor, round_id: str) -> RoundView:
+    require_permission(act, Permission.round_change)
+    letter = drafting.load_letter(session, tally.get_round_row(session, round_id).letter_id)
+    campaigns.lock_campaign(session, letter.campaign_id)
+    view = tally.build_round_view(session, db.lock_row(session, Round, round_id))
+    if not takes_supporters(view.frame):
+        raise Conflict(msg("This letter cannot be signed through a sign-on link."))
+    return view
+
+
+def _build_request(act: Actor, view: RoundView, member_id: str, answer: SignOnAnswer) -> dict[str, Any]:
+    """Return the columns of the signature request that gives the signer personal links."""
+    return {
+        "id": new_id(),
+        "letter_id": view.letter_id,
+        "round_id": view.id,
+        "member_id": member_id,
+        "for_works": False,
+        "name": answer.name,
+        "email": answer.email,
+        "email_key": address_key(answer.email),
+        "language": answer.language,
+        "message": "",
+        "title": answer.title,
+        "declared_at": answer.confirmed_at,
+        "sent_at": act.at,
+        "sent_by": act.person_id,
+        "sent_by_staff": True,
+        "wrong_codes": 0,
+    }
+
+
+def _describe_answer(
+    session: Session, act: Actor, view: RoundView, member_id: str, answer: SignOnAnswer, request_id: str
+) -> tuple[Actor, dict[str, Any]]:
+    """Return the visitor as an actor, and the arguments that record the answer which *act* accepts."""
+    choices = Consents(True, True, answer.naming, Listing.withheld, answer.corrections).as_json()
+    given, _ = validate_answer_content(
+        session, view, Decision.approve, choices, "", None, member_id=member_id
+    )
+    signer = Actor(
+        at=act.at,
+        person_id=None,
+        person_name=answer.name,
+        member_id=member_id,
+        roles=frozenset({Role.signatory}),
+        language=answer.language,
+        address=None,
+        user_agent=None,
+        request_id=act.request_id,
+        factors=(Factor(FactorKind.email_code, answer.confirmed_at, {"request": request_id}),),
+    )
+    request = {
+        "id": request_id,
+        "channel": "sign_on",
+        "sent_to": answer.email,
+        "sent_by": "",
+        "sent_by_staff": False,
+        **dict.fromkeys(
+            ("sent_at", "declared_at", "confirmed_at"), format_evidence_time(answer.confirmed_at)
+        ),
+        "accepted_by": act.person_name,
+        "accepted_at": format_evidence_time(act.at),
+    }
+    printed = describe_printed(
+        view.frame, member_id, answer.name, {answer.language: answer.title}, answer.logo
+    )
+    return signer, {
+        "view": view,
+        "decision": Decision.approve,
+        "given": given,
+        "reason": "",
+        "objection": None,
+        "submission": SubmissionRef(None, None, 0),
+        "key": request_id,
+        "authority": {"basis": answer.title, "signature_request": request},
+        "printed": None if answer.naming is Naming.unnamed else printed,
+    }
