@@ -18,6 +18,9 @@ from portal.evidence import service as evidence
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import service as signoffs
+from portal.signoffs import supporters
+from portal.signoffs.consents import Naming
+from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import DisplayedDigests
 from tests.conftest import make_actor
 from tests.support.db_snapshots import fill_or_restore
@@ -84,6 +87,12 @@ class SignoffScenario:
         act = self.at(self.signatories[self.member_ids[member]], at)
         return db.run(signoffs.withdraw_signoff, act, round_id=self.round.id, key=key or new_id())
 
+    def support(self, *organisations, **details):
+        """Accept a sign-on answer from each organisation, and return the results."""
+        shown = get_current_digests(self.now(), None)
+        answers = [make_answer(name, shown, **details) for name in organisations]
+        return db.run(supporters.accept_answers, self.staff, round_id=self.round.id, answers=answers)
+
     def carry(self, *who):
         for member in who or range(len(self.member_ids)):
             self.sign(member)
@@ -125,6 +134,22 @@ class SignoffScenario:
     @staticmethod
     def at(act, when):
         return act if when is None else replace(act, at=when, proof=StepUpProof(None, "", when))
+
+
+def make_answer(organisation, shown, **details):
+    answer = supporters.SignOnAnswer(
+        organisation=organisation,
+        location="Lyon, France",
+        name="Camille Roux",
+        title="Director",
+        email=f"{new_alphabetic_id()}@supporter.example",
+        language="en",
+        naming=Naming.public,
+        logo=None,
+        shown=shown,
+        confirmed_at=AT,
+    )
+    return replace(answer, **details)
 
 
 def new_alphabetic_id():

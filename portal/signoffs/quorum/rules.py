@@ -99,8 +99,8 @@ def parse_rule_file(data: bytes, name: str) -> dict[str, Any]:
 def _parse_rule_text(text: str) -> Json:
     if text.lower() in RULE_PRESETS:
         return RULE_PRESETS[text.lower()]
-    if re.fullmatch(r"\d{1,6}", text) and int(text):
-        return {"kind": "count", "at_least": int(text)}
+    if re.fullmatch(r"\d{1,6}", text):  # A typed zero is more likely a mistake than "no minimum".
+        return {"kind": "count", "at_least": int(text) or None}
     if re.fullmatch(r"\d{1,4}\s*/\s*\d{1,4}|\d{1,3}(\.\d{1,4})?\s*%", text):
         return {"kind": "share", "at_least": text, "of": "roll", "by": "members"}
     if text.startswith("{"):

@@ -219,9 +219,9 @@ def test_quorum_threshold_is_exact_at_boundary(rule, size, least):
     assert (condition.have, condition.need) == (least - 1, least)
 
 
-def test_empty_roll_never_reaches_quorum():
-    for preset in RULE_PRESETS:
-        assert not evaluate_quorum(parse_rule(preset), (), {}).reached
+def test_empty_roll_meets_only_the_rule_without_a_minimum():
+    met = [preset for preset in RULE_PRESETS if evaluate_quorum(parse_rule(preset), (), {}).reached]
+    assert met == ["no minimum"]
 
 
 def test_votes_from_outside_roll_are_ignored():
