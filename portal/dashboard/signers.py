@@ -11,6 +11,7 @@ from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.sending.privacy import list_planned_people
 from portal.signoffs.requests.privacy import RequestedPerson, list_requested_people
+from portal.signoffs.sign_on.lifecycle import list_applicants
 
 
 def list_signers(
@@ -18,13 +19,14 @@ def list_signers(
 ) -> tuple[RequestedPerson, ...]:
     """Return those who were asked for these members, newest first. A member's own users get nothing.
 
-    Without *member_ids*, return everyone, including those who are only on the list of an unsent letter.
+    Without *member_ids*, return everyone, including those who are only on the list of an unsent letter or
+    have asked to sign through a sign-on link.
     """
     if not act.is_staff or not act.may(Permission.seat_read):
         return ()
     people = list_requested_people(session, member_ids)
     if member_ids is None:
-        people += list_planned_people(session)
+        people += [*list_planned_people(session), *list_applicants(session)]
     unique: dict[tuple[str, str, str | None], RequestedPerson] = {}
     asked = {(person.name, address_key(person.email)) for person in people if person.sent_at}
     for person in people:

@@ -29,23 +29,26 @@ from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports.reader import ImportedLetter
 from portal.drafting.service import MAX_NOTE
 from portal.sending.addressees import build_addressee, detect_addressee
-from portal.sending.terms import Terms
+from portal.sending.terms import LinkChoice, Terms
 from portal.signoffs.forms.opening import RoundTermsForm
 from portal.signoffs.quorum.rules import RULE_PRESETS
 from portal.signoffs.sign_on.links import MAX_ELIGIBILITY
 from portal.web.forms import Form, StepUpForm
 
 CUSTOM_THRESHOLD: Final = "custom"
+NO_THRESHOLD: Final = "no minimum"
 THRESHOLD_LABELS: Final = {
     "simple majority": _l("More than half"),
     "two thirds": _l("At least two-thirds"),
     "unanimity": _l("All signers"),
+    NO_THRESHOLD: _l("No minimum"),
     CUSTOM_THRESHOLD: _l("Custom rule (set under “Advanced”)"),
 }
 """Labels for the names in `RULE_PRESETS`, and for the rule builder."""
 _TERM_FIELDS: Final = (
     "threshold", "abstentions", "reservations", "visibility", "officers_needed", "order_rule", "numbered",
-    "signatory_style", "locations", "issuers", *(f"contact_{key}" for key in CONTACT_FIELDS),
+    "signatory_style", "locations", "issuers", "sign_on", "eligibility",
+    *(f"contact_{key}" for key in CONTACT_FIELDS),
 )  # fmt: skip
 _RECIPIENT_DETAILS: Final = frozenset({"person", "office", "address", "recipients"})
 
@@ -125,6 +128,8 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
     message = TextAreaField(_l("Personal message (optional)"), validators=[Length(max=2_000)])
     note = TextAreaField(_l("Changes and reasons"), validators=[Length(max=MAX_NOTE)])
     strict = BooleanField(_l("Use the “Strict” assurance level"))
+    sign_on = BooleanField(_l("Anyone with the link can ask to sign"))
+    eligibility = SignOnLinkForm.eligibility
     order_rule = SelectField(
         _l("Order of signatories"), choices=list(ORDER_LABELS.items()), validate_choice=False
     )
@@ -138,6 +143,11 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
         """Return the keys of the ticked companies, or None if the request did not include the options."""
         ticked = [key for key, _name in self.issuers.choices if key in (self.issuers.data or ())]
         return ticked if self.signatory_style.raw_data else None
+
+    def get_link_choice(self) -> LinkChoice | None:
+        """Return what was chosen for the sign-on link, or None if the request did not include the option."""
+        is_submitted = self.sign_on.raw_data or self.eligibility.raw_data
+        return LinkChoice(bool(self.sign_on.data), self.eligibility.data or "") if is_submitted else None
 
     def carry_terms(self, terms: Terms, now: datetime) -> None:
         """Start from the letter's earlier terms, except in the fields that were submitted."""

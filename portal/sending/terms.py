@@ -20,15 +20,28 @@ from portal.sending.review import Review
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.evaluation import bind_members
 from portal.signoffs.requests import service as requests
+from portal.signoffs.sign_on import links
+
+
+@dataclass(frozen=True)
+class LinkChoice:
+    """Whether anyone with the letter's sign-on link can ask to sign, and who is eligible."""
+
+    is_open: bool
+    eligibility: str
 
 
 @dataclass(frozen=True)
 class Terms:
-    """A parsed approval rule, the vote's other settings and the personal message."""
+    """A parsed approval rule, the vote's other settings and the personal message.
+
+    Without ``link``, the sign-on link stays as it is. It is stored with the link, so `find_terms` omits it.
+    """
 
     rule: Mapping[str, Any]
     vote: signoffs.RoundTerms
     message: str
+    link: LinkChoice | None = None
 
 
 def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments: Any) -> signoffs.RoundView:
@@ -36,7 +49,7 @@ def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments:
     view = service.send_for_signature(
         session, act, rule=terms.rule, message=terms.message, **vars(terms.vote), **arguments
     )
-    _save(session, view.letter_id, replace(terms, rule=view.chosen_rule), rounds=view.number - 1)
+    _save(session, act, view.letter_id, replace(terms, rule=view.chosen_rule), rounds=view.number - 1)
     return view
 
 
@@ -51,10 +64,14 @@ def circulate_on_terms(
     ids = {line.member_id: line.member_id for line in review.others}
     ids |= {old.key: new.key for old, new in zip(review.matches, matches, strict=True)}
     rounds = len(signoffs.list_letter_rounds(session, review.letter.id))
-    _save(session, review.letter.id, replace(terms, rule=bind_members(terms.rule, ids)), rounds=rounds)
+    _save(session, act, review.letter.id, replace(terms, rule=bind_members(terms.rule, ids)), rounds=rounds)
 
 
-def _save(session: Session, letter_id: str, terms: Terms, *, rounds: int) -> None:
+def _save(session: Session, act: Actor, letter_id: str, terms: Terms, *, rounds: int) -> None:
+    if terms.link and terms.link.is_open:
+        links.open_link(session, act, letter_id=letter_id, eligibility=terms.link.eligibility)
+    elif terms.link:
+        links.close_link(session, act, letter_id=letter_id)
     session.merge(
         LetterTerms(
             letter_id=letter_id, rounds=rounds, rule=terms.rule, message=terms.message, **vars(terms.vote)

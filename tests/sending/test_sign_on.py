@@ -13,13 +13,16 @@ from PIL import Image
 from portal import db
 from portal.campaigns.letter_options import LetterOptions, SignatoryStyle
 from portal.core.actor import system_actor
+from portal.dashboard.signers import list_signers
 from portal.identity import rate_limits
 from portal.notifications import delivery, mailer
 from portal.notifications.models import Message
+from portal.privacy import erasure
 from portal.privacy.purge import has_expired_data, purge_expired_data
 from portal.sending.sign_on import requests
 from portal.signoffs.requests import codes
 from portal.signoffs.sign_on import links
+from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.signoffs.sign_on.models import SignOnRequest
 from tests.application.html_checks import ValidatingClient
 from tests.signoffs.requests.helpers import anonymous_actor
@@ -231,3 +234,19 @@ def test_revision_lapses_pending_request_and_blocks_confirming_the_old_text(app,
     page = late.confirm(409)
     assert all(text in page for text in ("never raise", "late@tide.example"))
     assert list_states(office) == ["lapsed", "unconfirmed"]
+
+
+def test_pending_request_keeps_signing_open_after_link_is_closed(visitor, office):
+    visitor.ask()
+    visitor.confirm()
+    db.run(links.close_link, office.staff, letter_id=office.letter.id)
+    assert db.read(lambda session, _act: expects_supporters(session, office.letter.id), office.staff)
+
+
+def test_sender_of_request_can_be_found_and_erased(visitor, office):
+    visitor.ask()
+    visitor.confirm()
+    (person,) = (person for person in db.read(list_signers, office.staff) if person.name == "Mere Parata")
+    preview = db.read(erasure.preview_erasure, office.staff, person_id=person.id)
+    db.run(erasure.erase_account, office.staff, person_id=person.id, shown=preview.digest)
+    assert not list_states(office)

@@ -19,7 +19,7 @@ from portal.drafting import service as drafting
 from portal.drafting.imports.service import list_import_notices
 from portal.letters.views.base import current_installation
 from portal.sending import service
-from portal.sending.forms import CUSTOM_THRESHOLD, THRESHOLD_LABELS, ReviewForm
+from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
 from portal.sending.terms import Terms, circulate_on_terms, find_terms, send_on_terms
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
@@ -33,8 +33,10 @@ from portal.signoffs.forms.opening import (
     read_rule_editor,
 )
 from portal.signoffs.quorum import builder
-from portal.signoffs.quorum.evaluation import describe_quorum_rule
+from portal.signoffs.quorum.evaluation import describe_quorum_rule, parse_rule
+from portal.signoffs.quorum.rules import RULE_PRESETS
 from portal.signoffs.requests import service as requests
+from portal.signoffs.sign_on import links
 from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields, to_form_errors
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -53,9 +55,9 @@ def review(letter_id: str) -> ResponseReturnValue:
         return _redirect_to_errors(act, letter_id)
     if (sent := current.sent_round or _find_carried_round(act, letter_id)) is not None:
         return _explain_already_sent(sent)
-    if not current.lines:
-        return redirect(url_for("sending.signers", letter_id=letter_id), 303)
     form = saved = _build_form(act, current, None)
+    if not (current.lines or saved.sign_on.data):
+        return redirect(url_for("sending.signers", letter_id=letter_id), 303)
     if request.method == "POST":
         is_stale = request.form.get("seen") != current.digest
         form = _build_form(act, current, saved.update_unedited(request.form) if is_stale else request.form)
@@ -98,6 +100,13 @@ def _build_form(act: Actor, current: service.Review, submitted: MultiDict[str, s
         form.issuers.data = current.issuers
     form.order_rule.data = form.order_rule.data or campaign.order_rule
     form.strict.data = form.strict.data or campaign.strict
+    if not current.lines:
+        form.threshold.data = NO_THRESHOLD
+    if submitted is None:
+        link = db.read(links.get_link, act, letter_id=current.letter.id)
+        form.eligibility.data = link.eligibility if link else ""
+        is_open = bool(link and link.is_open)
+        form.sign_on.data = is_open or (not current.lines and bool(link or request.values.get("sign_on")))
     return form
 
 
@@ -147,8 +156,9 @@ def _read_rule(form: ReviewForm, current: service.Review) -> RuleEditorState:
     editor = read_rule_editor(form, current.lines, supplement=current.letter.supplements is not None)
     if form.threshold.data != CUSTOM_THRESHOLD:
         tree = builder.build_preset_tree(form.threshold.data, ())
+        options = {"abstentions": form.abstentions.data, "reservations": form.reservations.data}
         rule = (
-            builder.tree_to_rule(tree, form.abstentions.data, form.reservations.data)
+            parse_rule({"condition": RULE_PRESETS[form.threshold.data], **options})
             if editor.complete
             else None
         )
@@ -172,7 +182,7 @@ def _submit(
     seen = form.seen.data or ""
     form.binds("send letter", seen)
     arguments: dict[str, Any] = {
-        "terms": Terms(rule, form.chosen, (form.message.data or "").strip()),
+        "terms": Terms(rule, form.chosen, (form.message.data or "").strip(), form.get_link_choice()),
         "letter_id": current.letter.id,
         "signers": [match.signer for match in current.matches],
         "note": form.note.data or "",

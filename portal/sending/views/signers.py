@@ -23,6 +23,7 @@ from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, ParsedSigners,
 from portal.sending.views.base import bp
 from portal.sending.views.signer_form import SignerEntries, SignersForm, read_picked
 from portal.signoffs.rounds.roll import build_roll
+from portal.signoffs.sign_on.links import find_obstacle
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.imports import ImportPreview
@@ -53,7 +54,9 @@ def signers(letter_id: str) -> ResponseReturnValue:
     if form.is_continuing and not (problems or form.errors or _needs_checking(form, entries, rows)):
         problems = _save_signers(act, letter, table.signers)
         if not problems:
-            return redirect(url_for("sending.review", letter_id=letter_id), 303)
+            return redirect(
+                url_for("sending.review", letter_id=letter_id, sign_on=request.form.get("sign_on")), 303
+            )
     pages = table.paginate(rows, reorder=not form.is_row_action)
     shown_page = request.form.get("shown-page", 1, type=int) if form.is_row_action else 1
     listed = {row.result for row in rows}
@@ -70,6 +73,8 @@ def signers(letter_id: str) -> ResponseReturnValue:
         hidden_fields=form.get_hidden_fields(table, entries),
         preview=_build_preview(entries),
         suggestions=[signer for signer in suggestions if signer.member_id not in listed],
+        offers_link=not letter.supplements
+        and db.read(lambda session, _: not find_obstacle(session, letter_id), act),
         all_editable=len(suggestions) <= MAX_EDITABLE_MEMBERS,
     )
     is_rejected = problems or form.errors or (form.is_continuing and any(row.has_error for row in rows))
@@ -116,7 +121,10 @@ def _save_signers(
     act: Actor, letter: drafting.LetterView, entered: Sequence[Signer]
 ) -> tuple[FieldError, ...]:
     """Save the list, or return its errors."""
-    if not entered and not db.read(lambda session, _: build_roll(session, letter, include_invited=True), act):
+    needs_signers = not entered and "sign_on" not in request.form
+    if needs_signers and not db.read(
+        lambda session, _: build_roll(session, letter, include_invited=True), act
+    ):
         return (FieldError("lines", msg("Add at least one signer.")),)
     try:
         db.run(service.save_signers, act, letter_id=letter.id, signers=entered)

@@ -18,6 +18,7 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Round, RoundState
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
+from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.works import service as works
 
 
@@ -51,15 +52,15 @@ def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
     It must have been sent for signature, and everyone must have answered. Without a quorum it stays open, so
     that members can change their answers and staff can add a company. It also stays open while an approval
     is held by a reservation, since that member would be left off the letter, while a correction awaits
-    confirmation, and while a member is asked to confirm a changed works list or, after a recovery, to check
-    its answer.
+    confirmation, while supporters can still ask to sign or await review, and while a member is asked to
+    confirm a changed works list or, after a recovery, to check its answer.
     """
     if not view.takes_acts(at) or not is_sent_for_signature(session, view.id):
         return False
     verdict = tally.get_verdict(session, view.id, at)
     if not verdict.reached or verdict.tally.unanswered or verdict.tally.held:
         return False
-    if find_pending_correction(session, view.id) is not None:
+    if find_pending_correction(session, view.id) is not None or expects_supporters(session, view.letter_id):
         return False
     if recovery.find_recovery_since(session, max(view.opened_at, at - recovery.CHECKING_PERIOD)):
         return False

@@ -105,7 +105,7 @@ def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
 
 
 def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
-    if not facts.roll and not facts.allows_empty_roll:
+    if not facts.roll and facts.has_minimum and not facts.allows_empty_roll:
         sentence = msg("No companies are taking part yet, so there is nobody to ask to sign.")
         return (CheckResult("roll", Severity.stop, sentence, "campaign"),)
     items = [

@@ -20,6 +20,12 @@ from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnReque
 _UNCONFIRMED_LIFETIME: Final = timedelta(hours=24)
 
 
+def expects_supporters(session: Session, letter_id: str) -> bool:
+    """Return True if the letter's link is open, or a request awaits review."""
+    pending = sa.select(SignOnRequest.id).filter_by(letter_id=letter_id, state=RequestState.pending)
+    return links.is_link_open(session, letter_id) or session.scalar(pending.limit(1)) is not None
+
+
 def lapse_requests(session: Session, act: Actor, view: RoundView) -> None:
     """Lapse the pending requests that were made for other content than this new round's, and say so."""
     if (link := session.get(SignOnLink, view.letter_id)) is None:

@@ -12,6 +12,7 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds import progress, reminders
+from portal.signoffs.sign_on import links
 from tests.signoffs.scenario import AT
 
 MAJORITY_OF_ANSWERS = {"kind": "share", "more_than": "1/2", "of": "answered", "by": "members"}
@@ -45,6 +46,16 @@ def list_mail(template):
     query = sa.select(table.c.recipient, table.c.context).where(table.c.template == template)
     with db.get_database().readers() as session:
         return session.execute(query).all()
+
+
+def test_round_stays_open_while_its_sign_on_link_is_open(scenario):
+    send_for_signature(scenario)
+    db.run(links.open_link, scenario.staff, letter_id=scenario.round.letter_id)
+    for member in range(3):
+        scenario.sign(member)
+    assert run_worker(scenario) == "open"
+    db.run(links.close_link, scenario.staff, letter_id=scenario.round.letter_id)
+    assert run_worker(scenario) == "carried"
 
 
 def test_round_auto_closes_when_all_have_answered_even_with_decline(scenario):

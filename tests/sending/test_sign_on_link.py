@@ -1,0 +1,73 @@
+"""Staff open a sign-on link on Review, and change it on Status."""
+
+import pytest
+
+from portal import db
+from portal.signoffs import service as signoffs
+from portal.signoffs.sign_on import links
+from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
+from tests.sending.test_sign_on import Visitor
+from tests.signoffs.rounds.test_opening import read_review_form
+
+
+def get_link(office):
+    return db.read(links.get_link, office.staff, letter_id=office.letter.id)
+
+
+def send_with_link_only(site, office):  # noqa: F811
+    review = site.post(office.staff, f"/drafts/{office.letter.id}/signers", sign_on="y").location
+    return press(site, site.get(office.staff, review), 303, send="1")
+
+
+def test_link_is_off_by_default(site, office):  # noqa: F811
+    status = press(site, open_review(site), 303, send="1")
+    assert get_link(office) is None
+    assert "Sign-on link (off)" in site.get(office.staff, status)
+
+
+def test_review_opens_link_and_offers_the_same_choice_for_a_revision(site, office):  # noqa: F811
+    status = press(site, open_review(site), 303, send="1", sign_on="y", eligibility="Open to ports.")
+    path = get_link(office).path
+    assert f'value="http://localhost:8000{path}"' in site.get(office.staff, status)
+    assert "Open to ports." in Visitor(site.app, path).response.text
+    office.edit("keep", "never raise")
+    page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
+    fields = read_review_form(page)
+    assert (fields["sign_on"], fields["eligibility"]) == (["y"], ["Open to ports."])
+    press(site, page, 303, send="1", note="Stronger.", sign_on=[])
+    assert not get_link(office).is_open
+
+
+def test_link_is_not_available_at_strict(site, office):  # noqa: F811
+    page = press(site, open_review(site), 409, send="1", sign_on="y", strict="y", eligibility="Ports only.")
+    assert all(text in page for text in ("not available at the “Strict”", "Ports only."))
+    assert not office.column("SELECT id FROM round")
+
+
+def test_letter_without_invited_signers_has_no_minimum(site, office):  # noqa: F811
+    status = send_with_link_only(site, office)
+    view = db.read(signoffs.get_round, office.staff, round_id=status.rpartition("/")[2])
+    assert view.rule["condition"] == {"kind": "count", "at_least": 0}
+    assert get_link(office).path in site.get(office.staff, status)
+    assert Visitor(site.app, get_link(office).path).response.status_code == 200
+
+
+@pytest.mark.integration
+def test_letter_without_invited_signers_has_a_preview(site, office):  # noqa: F811
+    assert site.client(office.staff).get(f"/drafts/{office.letter.id}/preview.pdf").data.startswith(b"%PDF")
+
+
+def test_status_changes_replaces_and_closes_link(site, office):  # noqa: F811
+    status = f"/rounds/{office.send().id}"
+
+    def post(expected=303, **fields):
+        return site.post(office.staff, f"{status}/sign-on-link", expected, page=status, **fields)
+
+    assert "x" * 301 in post(422, do="", eligibility="x" * 301).text
+    post(do="", eligibility="Open to ports.", is_public="y")
+    first = get_link(office)
+    assert (first.is_open, first.is_public, first.eligibility) == (True, True, "Open to ports.")
+    post(do="replace")
+    assert get_link(office).path != first.path
+    post(do="close")
+    assert not get_link(office).is_open
