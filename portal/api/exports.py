@@ -52,6 +52,7 @@ EXPORT_TABLES: Final = {
     "clauses": ExportTable(msg("Clauses")),
     "rounds": ExportTable(msg("Signing rounds"), "campaigns"),
     "signoffs": ExportTable(msg("Companies’ answers"), "rounds"),
+    "sign_on_requests": ExportTable(msg("Requests to sign"), "drafts"),
     "issues": ExportTable(msg("Issued letters"), "campaigns"),
     "letters": ExportTable(msg("Published letters")),
     "deliveries": ExportTable(msg("Deliveries"), "campaigns"),

@@ -31,6 +31,7 @@ from portal.members.seats.authority import select_pending_claim_count
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.offline import service as offline
+from portal.signoffs.sign_on.models import select_pending_count
 from portal.works import service as works
 
 
@@ -187,6 +188,7 @@ def _query_pending(campaign_id: str, letter_id: str, round_id: str) -> sa.Execut
         works.select_unreviewed_count(campaign_id).label("lists"),
         policy.select_open_count(letter_id).label("comments"),
         holds.select_pending_count(campaign_id).label("holds"),
+        select_pending_count(letter_id).scalar_subquery().label("sign_on_requests"),
         offline.select_any_answer(round_id).label("has_offline_answers"),
         sa.or_(select_any_issue(campaign_id), select_any_inquiry(campaign_id)).label("has_correspondence"),
     )
@@ -255,6 +257,18 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
             )
         if pending.has_offline_answers:
             yield from _list_offline_answer_todos(session, act, board.round)
+    if board.round is not None and pending.sign_on_requests:
+        yield TodoItem(
+            msg_plural(
+                "%(n)s request to sign is waiting for review.",
+                "%(n)s requests to sign are waiting for review.",
+                pending.sign_on_requests,
+            ),
+            "signoffs.show",
+            {"round_id": board.round.id, "_anchor": "sign-on-requests"},
+            msg("Review requests"),
+            Permission.round_change,
+        )
     if pending.has_correspondence:
         yield from _list_correspondence_todos(session, act, board)
         yield from _list_supplement_todos(session, act, board)

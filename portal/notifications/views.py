@@ -50,6 +50,8 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "drafting/kept": msg("Comment restricted to staff"),
     "signoffs/request": msg("Signature request"),
     "signoffs/code": msg("Verification code"),
+    "signoffs/sign_on_accepted": msg("Request to sign accepted"),
+    "signoffs/sign_on_rejected": msg("Request to sign rejected"),
     "signoffs/works_replaced": msg("Works list replaced"),
     "signoffs/sign_on_lapsed": msg("Request to sign lapsed"),
     "signoffs/quorum_reached": msg("Quorum met"),

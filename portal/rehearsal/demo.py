@@ -30,7 +30,7 @@ from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.members import service as members
-from portal.rehearsal import demo_letter, demo_published_letter, scenario
+from portal.rehearsal import demo_letter, demo_published_letter, demo_sign_on, scenario
 from portal.rehearsal.inputs import build_works_csv, load_example_association, load_example_screenshots
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum import evaluation
@@ -78,7 +78,17 @@ def ensure_demo_data(at: datetime, house: Installation, *, language: str = SOURC
         create_demo_data(at, house)
         demo_letter.send_demo_letter(at)
         demo_published_letter.publish_demo_letter(at, house)
-    return [line.render(language) for line in _describe_sign_in(house.settings)]
+    lines = _describe_sign_in(house.settings)
+    if house.settings.is_local_without_proxy and (
+        path := db.read(demo_sign_on.find_demo_link, system_actor(at))
+    ):
+        lines.append(
+            msg(
+                "To ask to sign as an outside organisation, open the sign-on link at %(url)s",
+                url=house.settings.base_url + path,
+            )
+        )
+    return [line.render(language) for line in lines]
 
 
 def list_sign_in_users(session: Session, act: Actor) -> tuple[DemoUser, ...]:

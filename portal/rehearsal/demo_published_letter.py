@@ -16,6 +16,7 @@ from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.rehearsal import scenario
 from portal.rehearsal.demo_letter import find_seat
+from portal.rehearsal.demo_sign_on import open_demo_link
 from portal.rehearsal.inputs import EXAMPLE, build_works_csv, load_example_association
 from portal.sending import service as sending
 from portal.signoffs import service as signoffs
@@ -34,7 +35,7 @@ _CONTACT: Final = {
 
 
 def publish_demo_letter(at: datetime, house: Installation) -> None:
-    """Collect the signatures in the two hours before *at*, then issue and publish the letter."""
+    """Collect signatures shortly before *at*, issue and publish the letter, and open its link."""
     system = system_actor(at - timedelta(hours=2))
     staff = scenario.actor_for_seat(db.read(find_seat, system, None, Role.case_manager), system.at)
     companies = {member.slug: member for member in db.read(members.list_members, staff)}
@@ -58,6 +59,7 @@ def publish_demo_letter(at: datetime, house: Installation) -> None:
     db.run(signoffs.countersign_letter, officer, round_id=round_.id, ask_to_issue=False, **digests)
     issue = scenario.seal_letter(staff, round_.letter_id, house)
     db.run(letters.publish_issue, staff, issue_id=issue.id)
+    db.run(open_demo_link, staff, view=round_)
 
 
 def _send_letter(staff: Actor, signers: list[sending.Signer]) -> signoffs.RoundView:

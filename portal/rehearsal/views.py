@@ -23,7 +23,7 @@ from portal.letters.verification import service as verification
 from portal.letters.views.base import current_installation
 from portal.letters.views.letters import ReferenceForm, VerifyForm
 from portal.notifications.inbox import read_inbox_message
-from portal.rehearsal import demo, demo_letter, scenario
+from portal.rehearsal import demo, demo_letter, demo_sign_on, scenario
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.forms import Form
@@ -59,6 +59,12 @@ def find_demo_sample() -> letters.PublicLetter | None:
     """Return the demo's first published letter. Outside the demo there is no sample."""
     published = db.read(lambda s, _a: letters.list_public_letters(s), current_actor())
     return published[-1] if published and is_demo_available() else None
+
+
+@bp.app_template_global()
+def find_demo_sign_on_path() -> str:
+    """Return the path of the demo's sign-on link. Outside the demo, return ""."""
+    return db.read(demo_sign_on.find_demo_link, current_actor()) if is_demo_available() else ""
 
 
 @bp.app_template_global()

@@ -129,16 +129,25 @@ def match_signers(
     return matches
 
 
+def list_possible_members(
+    entries: Iterable[members.MemberView], signers: Iterable[Signer]
+) -> list[list[members.MemberView]]:
+    """Return the members that each signer's name or address suggests, starting with the closest."""
+    registry = _Registry(entries)
+    return [(registry.find(signer) or registry.find_similar(signer, ()))[:_MAX_SIMILAR] for signer in signers]
+
+
+def get_name_keys(name: str) -> tuple[set[str], set[str]]:
+    """Return the keys to record for a company, and those that show that it has been recorded before."""
+    base, full = get_base_key(name), f"full {get_legal_key(name)}"
+    if base == get_exact_key(name):
+        return {f"bare {base}", f"base {base}"}, {f"bare {base}", f"base {base}"}
+    return {full, f"base {base}"}, {full, f"bare {base}"}
+
+
 def _record_company(match: Match, seen: set[str]) -> bool:
     """Add the company to *seen* and return True if it was there. "Nova" and "Nova Ltd" count as one."""
-    name = match.signer.company
-    base = get_base_key(name)
-    if match.member:
-        own = rivals = {match.member.id}
-    elif base == get_exact_key(name):
-        own = rivals = {f"bare {base}", f"base {base}"}
-    else:
-        own, rivals = {match.full_placeholder, f"base {base}"}, {match.full_placeholder, f"bare {base}"}
+    own, rivals = ({match.member.id},) * 2 if match.member else get_name_keys(match.signer.company)
     is_repeated = not seen.isdisjoint(rivals)
     seen |= own
     return is_repeated

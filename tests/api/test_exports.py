@@ -8,14 +8,17 @@ import pytest
 from icalendar import Calendar
 from python_calamine import CalamineWorkbook
 
+from portal import db
 from portal.api import exports
 from portal.api.rest import tabular
 from portal.api.v1 import OPERATIONS
 from portal.core.errors import Conflict
 from portal.core.permissions import Role
 from portal.rehearsal import scenario
+from portal.signoffs import tally
 from tests.api import scenario as api_scenario
 from tests.application import demo_after_issue
+from tests.application.rows import insert
 from tests.application.small_app import client_of, submit
 from tests.support.sessions import client_for
 
@@ -34,6 +37,11 @@ def test_every_api_list_can_be_exported_as_a_table(portal, api):
             member, submission["campaign_id"], b"title,kind,year\nHarbour Lights,film,2001\n", "works.csv"
         )
     api.post("/api/v1/members", json={"names": {"en": "=1+1"}, "category": "games"})
+    with db.transaction() as session:
+        view = tally.get_round_row(session, api_scenario.list_path_values()["round_id"][-1])
+        insert(session, "sign_on_link", letter_id=view.letter_id)
+        sent = {"letter_id": view.letter_id, "round_id": view.id, "confirmed_at": view.opened_at}
+        insert(session, "sign_on_request", state="pending", email="pat@nova.example", **sent)
     auditor, worker = (
         client_of(portal, api_scenario.create_user(Role.auditor)),
         portal.extensions["rensho-worker"](),

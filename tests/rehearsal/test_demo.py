@@ -61,7 +61,9 @@ def test_demo_data_is_created_once_and_sign_in_hints_are_returned_each_time(
     assert get_assurance(sent.frame) == "standard"
     assert db.read(lambda session, act: signoffs.get_tally(session, sent.id, act.at), staff).unanswered == 1
 
-    buttons, ordinary, by_link = lines
+    buttons, ordinary, by_link, sign_on = lines
+    assert "http://localhost:8000/sign-on/" in sign_on
+    assert before["sign_on_request"] == 4
     assert demo_letter.SIGNER_EMAIL in by_link
     assert "http://localhost:8000/sign-in" in buttons
     for detail in (demo.STAFF_EMAIL, scenario.PASSWORD, "http://localhost:8000/inbox/authenticator"):

@@ -23,6 +23,8 @@ class Scope(StrEnum):
     rounds_read = "rounds:read"
     rounds_write = "rounds:write"
     requests_write = "requests:write"
+    sign_on_read = "sign_on:read"
+    sign_on_write = "sign_on:write"
     deliveries_read = "deliveries:read"
     deliveries_write = "deliveries:write"
     deliveries_send = "deliveries:send"
@@ -43,6 +45,8 @@ SCOPE_LABELS: Final[Mapping[Scope, LazyMessage]] = {
     Scope.rounds_read: msg("View votes and see who has answered"),
     Scope.rounds_write: msg("Open, extend, close and cancel votes"),
     Scope.requests_write: msg("Send letters for signature and choose signers"),
+    Scope.sign_on_read: msg("View requests made through sign-on links"),
+    Scope.sign_on_write: msg("Accept and reject requests made through sign-on links"),
     Scope.deliveries_read: msg("View deliveries, responses and enquiries"),
     Scope.deliveries_write: msg("Record deliveries and responses"),
     Scope.deliveries_send: msg("Send issued letters to their recipients"),

@@ -6,7 +6,18 @@ countersigning, issuing, withdrawing, and granting or ending seats.
 
 from typing import Final
 
-from portal.api.v1 import campaigns, deliveries, letters, log, members, public, rounds, sending, works
+from portal.api.v1 import (
+    campaigns,
+    deliveries,
+    letters,
+    log,
+    members,
+    public,
+    rounds,
+    sending,
+    sign_on,
+    works,
+)
 
 GROUPS: Final = (
     members.api,
@@ -15,6 +26,7 @@ GROUPS: Final = (
     letters.api,
     rounds.api,
     sending.api,
+    sign_on.api,
     deliveries.api,
     log.api,
     public.api,

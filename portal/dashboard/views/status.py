@@ -13,6 +13,7 @@ from portal.dashboard import progress
 from portal.dashboard.status_page import StatusPage, get_round_status_page, get_status_page
 from portal.dashboard.views.base import bp
 from portal.dashboard.views.company_table import load_company_table
+from portal.dashboard.views.sign_on import load_sign_on_section
 from portal.signoffs.views.base import get_section_headings, get_template_context
 from portal.signoffs.views.countersign import OfficerAction, build_officer_action
 from portal.web.access import route
@@ -46,6 +47,7 @@ def _render(
 ) -> str:
     letter, round_ = page.status.letter, page.status.round if page.signing else None
     has_reservations = page.signing is not None and bool(page.signing.reservations)
+    shows_sign_on = not page.is_outdated and not is_polling_request()
     return render_template(
         "desk/status.html",
         **get_template_context(),
@@ -53,6 +55,7 @@ def _render(
         table=load_company_table(
             act, page.status.campaign.id, letter.id if letter else None, round_.id if round_ else None
         ),
+        sign_on=load_sign_on_section(act, round_) if round_ and shows_sign_on else None,
         action=action or (build_officer_action(act, round_) if round_ else None),
         headings=get_section_headings(act, round_.revision_id) if round_ and has_reservations else {},
         problems=problems,

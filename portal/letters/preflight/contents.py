@@ -9,12 +9,15 @@ from typing import Any
 
 from sqlalchemy.orm import Session
 
+from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import select_open_count
 from portal.letters.record.editions import list_edition_works, list_editions
 from portal.letters.record.schema import Consent, EditionKind, ScheduledWork
 from portal.signoffs.dto import IssuanceSnapshot, RollLine
 from portal.signoffs.quorum.evaluation import Tally, VoteChoice
 from portal.signoffs.schedule.snapshots import count_disputed_works
+from portal.signoffs.sign_on.models import select_pending_count
+from portal.signoffs.tally import get_round_row
 from portal.works import service as works
 
 
@@ -54,21 +57,31 @@ class LetterContents:
     works: WorksContents | None
     reservations: int
     open_comments: int
+    supporters: Visibility = Visibility(0, 0, 0)
+    sign_on_requests: int = 0
 
 
 def count_contents(
     session: Session, frozen: IssuanceSnapshot, record: Mapping[str, Any], listed: Sequence[ScheduledWork]
 ) -> LetterContents:
     """Count the contents of the full *record* and works built from *frozen*. The caller checks access."""
-    naming = Counter(Consent(entry["consent"]) for entry in record["signatories"]["named"])
+    first = drafting.load_letter(session, frozen.letter_id).supplements
+    original_id = get_round_row(session, first.round_id).letter_id if first else frozen.letter_id
     return LetterContents(
-        signatories=Visibility(naming[Consent.public], naming[Consent.addressee], naming[Consent.unnamed]),
+        signatories=_count_naming(record["signatories"]["named"]),
         tally=frozen.tally,
         added_late=tuple(line for line in frozen.roll if line.added_at),
         works=_count_works(session, frozen, record, listed) if record["schedule"] else None,
         reservations=sum(signoff.voice is VoteChoice.reserve for signoff in frozen.signoffs),
         open_comments=session.scalar(select_open_count(frozen.letter_id)) or 0,
+        supporters=_count_naming(record["signatories"].get("supporters", ())),
+        sign_on_requests=session.scalar(select_pending_count(original_id)) or 0,
     )
+
+
+def _count_naming(entries: Sequence[Mapping[str, Any]]) -> Visibility:
+    naming = Counter(Consent(entry["consent"]) for entry in entries)
+    return Visibility(naming[Consent.public], naming[Consent.addressee], naming[Consent.unnamed])
 
 
 def _count_works(

@@ -78,3 +78,9 @@ class SignOnRequest(Base):
     )
 
     __table_args__ = (sa.Index("ix_sign_on_request_letter_id_state", "letter_id", "state"),)
+
+
+def select_pending_count(letter_id: str) -> sa.Select[int]:
+    """Select the number of the letter's requests that await review."""
+    is_pending = SignOnRequest.state == RequestState.pending
+    return sa.select(sa.func.count()).where(SignOnRequest.letter_id == letter_id, is_pending)

@@ -353,6 +353,7 @@ BODIES: Mapping[str, BodySource] = {
     "desk.erase": _erase,
     "desk.make_tables": {},
     "desk.merge": _merge,
+    "desk.review_sign_on": {"request": "0" * 32, "reject": "yes"},
     "desk.periods": _periods,
     "drafting.ask_counsel": {},
     "drafting.brief_begin": lambda world: {"source": "jp", "version": _brief_version(world)},

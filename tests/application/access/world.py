@@ -30,7 +30,9 @@ from portal.drafting.wizard import examples
 from portal.identity import service as identity
 from portal.letters import letterhead
 from portal.members import service as members
+from portal.members.registry.logos import describe_image
 from portal.rehearsal import inputs, scenario
+from portal.signoffs import tally
 from tests.application.access import campaign
 from tests.application.rows import insert
 from tests.signoffs.requests.helpers import configure
@@ -204,6 +206,7 @@ def _fill(test_world: World, assurance: Assurance) -> None:
         ids.shared["signing_token"] = campaign.request_signature(
             staff, ids.shared["round_id"], companies[ownership]
         )
+        ids.shared["request_id"] = _sign_on_request(ids.shared["round_id"], logo)
     test_world.things = {
         "own": {**first.shared, **first.of[companies["own"]], "member_id": companies["own"]},
         "other": {**first.shared, **first.of[companies["other"]], "member_id": companies["other"]},
@@ -235,6 +238,19 @@ def _fill(test_world: World, assurance: Assurance) -> None:
         name: value for name, value in test_world.things["own"].items() if name in campaign.CHOICE_PARAMETERS
     }
     _personal(test_world)
+
+
+def _sign_on_request(round_id: str, logo: bytes) -> str:
+    """Add a pending sign-on request with a stored *logo* to the round's letter, and return its ID."""
+    with db.transaction() as session:
+        letter_id = tally.get_round_row(session, round_id).letter_id
+        insert(session, "sign_on_link", letter_id=letter_id, token_hash=round_id)
+        row = insert(
+            session, "sign_on_request", letter_id=letter_id, round_id=round_id, token_hash=round_id,
+            state="pending", organisation="Nova Guild", email="pat@nova.example", language="en",
+            logo=describe_image(logo), confirmed_at=datetime.now(UTC),
+        )  # fmt: skip
+    return str(row["id"])
 
 
 def _files(test_world: World) -> dict[str, str]:

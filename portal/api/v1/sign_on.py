@@ -1,0 +1,78 @@
+"""API operations that review the requests made through a letter's sign-on link."""
+
+from datetime import datetime
+from typing import Annotated
+
+from pydantic import Field
+from sqlalchemy.orm import Session
+
+from portal.api.rest.operations import OperationGroup
+from portal.api.rest.schemas import MAX_PAGE_SIZE, Id, Page, Paging, RequestModel, ResponseModel
+from portal.api.rest.scopes import Scope
+from portal.core.actor import Actor
+from portal.core.i18n.messages import msg
+from portal.sending.sign_on import queue, review
+
+api = OperationGroup("sign_on", msg("Requests to sign"))
+_PATH = "/drafts/{letter_id}/sign-on-requests"
+
+
+class SignOnRequest(ResponseModel):
+    """A pending request. Only the email address has been confirmed."""
+
+    id: str
+    organisation: str
+    location: str
+    name: str
+    title: str
+    email: str
+    naming: Annotated[str, Field(description="Where it may be named: public, addressee or unnamed.")]
+    confirmed_at: datetime
+    flags: Annotated[
+        list[str], Field(description="What to check: outdated, duplicate, member, free_mail or logo.")
+    ]
+    similar_members: Annotated[list[str], Field(description="The IDs of the members that it resembles.")]
+
+
+class SignOnSelection(RequestModel):
+    """The requests to decide. Any that are not pending on this letter are ignored."""
+
+    request_ids: Annotated[list[Id], Field(min_length=1, max_length=MAX_PAGE_SIZE)]
+
+
+class SignOnOutcome(ResponseModel):
+    """The IDs of the requests that this call decided, and of those left pending as duplicate or outdated."""
+
+    decided: list[str]
+    skipped: list[str]
+
+
+@api.at(f"GET {_PATH}", Scope.sign_on_read, msg("List pending requests to sign"))
+def list_sign_on_requests(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[SignOnRequest]:
+    """List the requests that await review."""
+    found = queue.find_queue(session, act, letter_id=letter_id)
+    return paging.page(
+        SignOnRequest.of(
+            one.answer, id=one.id, flags=one.flags, similar_members=[member.id for member in one.members]
+        )
+        for one in (found.requests if found and found.original.letter_id == letter_id else ())
+    )
+
+
+@api.at(f"POST {_PATH}/accept", Scope.sign_on_write, msg("Accept requests to sign"))
+def accept_sign_on_requests(
+    session: Session, act: Actor, letter_id: Id, body: SignOnSelection
+) -> SignOnOutcome:
+    """Accept requests as supporters and email each signer. After issue, they join the pending supplement.
+
+    Returns 409 with the reason while the letter cannot take signatures; the requests then stay pending.
+    """
+    return SignOnOutcome.of(review.accept_requests(session, act, letter_id=letter_id, **body.model_dump()))
+
+
+@api.at(f"POST {_PATH}/reject", Scope.sign_on_write, msg("Reject requests to sign"))
+def reject_sign_on_requests(
+    session: Session, act: Actor, letter_id: Id, body: SignOnSelection
+) -> SignOnOutcome:
+    """Reject requests and email each signer."""
+    return SignOnOutcome.of(review.reject_requests(session, act, letter_id=letter_id, **body.model_dump()))

@@ -1,0 +1,245 @@
+"""Load a letter's pending sign-on requests with their flags, and its supporters. Read-only."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import NotFound
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.permissions import Permission
+from portal.drafting import follow_ups
+from portal.drafting import service as drafting
+from portal.letters.register.queries import find_live_issue
+from portal.letters.signer_summary import find_letter_withdrawal
+from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
+from portal.members.service import MemberView, list_members
+from portal.sending.matching import list_possible_members
+from portal.sending.sign_on.flags import NameIndex, find_lookalikes, get_domain, is_free_mail
+from portal.sending.signers import Signer
+from portal.signoffs import tally
+from portal.signoffs.dto import RoundView
+from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnRequest
+from portal.signoffs.supporters import SignOnAnswer, Supporter, find_signed_text, list_supporters
+
+
+@dataclass(frozen=True)
+class PendingRequest:
+    """A confirmed request and what staff should know about it."""
+
+    id: str
+    answer: SignOnAnswer
+    is_outdated: bool
+    """Whether it was made for a text or terms that have changed since."""
+    listed_as: Mapping[str, str] | None
+    """The names under which the organisation is already a supporter or one of the members asked."""
+    resembles: str
+    """The name of another request or supporter that may be the same organisation."""
+    members: Sequence[MemberView]
+    can_answer_for: Sequence[MemberView]
+
+    @property
+    def flags(self) -> list[str]:
+        """The reasons to look at this request before accepting it."""
+        found = {
+            "outdated": self.is_outdated,
+            "duplicate": self.resembles or (self.listed_as and not self.members),
+            "member": self.members,
+            "free_mail": is_free_mail(self.answer.email),
+            "logo": self.answer.logo,
+        }
+        return [flag for flag, applies in found.items() if applies]
+
+
+@dataclass(frozen=True)
+class Queue:
+    """The requests of an original letter, oldest first, and the supporters of it and its supplements."""
+
+    original: RoundView
+    gathering: RoundView | None
+    """The round that takes signatures until it is sealed: the original's, or else a supplement's."""
+    is_issued: bool
+    obstacle: LazyMessage | None
+    """Why no request can be accepted now. Rejecting is always possible."""
+    requests: Sequence[PendingRequest]
+    supporters: Sequence[Supporter]
+    listed: NameIndex
+
+    @property
+    def unflagged(self) -> list[PendingRequest]:
+        return [request for request in self.requests if not request.flags]
+
+
+def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
+    """Return the queue of a letter or of the letter that it supplements. Raises `NotFound`.
+
+    Return None unless that letter has had a link and has been sent for signature. The number of statements
+    does not depend on the number of requests or supporters.
+    """
+    require_permission(act, Permission.board_read)
+    if first := drafting.load_letter(session, letter_id).supplements:
+        letter_id = tally.get_round_row(session, first.round_id).letter_id
+    if not session.get(SignOnLink, letter_id) or not (sent := tally.list_letter_rounds(session, letter_id)):
+        return None
+    original, issue = sent[0], find_live_issue(session, letter_id)
+    rounds = [original, *_list_supplement_rounds(session, original, issue.reference)] if issue else [original]
+    gathering = next((view for view in rounds if not _is_sealed(session, view)), None)
+    is_issued = gathering is not original
+    supporters = [one for view in rounds for one in list_supporters(session, act, round_id=view.id)]
+    listed = _index_names(session, rounds, supporters)
+    return Queue(
+        original,
+        gathering,
+        is_issued,
+        _find_obstacle(session, act, original, gathering),
+        _load_requests(session, act, original, gathering, supporters, listed),
+        supporters,
+        listed,
+    )
+
+
+def get_logo_file(session: Session, act: Actor, *, request_id: str) -> str:
+    """Return the file digest of a pending request's logo. Raises `NotFound`."""
+    require_permission(act, Permission.board_read)
+    row = session.get(SignOnRequest, request_id)
+    if row is None or row.state is not RequestState.pending or not row.logo:
+        raise NotFound
+    return str(row.logo["file"])
+
+
+def _list_supplement_rounds(session: Session, original: RoundView, reference: str) -> list[RoundView]:
+    return [
+        view
+        for letter_id in follow_ups.list_supplement_ids(session, original.campaign_id, reference)
+        for view in tally.list_letter_rounds(session, letter_id)
+        if view.leads_to_letter and not find_letter_withdrawal(session, letter_id, with_reason=False)
+    ]
+
+
+def _is_sealed(session: Session, view: RoundView) -> bool:
+    issue = find_live_issue(session, view.letter_id)
+    return issue is not None and issue.sealed_at is not None
+
+
+def _index_names(session: Session, rounds: Sequence[RoundView], supporters: Sequence[Supporter]) -> NameIndex:
+    """Index everyone who is printed, or who may still be printed by using a personal link."""
+    index = NameIndex()
+    for view in rounds:
+        unissued = () if view.frozen_at else tally.get_roll(session, view.id, supporters=True)
+        for line in (*tally.get_roll(session, view.id), *unissued):
+            index.add(line.names)
+    for supporter in supporters:
+        index.add(supporter.line.names)
+    return index
+
+
+def _find_obstacle(
+    session: Session, act: Actor, original: RoundView, gathering: RoundView | None
+) -> LazyMessage | None:
+    letter = drafting.load_letter(session, original.letter_id)
+    if letter.abandoned_at or find_letter_withdrawal(session, letter.id, with_reason=False):
+        return msg("The letter has been withdrawn or discarded, so these requests can only be rejected.")
+    if gathering is not original:
+        return None if gathering is None or gathering.takes_acts(act.at) else AWAITING_ADDITION_MESSAGE
+    if not original.leads_to_letter:
+        return msg("The letter is not out for signature. Requests can be accepted once it is sent again.")
+    if not original.settles:
+        return msg(
+            "An officer has countersigned, so these requests will not be in the letter when it is issued. "
+            "They stay here, and you can accept them afterwards as late signers."
+        )
+    return None
+
+
+def _load_requests(
+    session: Session,
+    act: Actor,
+    original: RoundView,
+    gathering: RoundView | None,
+    supporters: Sequence[Supporter],
+    listed: NameIndex,
+) -> list[PendingRequest]:
+    query = sa.select(SignOnRequest).filter_by(letter_id=original.letter_id, state=RequestState.pending)
+    rows = session.scalars(query.order_by(SignOnRequest.confirmed_at, SignOnRequest.id))
+    if not (answers := {row.id: _to_answer(row) for row in rows}):
+        return []
+    # A supplement has only the text that was issued, not the texts from before a correction.
+    current = {
+        shown
+        for shown in {answer.shown for answer in answers.values()}
+        if find_signed_text(session, original, shown)
+        and (gathering is original or shown.revision == original.revision_digest)
+    }
+    lookalikes = find_lookalikes(
+        [(answer.organisation, answer.email) for answer in answers.values()],
+        [(name, _get_email(one)) for one in supporters for name in one.line.names.values()],
+    )
+    unanswered = _list_unanswered_ids(session, act, gathering)
+    return [
+        PendingRequest(
+            request_id,
+            answer,
+            answer.shown not in current,
+            listed.find(answer.organisation),
+            resembles,
+            similar,
+            [member for member in similar if member.id in unanswered and answer.shown in current],
+        )
+        for (request_id, answer), resembles, similar in zip(
+            answers.items(), lookalikes, _match_members(session, act, list(answers.values())), strict=True
+        )
+    ]
+
+
+def _to_answer(row: SignOnRequest) -> SignOnAnswer:
+    assert row.confirmed_at is not None
+    return SignOnAnswer(
+        organisation=row.organisation,
+        location=row.location,
+        name=row.name,
+        title=row.title,
+        email=row.email,
+        language=row.language,
+        naming=row.naming,
+        logo=row.logo,
+        shown=DisplayedDigests(row.revision_digest, None, row.consent_digest, row.frame_digest),
+        confirmed_at=row.confirmed_at,
+        corrections=row.corrections,
+    )
+
+
+def _get_email(supporter: Supporter) -> str:
+    return str(supporter.signoff.act["evidence"].get("signature_request", {}).get("sent_to", ""))
+
+
+def _match_members(session: Session, act: Actor, answers: Sequence[SignOnAnswer]) -> list[list[MemberView]]:
+    """Return the members that each answer resembles, or else the one with the same email domain."""
+    registry = list_members(session, act)
+    by_domain = {
+        get_domain(member.contact_email): [member]
+        for member in registry
+        if member.contact_email and not is_free_mail(member.contact_email)
+    }
+    named = list_possible_members(
+        registry, (Signer(one.organisation, one.name, one.email) for one in answers)
+    )
+    return [
+        found or by_domain.get(get_domain(one.email), []) for one, found in zip(answers, named, strict=True)
+    ]
+
+
+def _list_unanswered_ids(session: Session, act: Actor, view: RoundView | None) -> set[str]:
+    """Return the members for which a request can stand as the answer."""
+    if view is None or not view.takes_acts(act.at) or has_two_person_rule(session):
+        return set()
+    answered = {
+        *tally.get_latest_answers(session, view.id),
+        *tally.list_members_with_withdrawals(session, view.id),
+    }
+    return {line.member_id for line in tally.get_roll(session, view.id)} - answered

@@ -1,0 +1,168 @@
+"""Accept and reject sign-on requests, and email the result.
+
+Each function ignores requests that are no longer pending, so repeating it is harmless. One lock per campaign
+serialises the reviewers, so two of them cannot add the same organisation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Actor, require_permission
+from portal.core.errors import Conflict
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.drafting import service as drafting
+from portal.letters.supplements import get_or_open_round
+from portal.notifications import outbox
+from portal.sending.sign_on.queue import PendingRequest, Queue, find_queue
+from portal.signoffs import supporters
+from portal.signoffs.emails import build_round_context
+from portal.signoffs.requests import tokens
+from portal.signoffs.sign_on.models import RequestState, SignOnRequest
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """The ids of the requests that were decided, and of the duplicate or outdated ones that stay pending."""
+
+    decided: Sequence[str] = ()
+    skipped: Sequence[str] = ()
+
+
+def accept_requests(session: Session, act: Actor, *, letter_id: str, request_ids: Collection[str]) -> Outcome:
+    """Accept requests as supporters, the oldest first. Raises `Conflict` with the queue's obstacle."""
+    queue = _lock_queue(session, act, letter_id)
+    return _accept(session, act, queue, _select(queue, request_ids))
+
+
+def accept_unflagged(session: Session, act: Actor, *, letter_id: str, until: datetime) -> Outcome:
+    """Like `accept_requests`, for those without a flag. Staff have not seen any confirmed after *until*."""
+    queue = _lock_queue(session, act, letter_id)
+    return _accept(session, act, queue, [one for one in queue.unflagged if one.answer.confirmed_at <= until])
+
+
+def accept_for_member(
+    session: Session, act: Actor, *, letter_id: str, request_id: str, member_id: str
+) -> Outcome:
+    """Accept a request as a member's answer. Raises `Conflict` unless `PendingRequest.can_answer_for` it."""
+    queue = _lock_queue(session, act, letter_id)
+    if not (chosen := _select(queue, [request_id])):
+        return Outcome()
+    if queue.gathering is None or all(member.id != member_id for member in chosen[0].can_answer_for):
+        raise Conflict(
+            msg("A request can stand only for a matching member that is asked to sign and has not answered.")
+        )
+    accepted = supporters.accept_as_member(
+        session, act, round_id=queue.gathering.id, member_id=member_id, answer=chosen[0].answer
+    )
+    _record_acceptance(session, act, queue, list(zip(chosen, [accepted], strict=True)), as_member=True)
+    return Outcome([request_id])
+
+
+def reject_requests(session: Session, act: Actor, *, letter_id: str, request_ids: Collection[str]) -> Outcome:
+    """Reject requests. Neither the emails nor the log contain anything that the visitors typed."""
+    queue = _lock_queue(session, act, letter_id)
+    chosen = _select(queue, request_ids)
+    _record_decision(session, act, queue, RequestState.rejected, dict.fromkeys(one.id for one in chosen))
+    for request in chosen:
+        _notify(session, act, request, "signoffs/sign_on_rejected", {"subject": dict(queue.original.subject)})
+    return Outcome([request.id for request in chosen])
+
+
+def _lock_queue(session: Session, act: Actor, letter_id: str) -> Queue:
+    require_permission(act, Permission.round_change)
+    db.acquire_advisory_lock(session, f"sign-on:{drafting.load_letter(session, letter_id).campaign_id}")
+    if (queue := find_queue(session, act, letter_id=letter_id)) is None:
+        raise Conflict(msg("This letter cannot be signed through a sign-on link."))
+    return queue
+
+
+def _select(queue: Queue, request_ids: Collection[str]) -> list[PendingRequest]:
+    wanted = set(request_ids)
+    return [request for request in queue.requests if request.id in wanted]
+
+
+def _accept(session: Session, act: Actor, queue: Queue, requests: Sequence[PendingRequest]) -> Outcome:
+    if requests and queue.obstacle:
+        raise Conflict(queue.obstacle)
+    chosen, skipped = [], []
+    for request in requests:
+        if request.is_outdated or queue.listed.find(request.answer.organisation):
+            skipped.append(request.id)
+        else:
+            queue.listed.add({request.answer.language: request.answer.organisation})
+            chosen.append(request)
+    if chosen:
+        first = queue.original
+        round_id = get_or_open_round(session, act, letter_id=first.letter_id) if queue.is_issued else first.id
+        answers = [request.answer for request in chosen]
+        accepted = supporters.accept_answers(session, act, round_id=round_id, answers=answers)
+        _record_acceptance(session, act, queue, list(zip(chosen, accepted, strict=True)), as_member=False)
+    return Outcome([request.id for request in chosen], skipped)
+
+
+def _record_acceptance(
+    session: Session,
+    act: Actor,
+    queue: Queue,
+    pairs: Sequence[tuple[PendingRequest, supporters.AcceptedAnswer]],
+    *,
+    as_member: bool,
+) -> None:
+    member_ids = {request.id: accepted.member_id for request, accepted in pairs}
+    _record_decision(session, act, queue, RequestState.accepted, member_ids)
+    signer_ids = [accepted.request_id for _, accepted in pairs if accepted.request_id]
+    links = dict(zip(signer_ids, tokens.create_links(session, act, signer_ids), strict=True))
+    shared = {**build_round_context(queue.original), "is_issued": queue.is_issued, "as_member": as_member}
+    for request, accepted in pairs:
+        answer, link = request.answer, links.get(accepted.request_id or "")
+        context = {
+            **shared,
+            "reader": answer.name,
+            "member": {answer.language: answer.organisation},
+            "has_link": link is not None,
+            "by_link": True,
+        }
+        secret = {outbox.PERSONAL_LINK_KEY: link.path} if link else None
+        _notify(session, act, request, "signoffs/sign_on_accepted", context, secret)
+
+
+def _record_decision(
+    session: Session, act: Actor, queue: Queue, state: RequestState, member_ids: Mapping[str, str | None]
+) -> None:
+    """Store and log the decision. *member_ids* holds the resulting member or supporter of each request."""
+    decision = {"state": state, "decided_at": act.at, "decided_by": act.person_id}
+    if rows := [{"id": key, "member_id": member_id, **decision} for key, member_id in member_ids.items()]:
+        session.execute(sa.update(SignOnRequest), rows)
+    for request_id, member_id in member_ids.items():
+        payload = {"letter": queue.original.letter_id, "member": member_id}
+        log.append(session, act, f"signoffs:sign_on:{state.value}", request_id, payload)
+
+
+def _notify(
+    session: Session,
+    act: Actor,
+    request: PendingRequest,
+    template: str,
+    context: Mapping[str, Any],
+    secret: Mapping[str, str] | None = None,
+) -> None:
+    outbox.enqueue_message(
+        session,
+        act,
+        key=f"{template}:{request.id}",
+        to=request.answer.email,
+        language=request.answer.language,
+        template=template,
+        context=context,
+        secret=secret,
+    )

@@ -1,0 +1,267 @@
+"""Staff review sign-on requests on Status and through the API."""
+
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.api.rest.schemas import Paging
+from portal.api.v1 import sign_on as api
+from portal.core.errors import Conflict, Forbidden
+from portal.core.ids import new_id
+from portal.core.permissions import Role
+from portal.members import service as members
+from portal.members.registry.logos import describe_image
+from portal.notifications.delivery import deliver_due
+from portal.notifications.inbox import read_inbox_message
+from portal.rehearsal import scenario
+from portal.sending.sign_on import queue, review
+from portal.sending.sign_on.flags import is_free_mail
+from portal.signoffs import service as signoffs
+from portal.signoffs.sign_on import links
+from portal.signoffs.sign_on.models import SignOnRequest
+from tests.lib.pdf.test_image_resize import make_image
+from tests.support.sessions import client_for
+
+
+class Desk:
+    """A letter that is out for signature with an open link."""
+
+    def __init__(self, office):
+        self.office, self.staff = office, office.staff
+        self.round = office.send(rule="1")
+        self.run(links.open_link)
+
+    def run(self, function, act=None, **arguments):
+        return db.run(function, act or self.staff, letter_id=self.round.letter_id, **arguments)
+
+    def ask(self, *names, **changes):
+        """Add a pending request for each organisation, and return their ids."""
+        view, ids = self.round, [new_id() for _ in names]
+        rows = [
+            {
+                "id": key, "letter_id": view.letter_id, "round_id": view.id, "state": "pending",
+                "token_hash": key, "organisation": name, "location": "Ireland", "name": "Pat Visitor",
+                "title": "Director", "email": f"pat@{key}.example", "email_key": f"pat@{key}.example",
+                "language": "en", "naming": "public", "revision_digest": view.revision_digest,
+                "consent_digest": view.consent_digest, "frame_digest": view.frame_digest,
+                "created_at": self.staff.at, "confirmed_at": self.staff.at, **changes,
+            }
+            for key, name in zip(ids, names, strict=True)
+        ]  # fmt: skip
+        with db.transaction() as session:
+            session.execute(sa.insert(SignOnRequest), rows)
+        return ids
+
+    @property
+    def queue(self):
+        return db.read(queue.find_queue, self.staff, letter_id=self.round.letter_id)
+
+    @property
+    def supporters(self):
+        return [one.line.names["en"] for one in self.queue.supporters]
+
+    def accept(self, ids):
+        return self.run(review.accept_requests, request_ids=ids)
+
+    def answer_for_acme(self, request_id):
+        acme = self.office.members["Acme, Inc."]
+        return self.run(review.accept_for_member, request_id=request_id, member_id=acme)
+
+    def close(self):
+        self.answer_for_acme(*self.ask("Acme"))
+        db.run(signoffs.close_round, self.staff, round_id=self.round.id)
+
+    def post(self, app, **data):
+        app.config["WTF_CSRF_ENABLED"] = False
+        path = f"/rounds/{self.round.id}/sign-on-requests"
+        response = client_for(app, self.staff.person_id).post(path, data=data, follow_redirects=True)
+        assert response.status_code == 200
+        return response.text
+
+    def status(self, app, query=""):
+        return client_for(app, self.staff.person_id).get(f"/rounds/{self.round.id}{query}").text
+
+    def read_email(self, app, address):
+        deliver_due(self.staff.at + timedelta(minutes=1))
+        paths = app.extensions["rensho-settings"].outbox_dir.glob("*.eml")
+        (found,) = (message for message in map(read_inbox_message, paths) if address in message.to)
+        return found
+
+
+@pytest.fixture
+def desk(office):
+    return Desk(office)
+
+
+@pytest.mark.parametrize(
+    ("domain", "expected"),
+    [("GMail.example", True), ("yahoo.co.example", True), ("mail.guild.example", False)],
+)
+def test_free_mail_is_recognised_by_provider(domain, expected):
+    assert is_free_mail(f"pat@{domain}") is expected
+
+
+def test_requests_are_flagged(desk):
+    desk.accept(desk.ask("Tidewater Society"))
+    desk.ask("Plain Guild", "Lantern Writers", "Lantern Writer Ltd", "Tidewater Society Ltd", "ACME")
+    desk.ask("Free Press", email="pat@gmail.example")
+    desk.ask("Subsidiary", email="pat@acme.example")
+    desk.ask("Old News", revision_digest="sha256:" + "0" * 64)
+    assert {one.answer.organisation: one.flags for one in desk.queue.requests} == {
+        "Plain Guild": [],
+        "Lantern Writers": ["duplicate"],
+        "Lantern Writer Ltd": ["duplicate"],
+        "Tidewater Society Ltd": ["duplicate"],
+        "ACME": ["member"],
+        "Free Press": ["free_mail"],
+        "Subsidiary": ["member"],
+        "Old News": ["outdated"],
+    }
+
+
+def test_organisation_is_accepted_once_and_never_beside_the_same_member(desk):
+    first, *others = desk.ask("Nova", "NOVA Ltd", "Acme Incorporated")
+    others += desk.ask("Old News", revision_digest="sha256:" + "0" * 64)
+    assert desk.accept([first, *others]) == review.Outcome([first], others)
+    assert desk.accept([first, *others]) == review.Outcome([], others)
+    assert desk.run(review.reject_requests, request_ids=[first]).decided == []
+    assert desk.supporters == ["Nova"]
+
+
+@pytest.mark.both_databases
+def test_concurrent_reviewers_add_an_organisation_once(office_on_each_database):
+    desk = Desk(office_on_each_database)
+    first, second = desk.ask("Nova", "Nova Ltd")
+    with ThreadPoolExecutor(3) as pool:
+        outcomes = list(pool.map(desk.accept, [[first], [second], [first]]))
+    assert sum(len(outcome.decided) for outcome in outcomes) == len(desk.supporters) == 1
+
+
+def test_only_case_staff_decide_and_members_cannot_list(desk):
+    auditor = replace(desk.staff, roles=frozenset({Role.auditor}))
+    with pytest.raises(Forbidden):
+        desk.run(review.reject_requests, auditor, request_ids=desk.ask("Nova"))
+    with pytest.raises(Forbidden):
+        desk.run(queue.find_queue, replace(desk.staff, roles=frozenset({Role.signatory}), member_id=new_id()))
+
+
+def test_accept_all_leaves_flagged_and_unseen_requests(app, desk):
+    desk.ask("Nova", email="pat@nova.example")
+    desk.ask("Free Press", email="pat@gmail.example")
+    page = desk.status(app)
+    assert "Accept the 1 request that has no flag" in page
+    assert "2 requests to sign are waiting for review." in page
+    desk.ask("Latecomer", confirmed_at=desk.staff.at + timedelta(seconds=1))
+    page = desk.post(app, unflagged_until=desk.staff.at.isoformat())
+    assert desk.supporters == ["Nova"]
+    assert f"/signoffs/{desk.queue.supporters[0].signoff.id}" in page
+    assert "0 of 2 signed" in page
+    assert "/sign/" in desk.read_email(app, "pat@nova.example").text
+
+
+def test_rejection_repeats_nothing_that_the_visitor_typed(app, desk):
+    assert "Select at least one request." in desk.post(app, reject="yes")
+    page = desk.post(app, reject="yes", request=desk.ask("Buy Pills", email="pat@pills.example"))
+    assert "1 request rejected." in page
+    email = desk.read_email(app, "pat@pills.example")
+    assert "has not accepted" in email.text
+    stored = desk.office.column("SELECT content FROM log_entry UNION ALL SELECT context FROM message")
+    for typed in ("Pills", "Visitor", "Ireland"):
+        assert typed not in f"{page}{email.text}{stored}"
+
+
+def test_request_stands_only_for_an_unanswered_member_on_the_roll(app, desk):
+    (first,), (second, delta) = desk.ask("Acme", email="pat@other.example"), desk.ask("Acme", "Delta GmbH")
+    acme = desk.office.members["Acme, Inc."]
+    assert "Accept as the answer of Acme, Inc." in desk.status(app)
+    page = desk.post(app, member=f"{first}:{acme}")
+    assert "1 of 2 signed" in page
+    assert "Accept as the answer of" not in page
+    assert "/sign/" not in desk.read_email(app, "pat@other.example").text
+    assert desk.answer_for_acme(first) == review.Outcome()
+    for choice in (f"{second}:{acme}", f"{delta}:{desk.office.members['Delta GmbH']}"):
+        assert "A request can stand only" in desk.post(app, member=choice)
+    assert desk.supporters == []
+
+
+def test_staff_see_the_logo_of_a_pending_request(app, desk):
+    png = members.prepare_logo(make_image())
+    app.extensions["rensho-house"].files.put(png)
+    (key,) = desk.ask("Nova", logo=describe_image(png))
+    path, client = f"/sign-on-requests/{key}/logo.png", client_for(app, desk.staff.person_id)
+    assert path in desk.status(app)
+    assert (client.get(path).data, desk.queue.unflagged) == (png, [])
+    desk.run(review.reject_requests, request_ids=[key])
+    assert client.get(path).status_code == 404
+
+
+@pytest.mark.integration
+def test_requests_survive_closing_and_join_a_supplement_after_issue(app, desk):
+    early, late, again = desk.ask("Nova", "Tidewater", "Nova Ltd")
+    desk.close()
+    assert "before an officer countersigns" in desk.status(app)
+    page = desk.post(app, request=early)
+    assert "1 supporter named publicly" in page
+    assert "2 requests to sign that have not been reviewed" in page
+    digests = {"revision_digest": desk.round.revision_digest, "frame_digest": desk.round.frame_digest}
+    db.run(signoffs.countersign_letter, desk.staff, round_id=desk.round.id, ask_to_issue=False, **digests)
+    assert "Accept selected" not in desk.status(app)
+    with pytest.raises(Conflict, match="afterwards as late signers"):
+        desk.accept([late])
+    scenario.seal_letter(desk.staff, desk.round.letter_id, app.extensions["rensho-house"])
+    page = desk.post(app, request=[late, again])
+    assert desk.supporters == ["Nova", "Tidewater"]
+    assert page.count("Not added yet") == 1
+    assert f"/rounds/{desk.queue.gathering.id}" in page
+
+
+def test_requests_stay_pending_while_the_letter_is_not_out_for_signature(app, desk):
+    ids = desk.ask("Nova")
+    db.run(signoffs.cancel_round, desk.staff, round_id=desk.round.id, reason="Too early.")
+    assert "once it is sent again" in desk.post(app, request=ids)
+    assert desk.supporters == []
+
+
+def test_api_lists_accepts_and_rejects(desk):
+    nova, free = *desk.ask("Nova"), *desk.ask("Free Press", email="pat@gmail.example")
+    listed = desk.run(api.list_sign_on_requests, paging=Paging()).items
+    assert [(one.id, one.flags) for one in listed] == [(nova, []), (free, ["free_mail"])]
+    for operation, key in ((api.accept_sign_on_requests, nova), (api.reject_sign_on_requests, free)):
+        assert desk.run(operation, body=api.SignOnSelection(request_ids=[key])).decided == [key]
+    assert (desk.supporters, desk.queue.requests) == (["Nova"], [])
+
+
+@pytest.mark.parametrize("size", [60, pytest.param(2_000, marks=pytest.mark.integration)])
+def test_reads_do_not_grow_with_the_number_of_requests(app, desk, size):
+    def count_reads(count):
+        desk.ask(*(f"Guild {count} of {n:04}" for n in range(count)))
+        unwanted = desk.ask(*["Twin"] * count)
+        reads = []
+
+        def record(_connection, _cursor, statement, *_):
+            # Whether the log reads its tree nodes depends on its size, not on the batch.
+            if statement.startswith(("SELECT", "WITH")) and "log_node" not in statement:
+                reads.append(statement)
+
+        sa.event.listen(sa.Engine, "before_cursor_execute", record)
+        try:
+            assert len(desk.queue.unflagged) == count
+            assert len(desk.run(review.accept_unflagged, until=desk.staff.at).decided) == count
+            assert len(desk.run(review.reject_requests, request_ids=unwanted).decided) == count
+        finally:
+            sa.event.remove(sa.Engine, "before_cursor_execute", record)
+        return len(reads)
+
+    count_reads(2)
+    assert count_reads(3) == count_reads(size)
+    desk.ask(*(f"Club {n}" for n in range(51)))
+    page = desk.status(app, "?requests_page=2&select_requests=all")
+    assert (page.count('name="request"'), page.count(" checked> <label"), page.count("/signoffs/")) == (
+        1,
+        1,
+        50,
+    )
