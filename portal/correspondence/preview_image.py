@@ -45,7 +45,13 @@ class PreviewText:
 def build_preview_text(page: PublicLetterPage, works: int, language: str) -> PreviewText:
     """Return the text of the image, with the current number of companies and *works*."""
     record = page.projection
-    parts = [msg_plural("Signed by %(n)s company", "Signed by %(n)s companies", page.sequel.total)]
+    parts = [
+        msg_plural(
+            "Signed by %(n)s company",
+            "Signed by %(n)s companies",
+            page.sequel.total + page.sequel.supporter_total,
+        )
+    ]
     parts += [msg_plural("%(n)s work listed", "%(n)s works listed", works)] if works else []
     parts = parts if page.sequel.stands else [msg("This letter is no longer in effect.")]
     stamp = "予行 / REHEARSAL  " if record["rehearsal"] else ""

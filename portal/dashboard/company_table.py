@@ -13,6 +13,7 @@ from portal.dashboard.filters import rank_by_attention
 from portal.dashboard.last_contact import NO_CONTACT, LastContact, Signer, get_last_contacts
 from portal.dashboard.progress import BoardRow, CampaignBoard, MemberProgress
 from portal.drafting.discussion.activity import query_contributions
+from portal.drafting.follow_ups import list_supplement_ids
 from portal.lib.company_names import get_exact_key
 from portal.members.names import get_order_rule_for_language, sort_members
 from portal.members.registry.ordering import sort_ids_by_name
@@ -31,9 +32,9 @@ def load_all_companies(
     """Return every company in name order, with its last contact.
 
     Before a round, this includes the signers that staff have listed but not yet asked. A supplement's table
-    omits the companies that signed the original letter.
+    omits the companies that signed the original letter, whose own table omits those first asked later.
     """
-    omitted = _get_original_signatories(status)
+    omitted = _get_omitted_ids(session, status)
     lines = [line for line in progress.load_board_rows(session, act, status) if line.member_id not in omitted]
     contacts = dict(get_last_contacts(session, act, _to_board(status, lines)))
     if planned := _list_planned(session, status):
@@ -67,7 +68,7 @@ def _order_by_answer(
 ) -> tuple[list[str], set[str]]:
     """Return the members' ids by answer and then by name, and those that may have a delivery problem."""
     letter_id, round_id = status.letter.id if status.letter else "", status.round.id if status.round else ""
-    omitted = _get_original_signatories(status)
+    omitted = _get_omitted_ids(session, status)
     found = board_queries.query_order(
         session, status.campaign.id, letter_id, round_id, status.campaign.created_at
     )
@@ -86,8 +87,18 @@ def _order_by_answer(
     return ids, {row.id for row in rows if row.is_suspect}
 
 
-def _get_original_signatories(status: progress.CampaignStatus) -> frozenset[str]:
-    return frozenset(status.letter.supplements.signed if status.letter and status.letter.supplements else ())
+def _get_omitted_ids(session: Session, status: progress.CampaignStatus) -> set[str]:
+    if status.letter and status.letter.supplements:
+        return set(status.letter.supplements.signed)
+    if not (status.issue and status.round):
+        return set()
+    late = {
+        line.member_id
+        for letter_id in list_supplement_ids(session, status.campaign.id, status.issue.reference)
+        for view in tally.list_letter_rounds(session, letter_id)
+        for line in tally.get_roll(session, view.id)
+    }
+    return late and late - {line.member_id for line in tally.get_roll(session, status.round.id)}
 
 
 def _to_board(status: progress.CampaignStatus, lines: Sequence[BoardRow]) -> CampaignBoard:

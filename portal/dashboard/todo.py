@@ -156,6 +156,9 @@ def _get_signing_step(board: CampaignStatus, round_: signoffs.RoundView) -> Todo
     if board.stage is LetterStage.signing:
         if not (board.verdict and board.verdict.certain):
             return None
+        if round_.is_gathering:
+            sentence, label = msg("New signatures are ready to be added"), msg("Review and countersign")
+            return TodoItem(sentence, "signoffs.show", at, label, Permission.countersignature_place)
         sentence = msg("Enough companies have signed.")
         return TodoItem(sentence, "signoffs.show", at, msg("View status"), Permission.round_close)
     if round_.countersigning is None or round_.countersigning.state == "open":
@@ -402,8 +405,10 @@ def _list_supplement_todos(session: Session, act: Actor, board: CampaignStatus) 
             reference=letter.supplements.reference,
             stage=status.stage.label,
         )
-        if step := get_next_step(status):
-            yield replace(step, sentence=sentence)
+        if status.round is not None and status.round.is_gathering and status.round.state == "lapsed":
+            continue  # Nobody signed, and Add signers starts again.
+        if (step := get_next_step(status)) and act.may(step.permission):
+            yield step if status.stage is LetterStage.signing else replace(step, sentence=sentence)
         elif status.round is not None:
             at = {"round_id": status.round.id}
             yield TodoItem(

@@ -190,7 +190,26 @@ def publish_issue(session: Session, act: Actor, *, issue_id: str, confirmed: boo
     require_publication_confirmed(session, issue_id, confirmed=confirmed)
     row = _transition_issue(session, act, issue_id, IssueState.published)
     emails.notify_status_change(session, act, row)
+    publish_additions(session, act, row)
     return build_issue_view(session, row)
+
+
+def publish_additions(session: Session, act: Actor, original: Issue) -> None:
+    """Publish the late signatures of a published letter, in order. Internal to this package.
+
+    Nobody is emailed, because the signers have had the sealed supplement. One that had a quorum or has an
+    embargo is published separately, and holds back those after it.
+    """
+    if original.state is not IssueState.published:
+        return
+    for row in queries.list_sealed_supplements(session, original):
+        if row.state is IssueState.sealed:
+            if (
+                get_embargo_end(session, row.id)
+                or not signoffs.get_round_unchecked(session, row.round_id).is_gathering
+            ):
+                return
+            _transition_issue(session, act, row.id, IssueState.published)
 
 
 def get_embargo_end(session: Session, issue_id: str) -> datetime | None:
@@ -514,9 +533,8 @@ def list_current_letters(session: Session, limit: int | None = None) -> tuple[Pu
     """Return the newest published letters with their current totals, which include their supplements'."""
 
     def count_signatories(reference: str) -> int:
-        return queries.build_addenda(
-            session, queries.get_issue_by_reference(session, reference), "public"
-        ).total
+        addenda = queries.build_addenda(session, queries.get_issue_by_reference(session, reference), "public")
+        return addenda.total + addenda.supporter_total
 
     originals = [letter for letter in list_public_letters(session) if not letter.supplements]
     return tuple(replace(letter, total=count_signatories(letter.reference)) for letter in originals[:limit])

@@ -7,7 +7,8 @@ need no vote and are recorded as notices in the register.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Final
 
@@ -22,6 +23,7 @@ from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import follow_ups
+from portal.drafting import service as drafting
 from portal.drafting.service import SupplementedLetter, load_revision
 from portal.drafting.text import document
 from portal.letters import service
@@ -32,10 +34,14 @@ from portal.letters.register.public_text import check_public_text
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
+from portal.signoffs.quorum.rules import NO_MINIMUM
+from portal.signoffs.requests.dispatch import move_requests
+from portal.signoffs.requests.stage import build_round_stage
+from portal.signoffs.rounds.opening import find_roll_obstacles
+from portal.signoffs.rounds.readiness import MIN_ROUND_DURATION
 
 MAX_TEXT: Final = 2_000
 """Maximum length of a notice, in characters per language."""
-SUPPLEMENT_RULE: Final = "1"
 AWAITING_ADDITION_MESSAGE: Final = msg(
     "The signatures gathered so far must be countersigned and added before more signers can join."
 )
@@ -116,11 +122,61 @@ def get_or_open_round(session: Session, act: Actor, *, letter_id: str) -> str:
     return _open_round(session, act, supplement_id, terms, ())
 
 
+def preview_supplement(session: Session, act: Actor, *, letter_id: str) -> drafting.LetterView:
+    """Return the letter that new signers would be asked to sign. Read-only.
+
+    For an issued letter in force, that is its supplement in progress or else itself, described as a
+    supplement. Any other letter is returned unchanged.
+    """
+    letter = drafting.get_letter(session, act, letter_id=letter_id)
+    row = queries.find_live_issue(session, letter_id)
+    if row is None or row.state not in IN_FORCE_STATES or letter.supplements:
+        return letter
+    if pending := _find_pending_supplement(session, row):
+        return drafting.load_letter(session, pending)
+    return replace(letter, supplements=_describe_original(session, row))
+
+
+def complete_addition(session: Session, act: Actor, row: Issue) -> None:
+    """Follow up the sealing of gathered signatures. Internal to this package.
+
+    The companies that have not answered move to the next supplement with their links, unless the deadline
+    has passed. The addition is published if the letter is.
+    """
+    view = signoffs.get_round_unchecked(session, row.round_id)
+    if not view.is_gathering:
+        return
+    system = system_actor(act.at, act.language)
+    original = queries.get_issue_by_reference(session, view.frame["supplements"]["reference"])
+    if act.at < view.deadline:
+        # The seal must not depend on whether another round can open. Staff can ask the companies again.
+        with suppress(Conflict):
+            _carry_over_unanswered(session, system, original, view)
+    service.publish_additions(session, system, original)
+
+
+def _carry_over_unanswered(session: Session, act: Actor, original: Issue, view: signoffs.RoundView) -> None:
+    answered = {
+        *tally.get_latest_answers(session, view.id),
+        *tally.list_members_with_withdrawals(session, view.id),
+    }
+    waiting = {line.member_id for line in tally.get_roll(session, view.id)} - answered
+    waiting -= find_roll_obstacles(session, drafting.load_letter(session, view.letter_id), waiting).keys()
+    if waiting:
+        deadline = max(view.deadline, act.at + MIN_ROUND_DURATION)
+        terms = signoffs.RoundTerms(deadline, view.visibility, view.officers_needed)
+        round_id = _open_round(
+            session, act, start_supplement(session, act, issue_id=original.id), terms, waiting
+        )
+        stage = build_round_stage(signoffs.get_round_unchecked(session, round_id))
+        move_requests(session, view.letter_id, waiting, stage)
+
+
 def _open_round(
     session: Session, act: Actor, letter_id: str, terms: signoffs.RoundTerms, member_ids: Collection[str]
 ) -> str:
     return signoffs.open_round(
-        session, act, letter_id=letter_id, rule=SUPPLEMENT_RULE, only=member_ids, notify=False, **vars(terms)
+        session, act, letter_id=letter_id, rule=NO_MINIMUM, only=member_ids, notify=False, **vars(terms)
     ).id
 
 

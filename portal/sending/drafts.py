@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 import sqlalchemy as sa
@@ -14,14 +15,18 @@ from portal.core.i18n.messages import LANGUAGES, get_localized_text, msg
 from portal.core.permissions import Permission, Role
 from portal.core.statements import is_statement
 from portal.drafting import service as drafting
+from portal.drafting.follow_ups import list_supplement_ids
 from portal.drafting.imports import service as imports
 from portal.drafting.imports.reader import ImportedLetter
+from portal.letters.service import find_letter_issue
+from portal.letters.supplements import start_supplement
 from portal.lib.company_names import get_base_key
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
 from portal.sending.matching import match_signers
 from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
+from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.roll import build_roll
 
@@ -101,9 +106,15 @@ def copy_letter(
     return imports.copy_letter(session, act, campaign_id=campaign.id, letter_id=letter_id)
 
 
-def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Sequence[Signer]) -> None:
-    """Replace the letter's list of signers. Nobody is contacted. Raises `ValidationError`."""
+def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Sequence[Signer]) -> str:
+    """Replace the letter's list of signers, and return the letter's id. Nobody is contacted.
+
+    The signers of an issued letter go to its supplement, whose id is returned. Raises `ValidationError`.
+    """
     require_permission(act, Permission.round_open)
+    issue = find_letter_issue(session, letter_id)
+    if issue is not None and issue.stands and not issue.supplements:
+        letter_id = start_supplement(session, act, issue_id=issue.id)
     letter = drafting.lock_letter(session, letter_id)
     drafting.require_not_abandoned(letter)
     match_signers(session, act, letter, signers, ask=False)
@@ -121,6 +132,7 @@ def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Seque
         )
         for number, signer in enumerate(signers, 1)
     )
+    return letter_id
 
 
 def delete_signers(session: Session, letter_id: str) -> None:
@@ -141,17 +153,16 @@ def list_planned_signers(session: Session, letter_id: str) -> tuple[Signer, ...]
 def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signer, ...]:
     """Return the stored list or, if there is none, the letter's current signers.
 
-    A new supplement starts with the original letter's signers for the companies that have not signed.
+    A supplement that has not been sent starts with `list_late_signers`.
     """
     require_permission(act, Permission.round_open)
     if planned := list_planned_signers(session, letter_id):
         return planned
-    asked = requests.list_letter_requests(session, act, letter_id=letter_id)
     letter = drafting.load_letter(session, letter_id)
-    if letter.supplements and not asked:
-        known = requests.list_requests(session, act, round_id=letter.supplements.round_id)
-        unsigned = {line.member_id for line in build_roll(session, letter, include_invited=True)}
-        asked = {member_id: known[member_id] for member_id in unsigned & known.keys()}
+    if letter.supplements:
+        is_sent = any(view.leads_to_letter for view in tally.list_letter_rounds(session, letter_id))
+        return () if is_sent else list_late_signers(session, act, letter=letter)
+    asked = requests.list_letter_requests(session, act, letter_id=letter_id)
     return tuple(
         Signer(
             member.names.get(member.language, ""),
@@ -162,6 +173,37 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
         )
         for member in sorted(members.roll_members(session, asked), key=lambda member: member.member_id)
         if (request := asked[member.member_id])
+    )
+
+
+def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> tuple[Signer, ...]:
+    """Return a supplement's stored list, or else the signers of the companies that have yet to answer.
+
+    Companies that declined, abstained or withdrew, and those that are being asked now, are left out.
+    """
+    assert letter.supplements is not None
+    if find_letter_issue(session, letter.id) is None and (
+        planned := list_planned_signers(session, letter.id)
+    ):
+        return planned
+    waiting = {line.member_id for line in build_roll(session, letter, include_invited=True)}
+    round_ids = [letter.supplements.round_id]
+    for supplement_id in list_supplement_ids(session, letter.campaign_id, letter.supplements.reference):
+        for view in tally.list_letter_rounds(session, supplement_id):
+            round_ids.append(view.id)
+            if view.takes_acts(act.at):
+                waiting -= {line.member_id for line in tally.get_roll(session, view.id)}
+    for round_id in round_ids:
+        answers = tally.get_latest_answers(session, round_id).values()
+        waiting -= {answer.member_id for answer in answers if not answer.approves}
+        waiting -= set(tally.list_members_with_withdrawals(session, round_id))
+    asked = requests.get_latest_signers(session, act, campaign_id=letter.campaign_id)
+    return tuple(
+        replace(signer, name=request.name, email=request.email, language=request.language)
+        if (request := asked.get(signer.member_id or ""))
+        else signer
+        for signer in suggest_signers(session, act)
+        if signer.member_id in waiting
     )
 
 

@@ -34,6 +34,7 @@ from portal.signoffs.rounds.preview import RoundTerms
 from portal.signoffs.rounds.roll import (
     Rule,
     build_roll,
+    build_roll_lines,
     collect_readiness_facts,
     digest_roll,
     parse_rule_for_roll,
@@ -54,6 +55,13 @@ class Review:
     lines: tuple[RollLine, ...]
     frame: Mapping[str, Any]
     open_round: RoundView | None
+    asked: frozenset[str] = frozenset()
+    """For a supplement, the ids of the companies on the roll of ``open_round``."""
+
+    @property
+    def unasked(self) -> tuple[Match, ...]:
+        """The signers whose companies are not being asked already."""
+        return tuple(match for match in self.matches if match.key not in self.asked)
 
     @property
     def is_changed(self) -> bool:
@@ -67,8 +75,8 @@ class Review:
 
     @property
     def sent_round(self) -> RoundView | None:
-        """The vote that is already running on this very text, if any."""
-        return None if self.is_changed else self.open_round
+        """The round that is already open on this text, unless a supplement has more companies to ask."""
+        return None if self.is_changed or (self.letter.supplements and self.unasked) else self.open_round
 
     @property
     def others(self) -> tuple[RollLine, ...]:
@@ -117,17 +125,24 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
     known = [match.key for match in matches if match.member]
     country = members.get_default_country(session)
     lines = (
-        *build_roll(session, letter, include_invited=True, also=known),
+        *(
+            build_roll_lines(session, letter.campaign_id, sorted(known))
+            if letter.supplements and matches
+            else build_roll(session, letter, include_invited=True, also=known)
+        ),
         *(_build_new_line(match, country) for match in matches if match.member is None),
     )
     rounds = tally.list_letter_rounds(session, letter_id)
+    open_round = next((view for view in rounds if view.takes_acts(act.at)), None)
+    roll = tally.get_roll(session, open_round.id) if open_round and letter.supplements else ()
     return Review(
         letter,
         _load_document(session, act, letter),
         matches,
         lines,
         frame.build_frame(session, act, letter, lines, aliases),
-        next((view for view in rounds if view.takes_acts(act.at)), None),
+        open_round,
+        frozenset(line.member_id for line in roll),
     )
 
 

@@ -94,6 +94,7 @@ def send_for_signature(
 
     The roll is the signers' companies and every other member that was asked
     to take part. A vote on an earlier revision is cancelled. Repeating the call returns the same round.
+    A supplement asks only the signers' companies. If it has an open round, they join that on its terms.
 
     *rule* names members by `Match.key`. *note* says what changed, and is required from the second revision
     on. *strict* raises the campaign to Strict assurance, where *about* is what the step-up proof is bound to.
@@ -111,6 +112,10 @@ def send_for_signature(
         return review.sent_round
     _require_current(review, seen)
     member_ids = _get_or_create_members(session, act, review.matches)
+    if review.letter.supplements and (running := review.open_round):
+        _ask_companies(session, act, running, review.unasked, member_ids, message=message, about=about)
+        delete_signers(session, letter_id)
+        return running
     campaign_id = review.letter.campaign_id
     campaigns.invite_members(
         session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=False
@@ -131,6 +136,7 @@ def send_for_signature(
         seal=seal,
         include_invited=True,
         also=member_ids.values(),
+        only=member_ids.values() if review.letter.supplements and signers else None,
         notify=False,
         accept_typed_signatories=accept_typed_signatories,
     )
@@ -249,11 +255,30 @@ def add_signer(
     view = signoffs.get_round(session, act, round_id=round_id)
     _lock_registry(session)
     (match,) = match_signers(session, act, drafting.load_letter(session, view.letter_id), [signer], ask=False)
-    member_id = _get_or_create_members(session, act, [match])[match.key]
-    line = signoffs.add_to_roll(session, act, round_id=round_id, member_id=member_id, notify=False)
-    invitees = [_to_invitee(view.subject, member_id, signer)]
-    requests.request_signatures(session, act, round_id=view.id, invitees=invitees, about=about)
-    return line
+    member_ids = _get_or_create_members(session, act, [match])
+    return _ask_companies(session, act, view, [match], member_ids, message="", about=about)[0]
+
+
+def _ask_companies(
+    session: Session,
+    act: Actor,
+    view: signoffs.RoundView,
+    matches: Sequence[Match],
+    member_ids: Mapping[str, str],
+    *,
+    message: str,
+    about: str,
+) -> list[signoffs.RollLine]:
+    """Add the companies to an open round and ask their signers to sign."""
+    invitees = [_to_invitee(view.subject, member_ids[match.key], match.signer) for match in matches]
+    lines = [
+        signoffs.add_to_roll(session, act, round_id=view.id, member_id=invitee.member_id, notify=False)
+        for invitee in invitees
+    ]
+    requests.request_signatures(
+        session, act, round_id=view.id, invitees=invitees, message=message, about=about
+    )
+    return lines
 
 
 def _lock_registry(session: Session) -> None:

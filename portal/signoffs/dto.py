@@ -24,6 +24,7 @@ from portal.signoffs.models import (
     Visibility,
 )
 from portal.signoffs.quorum.evaluation import Tally, Verdict, VoteChoice
+from portal.signoffs.quorum.rules import NO_MINIMUM
 
 
 @dataclass(frozen=True)
@@ -234,6 +235,14 @@ class RoundView:
             if "issuers" in self.frame
             else self.rule
         )
+
+    @property
+    def is_gathering(self) -> bool:
+        """Whether this round gathers late signatures, which an officer can add to the letter at any time.
+
+        A supplement that was opened with a quorum is closed, issued and published like any other letter.
+        """
+        return "supplements" in self.frame and self.rule["condition"] == NO_MINIMUM
 
     @property
     def sent_back(self) -> bool:

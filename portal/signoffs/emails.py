@@ -172,4 +172,5 @@ def build_round_context(round_: RoundView) -> dict[str, Any]:
         "revision": round_.revision_number,
         "revision_digest": round_.revision_digest,
         "deadline": format_evidence_time(round_.deadline),
+        "original": round_.frame.get("supplements"),
     }

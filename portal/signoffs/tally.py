@@ -49,6 +49,7 @@ from portal.signoffs.quorum.evaluation import (
     evaluate_quorum,
     list_named_members,
 )
+from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.schedule import snapshots
 
 _MIN_TIME: Final = datetime.min.replace(tzinfo=UTC)
@@ -491,6 +492,10 @@ def _compute_verdict(session: Session, round_id: str, at: datetime) -> Verdict:
     row = get_round_row(session, round_id)
     voters, votes = _load_votes(session, row, at)
     verdict = evaluate_quorum(row.rule, voters, votes)
+    is_gathering = "supplements" in row.frame and row.rule["condition"] == NO_MINIMUM
+    if is_gathering and not verdict.tally.approved and not list_supporter_signoffs(session, round_id, at):
+        # A supplement has no minimum, but it must add somebody.
+        return evaluate_quorum({**row.rule, "condition": {**NO_MINIMUM, "at_least": 1}}, voters, votes)
     if row.state is not RoundState.open or not verdict.reached or not verdict.tally.unanswered:
         return verdict
     # A decline is the worst answer under every kind of condition.

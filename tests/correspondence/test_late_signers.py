@@ -1,20 +1,244 @@
 """Companies join an issued letter through Add signers and Countersign and add."""
 
+from datetime import UTC, datetime, timedelta
+
+import lxml.html
 import pytest
+import sqlalchemy as sa
 
 from portal import db
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict
+from portal.letters import service as letters
 from portal.letters import supplements
+from portal.letters.issuance import service as issuance
+from portal.notifications.content.rendering import render_email
+from portal.notifications.mailer import get_mailer
+from portal.notifications.models import Message
 from portal.signoffs import service as signoffs
+from portal.signoffs.consents import Naming
+from portal.signoffs.receipts.document import DisplayedDigests
+from portal.signoffs.sign_on import links
+from portal.signoffs.supporters import SignOnAnswer, accept_answers
+from tests.application.small_app import client_of
+from tests.letters.register.test_signers_after_issue import SILENT, issue_open_vote, list_recipients
+from tests.signoffs.requests.helpers import client_with, configure, start_code_session
+from tests.signoffs.rounds.test_progress import list_mail
+from tests.signoffs.scenario import CONSENTS
 
 pytestmark = pytest.mark.both_databases
 
+NEWCOMER = "lee@quay.example"
+PUBLIC = {**CONSENTS, "naming": "public", "listing": "withheld"}
+
+
+@pytest.fixture
+def issued(app, make_scenario):
+    """A letter that members 0 and 1 signed, and members 2 and 3 did not answer."""
+    scenario = make_scenario(4, officers=1, at=datetime.now(UTC))
+    configure(assurance="standard")
+    scenario.open("2", deadline=scenario.staff.at + timedelta(days=3))
+    return issue_open_vote(app, scenario)
+
 
 def open_round(issued):
-    return db.run(supplements.get_or_open_round, issued.scenario.staff, letter_id=issued.letter.letter_id)
+    scenario = issued.scenario
+    round_id = db.run(supplements.get_or_open_round, scenario.staff, letter_id=issued.issue.letter_id)
+    scenario.round = db.read(signoffs.get_round, scenario.staff, round_id=round_id)
+    return scenario.round
 
 
-def test_round_for_late_signatures_is_opened_once_with_an_empty_roll(app_and_letter):
-    _app, issued = app_and_letter
-    round_id = open_round(issued)
-    assert open_round(issued) == round_id
-    assert db.read(lambda session, _act: signoffs.get_roll(session, round_id), issued.scenario.staff) == ()
+def list_roll(issued):
+    round_id = open_round(issued).id
+    roll = db.read(lambda session, _act: signoffs.get_roll(session, round_id), issued.scenario.staff)
+    return [line.names["en"] for line in roll]
+
+
+def press(client, html, name, **fields):
+    (form,) = lxml.html.fromstring(html).xpath("(//form[.//button[@name=$name]])[1]", name=name)
+    data = {**dict(form.form_values()), name: "1", **fields}
+    return client.post(form.action, data=data, follow_redirects=True)
+
+
+def add_signers(issued, lines=""):
+    """Follow Add signers from Status, paste any *lines*, and send. Return the page of Review."""
+    staff = client_of(issued.app, issued.scenario.staff)
+    status = lxml.html.fromstring(staff.get(f"/rounds/{issued.issue.round_id}").text)
+    (path,) = status.xpath("//a[. = 'Add signers']/@href")
+    table = staff.get(path).text
+    if lines:
+        table = press(staff, table, "continue", lines=lines).text
+    review = press(staff, table, "continue").text
+    assert "Letter sent for signature." in press(staff, review, "send").text
+    open_round(issued)
+    return review
+
+
+def countersign_and_add(issued):
+    scenario, house = issued.scenario, issued.app.extensions["rensho-house"]
+    view, officer = scenario.round, scenario.officers[0]
+    digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
+    issue = db.run(issuance.countersign_and_issue, officer, round_id=view.id, house=house, **digests)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=house)
+    return db.read(letters.get_issue, scenario.staff, issue.id)
+
+
+def accept_supporters(issued, *names, naming=Naming.public):
+    view, staff = open_round(issued), issued.scenario.staff
+    shown = DisplayedDigests(view.revision_digest, None, view.consent_digest, view.frame_digest)
+    answers = [
+        SignOnAnswer(
+            name, "Wales", "Ann Roe", "Chair", f"ann{n}@guild.example", "en", naming, None, shown, staff.at
+        )
+        for n, name in enumerate(names)
+    ]
+    db.run(accept_answers, staff, round_id=view.id, answers=answers)
+
+
+def read_token(email):
+    query = sa.select(Message.secret).where(
+        Message.template == "signoffs/request", Message.recipient == email
+    )
+    with db.get_database().readers() as session:
+        secret = session.scalar(query.order_by(Message.id.desc()))
+    return get_mailer().decrypt(secret)["path"].removeprefix("/sign/")
+
+
+def read_public_page(issued):
+    page = issued.app.test_client().get(
+        f"/letters/{issued.issue.reference}", headers={"Accept-Language": "en"}
+    )
+    return lxml.html.fromstring(page.text)
+
+
+def get_text(element):
+    return " ".join(element.text_content().split())
+
+
+def test_round_for_late_signatures_is_opened_once_with_an_empty_roll(issued):
+    assert open_round(issued).id == open_round(issued).id
+    assert list_roll(issued) == []
+
+
+def test_round_without_a_signature_cannot_be_added_and_lapses_quietly(issued):
+    add_signers(issued)
+    with pytest.raises(Conflict):
+        countersign_and_add(issued)
+    view = issued.scenario.round
+    closed = db.run(signoffs.close_round_if_due, system_actor(view.deadline + timedelta(minutes=1)), view.id)
+    assert closed.state == "lapsed"
+    assert list_mail("signoffs/lapsed") == list_mail("signoffs/lapsed_staff") == []
+
+
+def test_nobody_joins_while_a_closed_round_awaits_its_countersignature(issued):
+    add_signers(issued)
+    issued.scenario.carry(2)
+    with pytest.raises(Conflict):
+        open_round(issued)
+
+
+@pytest.mark.integration
+def test_late_company_is_asked_in_three_submissions_and_told_that_the_letter_is_issued(issued):
+    review = add_signers(issued, lines=f"Quay Books Ltd, Lee Park, {NEWCOMER}")
+    assert lxml.html.fromstring(review).xpath("//*[@name='threshold' or @name='abstentions']") == []
+    assert sorted(list_roll(issued)) == ["Company 2, Inc.", "Company 3, Inc.", "Quay Books Ltd"]
+    context = dict(list_mail("signoffs/request"))[NEWCOMER]
+    _, body = render_email("signoffs/request", "en", {**context, "path": "/sign/x"}, get_mailer())
+    assert "This letter was issued on" in body
+    assert issued.issue.reference in body
+    original = client_of(issued.app, issued.scenario.staff).get(f"/rounds/{issued.issue.round_id}")
+    assert "Not asked yet" not in original.text
+
+
+@pytest.mark.integration
+def test_second_list_joins_the_open_round_without_asking_anyone_twice(issued):
+    add_signers(issued)
+    first, before = issued.scenario.round.id, list_recipients("signoffs/request")
+    add_signers(issued, lines=f"Quay Books Ltd, Lee Park, {NEWCOMER}")
+    assert issued.scenario.round.id == first
+    assert list_recipients("signoffs/request") == sorted([*before, NEWCOMER])
+
+
+@pytest.mark.integration
+def test_unanswered_company_keeps_its_link_for_the_next_supplement(issued):
+    add_signers(issued)
+    token, before = read_token(SILENT), list_recipients("signoffs/request")
+    issued.scenario.sign(3, consents=PUBLIC)
+    officer = client_of(issued.app, issued.scenario.officers[0])
+    assert "Countersign and add</button>" in officer.get(f"/rounds/{issued.scenario.round.id}").text
+    countersign_and_add(issued)
+
+    assert list_roll(issued) == ["Company 2, Inc."]
+    assert list_recipients("signoffs/request") == before
+    page = issued.open_link(token, client_with(issued.app, start_code_session(token)))
+    assert "This letter was issued on" in page
+    assert issued.scenario.round.frame_digest in page
+    issued.scenario.sign(2, consents=PUBLIC)
+    countersign_and_add(issued)
+    assert issued.run(letters.get_addenda, name="addressee").total == 4
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_published_first", [True, False])
+def test_addition_is_published_with_the_letter_and_shown_as_part_of_it(issued, is_published_first):
+    if is_published_first:
+        issued.run(letters.publish_issue)
+    add_signers(issued)
+    issued.scenario.sign(2, consents=PUBLIC)
+    assert (countersign_and_add(issued).published_at is not None) == is_published_first
+    if not is_published_first:
+        issued.run(letters.publish_issue)
+
+    page = read_public_page(issued)
+    assert "3 companies have signed" in get_text(page)
+    assert "Company 2" in get_text(page.get_element_by_id("signatories")).partition("Added on")[2]
+    listed = db.read(lambda session, _act: letters.list_current_letters(session), issued.scenario.staff)
+    assert [(letter.reference, letter.total) for letter in listed] == [(issued.issue.reference, 3)]
+
+
+@pytest.mark.integration
+def test_supporters_appear_under_their_own_heading_once_added(issued):
+    issued.run(letters.publish_issue)
+    accept_supporters(issued, "Valley Guild")
+    accept_supporters(issued, "Quiet Guild", naming=Naming.unnamed)
+    assert "Guild" not in get_text(read_public_page(issued))
+    countersign_and_add(issued)
+
+    page = read_public_page(issued)
+    assert "4 companies have signed" in get_text(page)
+    assert "Valley Guild" in get_text(page.get_element_by_id("supporters"))
+    assert "Quiet Guild" not in get_text(page)
+    assert issued.run(letters.get_addenda, name="public").total == 2
+
+
+@pytest.mark.integration
+def test_statements_for_the_public_page_do_not_grow_with_supporters(issued):
+    def count_statements(supporters):
+        accept_supporters(issued, *(f"Guild {supporters}-{n}" for n in range(supporters)))
+        countersign_and_add(issued)
+        statements = []
+
+        def record(*arguments):
+            statements.append(arguments)
+
+        sa.event.listen(sa.Engine, "before_cursor_execute", record)
+        read_public_page(issued)
+        sa.event.remove(sa.Engine, "before_cursor_execute", record)
+        return len(statements)
+
+    issued.run(letters.publish_issue)
+    first, second, third = count_statements(1), count_statements(1), count_statements(40)
+    assert third - second == second - first > 0
+
+
+@pytest.mark.integration
+def test_public_page_offers_the_sign_on_link_only_if_staff_chose_to(issued):
+    def find_offers(**options):
+        db.run(links.open_link, issued.scenario.staff, letter_id=issued.issue.letter_id, **options)
+        return read_public_page(issued).xpath("//a[starts-with(@href, '/sign-on/')]")
+
+    issued.run(letters.publish_issue)
+    assert find_offers(is_public=False) == []
+    assert len(find_offers(is_public=True)) == 1
+    issued.run(letters.withdraw_issue, reason="Settled.")
+    assert read_public_page(issued).xpath("//a[starts-with(@href, '/sign-on/')]") == []

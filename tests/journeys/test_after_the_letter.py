@@ -76,13 +76,14 @@ def staff_issue_separately(coalition: Coalition) -> None:
     coalition.staff.opens(coalition.vote)
 
 
-def publish_letter(coalition: Coalition) -> tuple[str, str, Path]:
-    """Publish the letter, and return its page URL, reference and public PDF."""
+def publish_letter(coalition: Coalition, *, is_automatic: bool = False) -> tuple[str, str, Path]:
+    """Publish the letter unless that *is_automatic*, and return its page URL, reference and public PDF."""
     staff = coalition.staff
     staff.page.reload()  # The status page of the vote.
     staff.clicks("All files")
     staff.waits_for("Schedule of works (CSV)")
-    staff.clicks("Publish letter")
+    if not is_automatic:
+        staff.clicks("Publish letter")
     pdf = staff.downloads("Letter (PDF", "Public edition", coalition.folder)
     return staff.page.url, pdf.name.removesuffix(".public.pdf"), pdf
 
@@ -126,8 +127,9 @@ def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[s
     staff = coalition.staff
     staff.opens(letter)
     staff.clicks("Supplements")
-    staff.clicks("Create supplement for these members")
-    staff.sees("4 companies", "least 1 member signs")  # One was invited and never answered.
+    staff.clicks("Add signers")
+    staff.clicks("Continue")
+    staff.sees("No minimum applies")
     staff.clicks("Send for signature")
     vote, joiners = staff.page.url, [coalition.signatory(act) for act in coalition.late]
     for joiner in joiners:
@@ -137,16 +139,20 @@ def add_three_members_by_supplement(coalition: Coalition, letter: str) -> list[s
         joiner.enters_password()
         joiner.clicks("Approve and sign")
         joiner.sees("This is your receipt.")
-    close_and_countersign(coalition, vote)
+    countersign(coalition, vote, "Countersign and add")
     return [joiner.name for joiner in joiners]
 
 
 def close_and_countersign(coalition: Coalition, vote: str) -> None:
     coalition.staff.opens(vote)
     coalition.staff.clicks("Close signing now")
+    countersign(coalition, vote, "Countersign and issue")
+
+
+def countersign(coalition: Coalition, vote: str, label: str) -> None:
     coalition.officer.opens(vote)
     coalition.officer.page.get_by_label("Your password", exact=True).first.fill(PASSWORD)
-    coalition.officer.clicks("Countersign and issue")
+    coalition.officer.clicks(label)
 
 
 def issue_follow_up(coalition: Coalition, draft: str) -> Path:
@@ -191,7 +197,7 @@ def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
         follow_up = portal.path("/drafts/*")
         withdrawn = withdraw_one_member(coalition, letter)
         joined = add_three_members_by_supplement(coalition, letter)
-        _page, second, second_pdf = publish_letter(coalition)
+        _page, second, second_pdf = publish_letter(coalition, is_automatic=True)
 
         statements = (
             f"Supplement {second} added 3 members.",

@@ -58,14 +58,12 @@ def send_statement(staff: User) -> None:
 
 
 def add_late_signer(staff: User, officer: User, late: User, issue: str) -> None:
-    staff.open_page(f"{issue}/supplements")
-    press(staff, "Create supplement")
+    staff.open_page(f"{issue}/supplements").follow_link("/signers$").submit_form(**{"continue": "1"})
     staff.submit_form(send="1")
     status = staff.path
     sign(late.follow_mail("/sign/"), title="Director")
-    press(officer.open_page(status), "Countersign and issue")
+    press(officer.open_page(status), "Countersign and add")
     run_worker(staff.app)
-    press(staff.open_page(status), "Publish letter")
 
 
 def test_statement_is_issued_in_one_edition_then_published_and_verified(installation):  # noqa: F811

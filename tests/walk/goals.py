@@ -83,7 +83,7 @@ RECORD_DELIVERY = Goal(
     ("^Record dispatch", "^I sent it another way", "^(Send to recipient|Delivery)$", *_TO_STATUS),
 )
 PUBLISH = Goal("publish", _STAFF, ("^Publish( letter| now)?$", *_TO_ISSUE))
-SUPPLEMENT = Goal("add signers", _SECRETARY, (_SEND, "(?i)supplement|^Add signers", _CODE, *_TO_ISSUE))
+SUPPLEMENT = Goal("add signers", _SECRETARY, (_SEND, _CODE, "^Add signers", *_TO_ISSUE))
 WITHDRAW_LETTER = Goal("withdraw the letter", _STAFF, ("^Withdraw letter", *_TO_ISSUE))
 LOOK_AROUND = Goal("look around", _STAFF)
 

@@ -29,6 +29,7 @@ from portal.letters import service as letters
 from portal.letters.record.schedule import write_schedule
 from portal.letters.verification.service import count_verification
 from portal.letters.views.base import current_installation
+from portal.signoffs.sign_on.links import SignOnLinkView, find_public_link
 from portal.web.access import public, route
 from portal.web.components import tables
 from portal.web.context import current_actor, current_language
@@ -73,6 +74,7 @@ def letter(reference: str) -> ResponseReturnValue:
         works=tables.TablePage(tuple(found[first : first + _WORKS_PER_PAGE]), number, pages, len(found)),
         query=query,
         kinds=KIND_LABELS,
+        sign_on=_find_sign_on_link(page),
         site=current_installation().settings.base_url,
     )
 
@@ -92,8 +94,11 @@ def letter_preview(reference: str) -> ResponseReturnValue:
 @public(bp, "/letters/<reference>/logo.png")
 def signatory_logo(reference: str) -> ResponseReturnValue:
     """Return the logo with the file digest ``of``, if the letter's public page shows it."""
-    digest, signatories = request.args.get("of", ""), _get_published_letter(reference).sequel.names
-    if not any(signatory.logo and signatory.logo["file"] == digest for signatory in signatories):
+    digest, sequel = request.args.get("of", ""), _get_published_letter(reference).sequel
+    if not any(
+        signatory.logo and signatory.logo["file"] == digest
+        for signatory in (*sequel.names, *sequel.supporters.names)
+    ):
         raise NotFound
     data = current_installation().files.get(digest)
     return Response(data, mimetype="image/png", headers={"Cache-Control": "private, max-age=3600"})
@@ -199,6 +204,11 @@ def _select_language(page: letters.PublicLetterPage) -> str:
 
 def _load_schedule(page: letters.PublicLetterPage) -> PublicSchedule:
     return db.read(load_public_schedule, current_actor(), page=page, files=current_installation().files)
+
+
+def _find_sign_on_link(page: letters.PublicLetterPage) -> SignOnLinkView | None:
+    link = db.read(lambda session, _act: find_public_link(session, page.issue.letter_id), current_actor())
+    return link if link and link.path and page.sequel.stands else None
 
 
 def _get_image_version(text: preview_image.PreviewText) -> str:

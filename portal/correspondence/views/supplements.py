@@ -12,14 +12,21 @@ from portal.correspondence import forms
 from portal.correspondence.views.base import FormRedisplay, bp, submit_form
 from portal.letters import service as letters
 from portal.letters import supplements as letter_supplements
+from portal.letters.register.addenda import LetterAddenda
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
 
 
+@bp.app_template_global()
+def get_staff_addenda(issue_id: str) -> LetterAddenda:
+    """Return a sealed letter's addenda, including unpublished ones, for staff."""
+    return db.read(letters.get_addenda, current_actor(), issue_id=issue_id, name="addressee")
+
+
 @route(bp, "/issues/<issue_id>/supplements", Permission.letter_withdraw, methods=("GET", "POST"))
 def supplements(issue_id: str) -> ResponseReturnValue:
-    """Show a letter's addenda, and offer to add a supplement or a notice."""
+    """Show a letter's addenda, and offer to add a notice."""
     act = current_actor()
     view = db.read(letter_supplements.get_supplement_options, act, issue_id=issue_id)
     form = forms.NoticeForm(kind="withdrawal" if view.unentered else "correction").binds(issue_id)
@@ -41,7 +48,7 @@ def supplements(issue_id: str) -> ResponseReturnValue:
 
 @route(bp, "/issues/<issue_id>/joining", Permission.letter_create, methods=("POST",))
 def joining(issue_id: str) -> ResponseReturnValue:
-    """Start a supplement through which more members can join the letter."""
+    """Start a supplement for the companies that did not answer. Only released clients post here."""
     letter_id = db.run(letter_supplements.start_supplement, current_actor(), issue_id=issue_id)
     return flash_and_redirect(
         msg("The supplement is ready to send for signature."), "sending.review", letter_id=letter_id

@@ -31,6 +31,7 @@ from portal.core.statements import is_statement
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import Publication
 from portal.jobs import queue
+from portal.letters import supplements
 from portal.letters.installation import Installation
 from portal.letters.issuance import archive
 from portal.letters.issuance.emails import notify_issued
@@ -469,4 +470,5 @@ def _register_editions(
             reference=issue.reference,
         )
     tasks.finish_tracking(session, act, key=get_seal_job_key(issue_id), said=outcome)
+    supplements.complete_addition(session, act, issue)
     notify_issued(session, act, issue, [view for view, _ in sealed])

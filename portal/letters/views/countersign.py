@@ -9,6 +9,7 @@ from portal import db
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.drafting import service as drafting
 from portal.letters import service
 from portal.letters.issuance import service as issuance
 from portal.letters.models import IssueState
@@ -58,4 +59,9 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
     else:
         issuance.seal_if_quick(act, issue_id=issue.id, house=house)
         message = msg("Letter issued. It will be emailed to everyone who was asked to sign.")
+        if original := db.read(drafting.get_letter, act, letter_id=issue.letter_id).supplements:
+            message, round_id = (
+                msg("Countersigned. The new signatures are being added to the letter."),
+                original.round_id,
+            )
     return flash_and_redirect(message, "signoffs.show", round_id=round_id)

@@ -259,6 +259,7 @@ def _get_environment(style: DateStyle) -> jinja2.Environment:
         in_language=lambda texts: _localize(texts, language),
         name_list=lambda names: _format_names(names, language),
         when=lambda iso: _format_time(iso, style),
+        date=lambda iso: format_day(datetime.fromisoformat(iso).date(), style),
         day=lambda iso: format_day(to_local_time(datetime.fromisoformat(iso), style).date(), style),
     )
     return environment

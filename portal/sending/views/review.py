@@ -13,10 +13,11 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, PortalError, ValidationError
-from portal.core.i18n.messages import get_localized_text, msg
+from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.imports.service import list_import_notices
+from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.letters.views.base import current_installation
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
@@ -34,7 +35,7 @@ from portal.signoffs.forms.opening import (
 )
 from portal.signoffs.quorum import builder
 from portal.signoffs.quorum.evaluation import describe_quorum_rule, parse_rule
-from portal.signoffs.quorum.rules import RULE_PRESETS
+from portal.signoffs.quorum.rules import NO_MINIMUM, RULE_PRESETS
 from portal.signoffs.requests import service as requests
 from portal.signoffs.sign_on import links
 from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields, to_form_errors
@@ -54,7 +55,10 @@ def review(letter_id: str) -> ResponseReturnValue:
     except ValidationError:
         return _redirect_to_errors(act, letter_id)
     if (sent := current.sent_round or _find_carried_round(act, letter_id)) is not None:
-        return _explain_already_sent(sent)
+        is_held_up = current.letter.supplements and signers and not current.sent_round
+        return _explain_already_sent(
+            sent, AWAITING_ADDITION_MESSAGE if is_held_up else service.ALREADY_SENT_MESSAGE
+        )
     form = saved = _build_form(act, current, None)
     if not (current.lines or saved.sign_on.data):
         return redirect(url_for("sending.signers", letter_id=letter_id), 303)
@@ -89,8 +93,9 @@ def _build_form(act: Actor, current: service.Review, submitted: MultiDict[str, s
     form = ReviewForm(formdata=submitted, deadline=get_default_deadline())
     if earlier := db.read(find_terms, act, letter_id=current.letter.id):
         form.carry_terms(earlier, act.at)
-    elif submitted is None and current.letter.supplements:
-        form.threshold.data = CUSTOM_THRESHOLD
+    elif submitted is None and (first := current.letter.supplements):
+        original = db.read(signoffs.get_round, act, round_id=first.round_id)
+        form.visibility.data, form.officers_needed.data = original.visibility.value, original.officers_needed
     campaign = db.read(campaigns.get_campaign, act, current.letter.campaign_id)
     form.show_letter_options(campaign.letter_options)
     form.issuers.choices = [
@@ -110,12 +115,12 @@ def _build_form(act: Actor, current: service.Review, submitted: MultiDict[str, s
     return form
 
 
-def _explain_already_sent(sent: signoffs.RoundView) -> ResponseReturnValue:
+def _explain_already_sent(sent: signoffs.RoundView, message: LazyMessage) -> ResponseReturnValue:
     """Lead to the vote, but first show any text that was typed and would otherwise be lost."""
     texts = (field for field in ReviewForm() if field.type in {"StringField", "TextAreaField"})
     if typed := [field for field in texts if field.data]:
         return render_template("sending/already_sent.html", round=sent, typed=typed), Conflict.status
-    return flash_and_redirect(service.ALREADY_SENT_MESSAGE, "signoffs.show", round_id=sent.id)
+    return flash_and_redirect(message, "signoffs.show", round_id=sent.id)
 
 
 def _save_options(act: Actor, form: ReviewForm, current: service.Review) -> service.Review:
@@ -152,8 +157,10 @@ def _redirect_to_errors(act: Actor, letter_id: str) -> ResponseReturnValue:
 
 
 def _read_rule(form: ReviewForm, current: service.Review) -> RuleEditorState:
-    """Return the rule of the chosen threshold, or of the rule builder once that is in use."""
-    editor = read_rule_editor(form, current.lines, supplement=current.letter.supplements is not None)
+    """Return the rule of the chosen threshold, or of the rule builder. A supplement has no minimum."""
+    editor = read_rule_editor(form, current.lines, supplement=False)
+    if current.letter.supplements:
+        return RuleEditorState(editor.tree, parse_rule(NO_MINIMUM), complete=editor.complete)
     if form.threshold.data != CUSTOM_THRESHOLD:
         tree = builder.build_preset_tree(form.threshold.data, ())
         options = {"abstentions": form.abstentions.data, "reservations": form.reservations.data}

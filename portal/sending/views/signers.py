@@ -15,8 +15,9 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.letters import supplements
 from portal.sending import service
-from portal.sending.drafts import list_typed_signers
+from portal.sending.drafts import list_late_signers, list_typed_signers
 from portal.sending.matching import inspect_signers
 from portal.sending.signer_table import CheckedRow, SignerTable
 from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, ParsedSigners, Signer
@@ -36,13 +37,18 @@ MAX_EDITABLE_MEMBERS: Final = 200
 def signers(letter_id: str) -> ResponseReturnValue:
     """Paste, upload or pick the people who will be asked to sign, and correct them in a table."""
     act = current_actor()
-    letter = db.read(drafting.get_letter, act, letter_id=letter_id)
-    suggestions = db.read(service.suggest_signers, act)
+    letter = db.read(supplements.preview_supplement, act, letter_id=letter_id)
+    signed = set(letter.supplements.signed if letter.supplements else ())
+    suggestions = [
+        signer for signer in db.read(service.suggest_signers, act) if signer.member_id not in signed
+    ]
     form = SignersForm()
     table, entries = form.load_table(), SignerEntries()
     offered: list[Signer] = []
     if request.method == "POST":
         entries = _update_table(act, table, form, suggestions)
+    elif letter.supplements:
+        table.add(db.read(list_late_signers, act, letter=letter))
     else:
         stored = db.read(service.list_signers, act, letter_id=letter_id)
         offered = [] if stored else db.read(list_typed_signers, act, letter=letter)
@@ -52,10 +58,13 @@ def signers(letter_id: str) -> ResponseReturnValue:
     if len(table.signers) > MAX_SIGNERS:
         problems += (FieldError("", TOO_MANY_SIGNERS),)
     if form.is_continuing and not (problems or form.errors or _needs_checking(form, entries, rows)):
-        problems = _save_signers(act, letter, table.signers)
-        if not problems:
+        try:
+            saved_id = _save_signers(act, letter, table.signers)
+        except ValidationError as error:
+            problems = error.problems
+        else:
             return redirect(
-                url_for("sending.review", letter_id=letter_id, sign_on=request.form.get("sign_on")), 303
+                url_for("sending.review", letter_id=saved_id, sign_on=request.form.get("sign_on")), 303
             )
     pages = table.paginate(rows, reorder=not form.is_row_action)
     shown_page = request.form.get("shown-page", 1, type=int) if form.is_row_action else 1
@@ -117,17 +126,12 @@ def _build_preview(entries: SignerEntries) -> ImportPreview | None:
     return replace(preview, report=report)
 
 
-def _save_signers(
-    act: Actor, letter: drafting.LetterView, entered: Sequence[Signer]
-) -> tuple[FieldError, ...]:
-    """Save the list, or return its errors."""
+def _save_signers(act: Actor, letter: drafting.LetterView, entered: Sequence[Signer]) -> str:
+    """Save the list and return the id of the letter to review. Raises `ValidationError`."""
     needs_signers = not entered and "sign_on" not in request.form
-    if needs_signers and not db.read(
-        lambda session, _: build_roll(session, letter, include_invited=True), act
+    if needs_signers and (
+        letter.supplements
+        or not db.read(lambda session, _: build_roll(session, letter, include_invited=True), act)
     ):
-        return (FieldError("lines", msg("Add at least one signer.")),)
-    try:
-        db.run(service.save_signers, act, letter_id=letter.id, signers=entered)
-    except ValidationError as error:
-        return error.problems
-    return ()
+        raise ValidationError([FieldError("lines", msg("Add at least one signer."))])
+    return db.run(service.save_signers, act, letter_id=letter.id, signers=entered)

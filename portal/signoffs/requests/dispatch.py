@@ -83,6 +83,13 @@ def send_requests(
         links.queue_request_emails(session, act, rows, stage, signing_in=signing_in, purpose=purpose)
 
 
+def move_requests(session: Session, letter_id: str, member_ids: Collection[str], stage: Stage) -> None:
+    """Let the members' links for a letter open *stage*, which has the same text. Sends no email."""
+    for row in lock_current(session, letter_id, member_ids):
+        row.letter_id, row.round_id = stage.letter_id, stage.round_id
+    session.flush()
+
+
 def _can_continue(old: SignatureRequest, row: SignatureRequest) -> bool:
     """Return True if *row* asks the same person at a later stage, and their link is not locked."""
     is_later = row.round_id is None or old.round_id != row.round_id

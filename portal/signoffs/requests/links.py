@@ -269,6 +269,7 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
         "subject": dict(stage.subject),
         "collects_works": stage.collects_works,
         "for_comments": stage.round is None,
+        "original": stage.round and stage.round.frame.get("supplements"),
         "reminder": purpose is Purpose.remind,
         "revised": purpose is Purpose.sign_again,
         "link_only": purpose is Purpose.link,

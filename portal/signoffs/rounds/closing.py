@@ -135,10 +135,10 @@ def close_if_past_deadline(session: Session, act: Actor, row: Round) -> None:
 
 
 def close_if_finished(session: Session, act: Actor, *, round_id: str) -> None:
-    """Carry a round that is only waiting for the worker, as the system. The caller checks access."""
+    """Carry an open round that may be countersigned, as the system. The caller checks access."""
     row = db.lock_row(session, Round, round_id)
     drafting.lock_letter(session, row.letter_id)
-    if progress.is_finished(session, tally.build_round_view(session, row), act.at):
+    if progress.can_countersign_open_round(session, tally.build_round_view(session, row), act.at):
         _mark_carried(session, system_actor(act.at, act.language), row)
 
 
@@ -160,6 +160,8 @@ def _close_if_due(session: Session, act: Actor, row: Round, *, notify: bool = Tr
     verdict = tally.get_verdict(session, row.id, act.at)
     view = tally.build_round_view(session, row)
     log.append(session, act, "signoffs:round:lapsed", row.id, {"tally": verdict.tally.as_json()})
+    if view.is_gathering:  # Nobody signed, and the letter itself is unaffected.
+        return view
     emails.notify_members(
         session, act, template="signoffs/lapsed", round_=view, member_ids=_list_member_ids(session, row)
     )
@@ -187,7 +189,7 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
         act,
         template="signoffs/carried",
         round_=view,
-        member_ids=_list_member_ids(session, row),
+        member_ids=() if view.is_gathering else _list_member_ids(session, row),
         with_requested=False,  # The issued letter follows, often within minutes.
     )
     emails.notify_staff(

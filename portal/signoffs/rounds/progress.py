@@ -54,8 +54,9 @@ def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
     is held by a reservation, since that member would be left off the letter, while a correction awaits
     confirmation, while supporters can still ask to sign or await review, and while a member is asked to
     confirm a changed works list or, after a recovery, to check its answer.
+    A round that gathers late signatures stays open for more.
     """
-    if not view.takes_acts(at) or not is_sent_for_signature(session, view.id):
+    if view.is_gathering or not view.takes_acts(at) or not is_sent_for_signature(session, view.id):
         return False
     verdict = tally.get_verdict(session, view.id, at)
     if not verdict.reached or verdict.tally.unanswered or verdict.tally.held:
@@ -70,10 +71,20 @@ def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
     )
 
 
+def can_countersign_open_round(session: Session, view: RoundView, at: datetime) -> bool:
+    """Return True if countersigning may close the round: it is finished, or has gathered a late signature."""
+    if view.is_gathering:
+        return view.takes_acts(at) and tally.get_verdict(session, view.id, at).reached
+    return is_finished(session, view, at)
+
+
 def _find_new_milestone(session: Session, row: Round, at: datetime) -> Milestone | None:
-    if not tally.build_round_view(session, row).takes_acts(at):
+    view = tally.build_round_view(session, row)
+    if not view.takes_acts(at):
         return None
     verdict = tally.get_verdict(session, row.id, at)
+    if view.is_gathering and (verdict.tally.unanswered or not verdict.reached):
+        return None
     if not verdict.certain and verdict.tally.unanswered:
         return None
     milestone = Milestone.quorum_reached if verdict.reached else Milestone.quorum_missed
@@ -87,7 +98,7 @@ def list_rounds_to_report(session: Session, act: Actor) -> tuple[str, ...]:
 
 
 def report_milestone(session: Session, act: Actor, *, round_id: str) -> None:
-    """Log the round's new milestone, if it has one, and email the case managers."""
+    """Log the round's new milestone, if it has one, and email the staff who can act on it."""
     require_permission(act, Permission.round_close)
     row = db.lock_row(session, Round, round_id)
     milestone = _find_new_milestone(session, row, act.at)
@@ -95,12 +106,13 @@ def report_milestone(session: Session, act: Actor, *, round_id: str) -> None:
         return
     counts = tally.get_tally(session, round_id, act.at).as_json()
     log.append(session, act, milestone.log_kind, round_id, {"tally": counts})
+    view = tally.build_round_view(session, row)
     emails.notify_staff(
         session,
         act,
-        template=f"signoffs/{milestone.value}",
-        round_=tally.build_round_view(session, row),
-        roles=(Role.case_manager,),
+        template="signoffs/countersign" if view.is_gathering else f"signoffs/{milestone.value}",
+        round_=view,
+        roles=(Role.officer if view.is_gathering else Role.case_manager,),
         context={"tally": counts},
     )
 
