@@ -49,9 +49,9 @@ def sign_on_link(round_id: str) -> ResponseReturnValue:
     if action == "replace":
         db.run(links.replace_link, act, letter_id=letter_id)
         return flash_and_redirect(msg("Sign-on link replaced."), "signoffs.show", round_id=round_id)
-    settings = {"eligibility": form.eligibility.data or "", "is_public": bool(form.is_public.data)}
+    eligibility, is_public = form.eligibility.data or "", bool(form.is_public.data)
     try:
-        db.run(links.open_link, act, letter_id=letter_id, **settings)
+        db.run(links.open_link, act, letter_id=letter_id, eligibility=eligibility, is_public=is_public)
     except (ValidationError, Conflict) as error:
         context = {"form": form, "problems": to_form_errors(error), "round_id": round_id}
         return render_template("sending/sign_on_link.html", **context), error.status

@@ -49,7 +49,7 @@ def get_link(session: Session, act: Actor, *, letter_id: str) -> SignOnLinkView 
     """Return the letter's link, open or closed, or None if it never had one."""
     require_permission(act, Permission.board_read)
     row = session.get(SignOnLink, letter_id)
-    return row and _to_view(row)
+    return _to_view(row) if row else None
 
 
 def find_public_link(session: Session, letter_id: str) -> SignOnLinkView | None:
