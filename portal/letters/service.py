@@ -479,7 +479,9 @@ def format_archive_subject(issue_id: str, number: int) -> str:
 def _build_register_entry(session: Session, row: Issue, edition_row: Edition) -> RegisterEntry:
     addenda = queries.build_addenda(session, row, edition_row.edition)
     withdrawn = (
-        get_edition_withdrawals(session, row, edition_row.edition) if addenda.gone else WithdrawalSummary()
+        get_edition_withdrawals(session, row, edition_row.edition)
+        if addenda.gone or addenda.supporters.gone
+        else WithdrawalSummary()
     )
     return RegisterEntry(
         row.id,

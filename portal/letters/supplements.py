@@ -28,6 +28,7 @@ from portal.drafting.service import SupplementedLetter, load_revision
 from portal.drafting.text import document
 from portal.letters import service
 from portal.letters.models import IN_FORCE_STATES, Issue, Notice, NoticeKind
+from portal.letters.record.supporters import list_all_named
 from portal.letters.register import queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.public_text import check_public_text
@@ -287,7 +288,7 @@ def _list_own_named_ids(session: Session, act: Actor, issue_id: str) -> list[str
     if service.get_issue(session, act, issue_id).sealed_at is None:
         return []
     removed = queries.get_name_removals(queries.list_notices(session, issue_id), "public")
-    named = session.get_one(Issue, issue_id).record["signatories"]["named"]
+    named = list_all_named(session.get_one(Issue, issue_id).record)
     shown = {
         signatory["member"]
         for signatory in named

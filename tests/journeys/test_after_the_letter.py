@@ -202,7 +202,7 @@ def test_pages_pdfs_press_kit_and_log_agree_after_supplement_and_withdrawal(
         statements = (
             f"Supplement {second} added 3 members.",
             "1 member has withdrawn",
-            "no longer speaks for 1 member",
+            "no longer speaks for 1 signatory",
             "The letter now has the support of 10 members.",
         )
         anonymous = coalition.anonymous

@@ -59,6 +59,7 @@ FILES: Final[tuple[tuple[str, LazyMessage], ...]] = (
     (r"checking/checkpoint\.txt", msg("Signed checkpoint of the transparency log at the time of export")),
     (r"association/record\.full\.json", msg("Full record, cryptographically linked to each edition")),
     (r"association/certificate\.pdf", msg("Certificate of approval")),
+    (r"association/receipts/supporter-.*", msg("Supporter’s receipt")),
     (r"association/receipts/.*", msg("Member’s approval receipt")),
     (r"(association/)?exhibits/.*", msg("Original exhibit file")),
     (r"own/receipt\.pdf", msg("Printable receipt with an embedded machine-readable copy")),

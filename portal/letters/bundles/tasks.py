@@ -32,7 +32,9 @@ from portal.letters.service import IssueView
 from portal.letters.verification import service as verification
 from portal.members import service as members
 from portal.signoffs import service as signoffs
+from portal.signoffs import tally
 from portal.signoffs.receipts.pdf import render_receipt_pdf
+from portal.signoffs.supporters import list_supporters
 from portal.tasks import service as tasks
 from portal.tasks.service import (
     NextLink,
@@ -138,7 +140,10 @@ def _collect_member_files(
     paths: dict[str, Fetch] = {}
     if campaigns.has_joined(session, issue.campaign_id, act.member_id):
         paths |= _collect_exhibits(session, issue, house, "exhibits", is_public=True)
-    current = signoffs.current_signoffs(session, issue.round_id, act.at)
+    current = {
+        **signoffs.current_signoffs(session, issue.round_id, act.at),
+        **tally.get_latest_answers(session, issue.round_id, supporters=True),
+    }
     own = [current[entry] for entry in members.list_represented_ids(session, act) if entry in current]
     for number, signoff in enumerate(own, 1):  # There are several if merged entries both answered.
         stem = "own/receipt" if number == 1 else f"own/receipt-{number}"
@@ -206,10 +211,13 @@ def _collect_receipts(
     """Collect each current sign-off with its log proof, named by roll position and ASCII member name."""
     paths: dict[str, Fetch] = {}
     current = signoffs.current_signoffs(session, issue.round_id, act.at)
-    for number, line in enumerate(signoffs.get_roll(session, issue.round_id), start=1):
-        if (signoff := current.get(line.member_id)) is None:
-            continue
-        name = archive.sanitize_file_name(f"{number:03d}-{line.names.get('en', '')}")
+    roll = enumerate(signoffs.get_roll(session, issue.round_id), start=1)
+    supporters = enumerate(list_supporters(session, act, round_id=issue.round_id), start=1)
+    for prefix, line, signoff in (
+        *((f"{n:03d}", line, current[line.member_id]) for n, line in roll if line.member_id in current),
+        *((f"supporter-{n:04d}", supporter.line, supporter.signoff) for n, supporter in supporters),
+    ):
+        name = archive.sanitize_file_name(f"{prefix}-{line.names.get('en', '')}")
         proof = signoffs.get_proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
         document = proof or signoffs.get_receipt(session, act, signoff_id=signoff.id).document
         paths[f"association/receipts/{name}.json"] = partial(_dump_json, document)

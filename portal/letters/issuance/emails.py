@@ -8,6 +8,7 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.letters.models import Issue
+from portal.letters.record.supporters import list_all_named
 from portal.letters.register.emails import build_letter_context, iter_recipients
 from portal.letters.service import EditionView, list_addressee_edition_readers
 from portal.members import service as members
@@ -19,7 +20,7 @@ from portal.signoffs.requests.recipients import RequestedSigner
 def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable[EditionView]) -> None:
     """Queue one email per recipient, with the fullest edition that the recipient may read attached."""
     digests = {edition.edition: edition.file_digest for edition in editions}
-    signed = {signatory["member"] for signatory in issue.record["signatories"]["named"]}
+    signed = {signatory["member"] for signatory in list_all_named(issue.record)}
     readers = list_addressee_edition_readers(session, issue.id)
     # An entry can be merged while its letter waits to be sealed. Only the survivor's users inherit from it.
     heirs = members.include_merge_targets(session, readers)

@@ -25,6 +25,7 @@ from portal.signoffs.answers.entry import describe_location, describe_names, des
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
 from portal.signoffs.schedule.snapshots import build_round_schedule, list_removed_titles
+from portal.signoffs.supporters import Supporter, list_supporters
 
 
 def build_round_record(
@@ -40,19 +41,8 @@ def build_round_record(
         [line for line in frozen.roll if line.member_id in by_member], frozen.frame["order"]
     )
     zone = members.get_time_zone(session, house.settings)
-    signatories = [
-        records.Signatory(
-            member_id=line.member_id,
-            names=line.names,
-            language=line.language,
-            category=line.category,
-            consent=get_naming_consent(by_member[line.member_id]),
-            signoff=by_member[line.member_id].digest,
-            recorded=(by_member[line.member_id].recorded or {}).get("channel"),
-            details=_describe_signatory(line, by_member[line.member_id], frozen, zone),
-        )
-        for line in lines
-    ]
+    signatories = [_build_signatory(line, by_member[line.member_id], frozen, zone) for line in lines]
+    supporters = list_supporters(session, act, round_id=frozen.round_id)
     listed = _collect_works(session, frozen, [line.member_id for line in lines])
     letter = _build_letter_content(act, frozen, reference, house, zone)
     others = {
@@ -66,7 +56,8 @@ def build_round_record(
         listed,
         salt=secrets.token_hex(32),
         others=others,
-        counted=build_vote_summary(session, act, frozen, listed, letter.languages),
+        counted=build_vote_summary(session, act, frozen, listed, letter.languages, supporters),
+        supporters=_build_supporters(supporters, frozen, zone),
     )
     if "supplements" in frozen.frame:
         full["supplements"] = queries.describe_supplemented_letter(session, frozen.frame["supplements"])
@@ -81,6 +72,15 @@ def build_round_record(
     return full, listed
 
 
+def _build_supporters(
+    supporters: Sequence[Supporter], frozen: IssuanceSnapshot, zone: str
+) -> list[records.Signatory]:
+    """Return the supporters in the letter's order. They have no category, so the names decide."""
+    signoffs = {supporter.line.member_id: supporter.signoff for supporter in supporters}
+    lines = names.sort_members([supporter.line for supporter in supporters], frozen.frame["order"])
+    return [_build_signatory(line, signoffs[line.member_id], frozen, zone) for line in lines]
+
+
 def _load_earlier_letters(
     session: Session, frame: Mapping[str, Any]
 ) -> Iterator[tuple[Mapping[str, Any], list[records.ScheduledWork]]]:
@@ -91,20 +91,29 @@ def _load_earlier_letters(
             yield issue.record, [deserialize_scheduled_work(work) for work in issue.works]
 
 
-def _describe_signatory(
+def _build_signatory(
     line: RollLine, signoff: SignoffView, frozen: IssuanceSnapshot, zone: str
-) -> dict[str, Any]:
-    """Return the `records.Signatory.details` of an approving member."""
+) -> records.Signatory:
+    """Return an approving member or a supporter as printed."""
     signed = {"signer": describe_signer(signoff, frozen.frame, zone), "logo": signoff.printed.get("logo")}
     details = _describe_member(line, frozen.frame, frozen.document.languages)
-    return details | {key: value for key, value in signed.items() if value}
+    return records.Signatory(
+        member_id=line.member_id,
+        names=line.names,
+        language=line.language,
+        category=line.category,
+        consent=get_naming_consent(signoff),
+        signoff=signoff.digest,
+        recorded=(signoff.recorded or {}).get("channel"),
+        details=details | {key: value for key, value in signed.items() if value},
+    )
 
 
 def _describe_member(line: RollLine, frame: Mapping[str, Any], languages: Iterable[str]) -> dict[str, Any]:
     """Return the `records.Signatory.details` that do not depend on the member's answer."""
     details = {
         **{key: value for key, value in describe_names(line).items() if key.startswith("legal_")},
-        "kind": None if line.kind == "company" else line.kind,
+        "kind": None if line.kind == "company" or line.is_supporter else line.kind,
         "issuer": line.member_id in list_issuer_ids(frame),
         "location": describe_location(line, frame, languages),
     }

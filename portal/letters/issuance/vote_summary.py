@@ -24,8 +24,10 @@ from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AmendmentView
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.quorum.evaluation import ConditionResult
+from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.receipts import labels
 from portal.signoffs.rounds.frame import get_assurance, has_schedule
+from portal.signoffs.supporters import Supporter
 from portal.signoffs.voiding.review import list_voided_approvals
 from portal.works.stats import submission_works_stats
 
@@ -36,14 +38,15 @@ def build_vote_summary(
     frozen: IssuanceSnapshot,
     listed: Iterable[ScheduledWork],
     languages: Sequence[str],
+    supporters: Iterable[Supporter] = (),
 ) -> dict[str, Any]:
     """Build the record's ``counted`` section. Each part is documented on the function that builds it.
 
     ``opened_at`` and ``deadline`` are RFC 3339 in UTC. ``needed`` is the plain number of approvals that the
-    rule requires, or null.
+    rule requires, or null. *supporters* appear only in ``answers``.
     """
     round_ = signoffs.get_round_unchecked(session, frozen.round_id)
-    conditions = frozen.verdict.conditions
+    conditions = () if frozen.rule["condition"] == NO_MINIMUM else frozen.verdict.conditions
     answers = tally.current_signoffs(session, frozen.round_id, act.at)
     return {
         "opened_at": _format_utc(round_.opened_at),
@@ -56,7 +59,10 @@ def build_vote_summary(
         "approvals": summarize_approvals(tally.get_approval_timeline(session, frozen.round_id, act.at)),
         "works": summarize_works(listed),
         "amendments": summarize_amendments(round_.amendments),
-        "answers": {member: summarize_answer(signoff, languages[0]) for member, signoff in answers.items()},
+        "answers": {
+            signoff.member_id: summarize_answer(signoff, languages[0])
+            for signoff in (*answers.values(), *(supporter.signoff for supporter in supporters))
+        },
         "territories": _summarize_territories(session, frozen) if has_schedule(frozen.frame) else None,
         **_summarize_history(session, act, frozen.campaign_id, languages),
         **_summarize_procedure(session, frozen),

@@ -39,6 +39,7 @@ from portal.lib.pdf.metadata import PdfMetadata
 from portal.lib.pdf.pagination import FlowBlock, draw_pages, paginate_blocks
 from portal.lib.pdf.tables import LocalizedCell, PdfColumn, PdfRow, PdfTableStyle, TableBlock
 from portal.lib.pdf.text.line_breaks import wrap_to_width
+from portal.signoffs.quorum.rules import NO_MINIMUM
 
 _TALLY = ("roll", "approved", "declined", "abstained", "unanswered")
 _WIDTHS, _GUTTER, _SIZE = (26.0, 140.0, WIDTH - 166.0), 7.0, 7.8
@@ -185,6 +186,8 @@ def _build_tally_table(letter: LayoutContext) -> TableBlock:
 
 
 def _format_verdict(letter: LayoutContext, verdict: str) -> str:
+    if letter.record["quorum"]["rule"].get("condition") == NO_MINIMUM:
+        return multilingual_label("verdict_no_minimum", letter.languages)
     return multilingual_label("verdict_reached", letter.languages) if verdict == "reached" else verdict
 
 

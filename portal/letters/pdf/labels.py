@@ -237,6 +237,7 @@ WORDS: Mapping[str, Mapping[str, str]] = {
     "rule": {"en": "Quorum rule, as data", "ja": "定足数の規則（データ）"},
     "verdict": {"en": "Verdict", "ja": "結果"},
     "verdict_reached": {"en": "quorum reached", "ja": "定足数に到達"},
+    "verdict_no_minimum": {"en": "no quorum required", "ja": "定足数の定めなし"},
     "tally_roll": {"en": "Members on the roll", "ja": "名簿の会員数"},
     "tally_approved": {"en": "Approved", "ja": "承認"},
     "tally_declined": {"en": "Declined", "ja": "不承認"},

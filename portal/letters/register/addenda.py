@@ -64,14 +64,14 @@ class RegisterNotice:
         detail = {
             "correction": msg("Correction: %(text)s", text=text),
             "withdrawal": msg_plural(
-                "The association no longer speaks for %(n)s member that has withdrawn. %(text)s",
-                "The association no longer speaks for %(n)s members that have withdrawn. %(text)s",
+                "The association no longer speaks for %(n)s signatory that has withdrawn. %(text)s",
+                "The association no longer speaks for %(n)s signatories that have withdrawn. %(text)s",
                 self.members,
                 text=text,
             ),
             "unnaming": msg(
-                "A member’s name has been removed from the public page at that member’s request. The "
-                "member’s signature and the sealed file are unchanged."
+                "A signatory’s name has been removed from the public page at its own request. Its "
+                "signature and the sealed file are unchanged."
             ),
         }[self.kind]
         return msg(

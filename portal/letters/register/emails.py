@@ -1,4 +1,4 @@
-"""Email staff and everyone who was asked to sign when a letter is published or withdrawn."""
+"""Email staff, supporters and everyone who was asked to sign when a letter is published or withdrawn."""
 
 from __future__ import annotations
 
@@ -24,7 +24,9 @@ def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | Non
     roll = members.include_merge_targets(
         session, (line.member_id for line in tally.get_roll(session, round_id))
     )
-    for member_id, recipients in list_round_recipients(session, round_id, roll).items():
+    supporters = tally.get_latest_answers(session, round_id, supporters=True)
+    signed = [member_id for member_id, signoff in supporters.items() if signoff.approves]
+    for member_id, recipients in list_round_recipients(session, round_id, [*roll, *signed]).items():
         for recipient in recipients:
             yield member_id, recipient
 

@@ -116,15 +116,21 @@ def list_sealed_supplements(session: Session, row: Issue) -> Sequence[Issue]:
 
 
 def describe_supplemented_letter(session: Session, first: Mapping[str, str]) -> dict[str, Any]:
-    """Return a supplement's record of its letter: the reference, date and number of supporters so far.
+    """Return a supplement's record of its letter: the reference, date, and members and supporters so far.
 
     Raise `Conflict` if that letter is no longer in force.
     """
     sequel = build_addenda(session, get_issue_by_reference(session, first["reference"]), "addressee")
     if not sequel.stands:
         raise Conflict(msg("%(reference)s is no longer in effect.", reference=first["reference"]))
+    letters = (sequel, *sequel.joined.values())
+    supporters = {
+        "before": sequel.supporter_total,
+        "withdrawn": sum(letter.supporters.gone for letter in letters),
+    }
     return {
         **first,
+        **({"supporters": supporters} if any(supporters.values()) else {}),
         "before": sequel.total,
         "withdrawn": sequel.gone + sum(supplement.gone for supplement in sequel.joined.values()),
     }

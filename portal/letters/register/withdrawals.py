@@ -15,10 +15,11 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import LazyMessage
+from portal.core.i18n.messages import LazyMessage, msg_plural
 from portal.core.permissions import Permission
 from portal.letters.models import Issue
 from portal.letters.record.schema import VISIBLE_CONSENTS, Consent, EditionKind
+from portal.letters.record.supporters import list_all_named
 from portal.letters.register import queries
 from portal.letters.register.addenda import describe_withdrawals
 from portal.signoffs import tally
@@ -35,15 +36,22 @@ class NamedWithdrawal:
 
 @dataclass(frozen=True)
 class WithdrawalSummary:
-    """The number of members that withdrew after the letter was numbered, and those that may be named."""
+    """How many members and supporters withdrew after the letter was numbered, and those that may be named."""
 
     total: int = 0
     named: tuple[NamedWithdrawal, ...] = ()
+    has_supporters: bool = False
 
     @property
     def sentence(self) -> LazyMessage:
         """The message that reports the number of withdrawals."""
-        return describe_withdrawals(self.total)
+        if not self.has_supporters:
+            return describe_withdrawals(self.total)
+        return msg_plural(
+            "%(n)s organisation has withdrawn its signature since the reference number was assigned.",
+            "%(n)s organisations have withdrawn their signatures since the reference number was assigned.",
+            self.total,
+        )
 
     def as_json(self) -> dict[str, Any]:
         """Return the summary as JSON, with times in RFC 3339 (UTC)."""
@@ -71,7 +79,7 @@ def summarize_withdrawals(
     edition: EditionKind, record: Mapping[str, Any], gone: Sequence[SignoffView]
 ) -> WithdrawalSummary:
     """Summarize the withdrawals *gone* for the holder of *edition*. *record* is the full record."""
-    signed = {signatory["member"]: signatory for signatory in record["signatories"]["named"]}
+    signed = {signatory["member"]: signatory for signatory in list_all_named(record)}
     return WithdrawalSummary(
         len(gone),
         tuple(
@@ -93,7 +101,9 @@ def get_edition_withdrawals(session: Session, row: Issue, edition: str) -> Withd
         row.record,
         [signoff for signoff in withdrawn if signoff.member_id not in removed],
     )
-    return replace(summary, total=len(withdrawn))
+    return replace(
+        summary, total=len(withdrawn), has_supporters=any(signoff.is_supporter for signoff in withdrawn)
+    )
 
 
 def list_withdrawal_details(
@@ -107,7 +117,7 @@ def list_withdrawal_details(
     withdrawn = tally.list_late_withdrawals(session, row.round_id)
     if not withdrawn:
         return (), True
-    names = {line.member_id: line.names for line in tally.get_roll(session, row.round_id)}
+    names = {signatory["member"]: signatory["names"] for signatory in list_all_named(row.record)}
     details = tuple(
         WithdrawalDetail(names[signoff.member_id], signoff.id, signoff.at, str(signoff.act["reason"]))
         for signoff in withdrawn

@@ -213,9 +213,11 @@ def describe_names(line: RollLine) -> dict[str, Any]:
 
 
 def describe_location(line: RollLine, frame: Mapping[str, Any], languages: Iterable[str]) -> dict[str, str]:
-    """Return the member's country by language. It is empty unless the letter prints one for the member."""
-    if not (line.country and frame.get("presentation", {}).get("locations")):
+    """Return a member's country or a supporter's location by language, if the letter prints one."""
+    if not ((line.country or line.location) and frame.get("presentation", {}).get("locations")):
         return {}
+    if line.is_supporter:
+        return dict.fromkeys(languages, line.location)
     return {code: get_babel_locale(code).territories.get(line.country, line.country) for code in languages}
 
 

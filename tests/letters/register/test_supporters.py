@@ -1,0 +1,131 @@
+"""A supporter's signature from the round to the sealed letter, and after it."""
+
+import json
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.letters import service as letters
+from portal.letters import supplements
+from portal.letters.bundles.tasks import collect_bundle_files
+from portal.letters.issuance import service as issuance
+from portal.letters.pdf.certificate import render_certificate_pdf
+from portal.signoffs import service as signoffs
+from portal.signoffs import supporters
+from portal.signoffs.consents import Naming
+from portal.signoffs.receipts import layout_v2
+from portal.signoffs.receipts.pdf import render_receipt_pdf
+from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
+from portal.signoffs.requests import tokens
+from tests.letters.register.test_signers_after_issue import issue_open_vote
+from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
+from tests.signoffs.requests.helpers import configure, open_vote
+from tests.signoffs.requests.test_access import get_signer_actor
+from tests.signoffs.rounds.test_progress import list_mail
+
+NAMING = {"Tide Guild": Naming.public, "Quiet Guild": Naming.unnamed, "Gone Guild": Naming.public}
+
+
+def withdraw(scenario, act):
+    db.run(signoffs.withdraw_signoff, act, round_id=scenario.round.id, key=act.member_id)
+
+
+@pytest.fixture
+def signed(app, make_scenario):
+    """An issued letter, and its supporters as actors. Gone Guild withdrew before the letter had a number."""
+    scenario = open_vote(make_scenario(at=datetime.now(UTC)))
+    shown = scenario.shown(scenario.member_ids[0])
+    answers = [
+        supporters.SignOnAnswer(
+            name,
+            "Kenya",
+            "Ama Oduya",
+            "Director",
+            f"{name.split()[0].lower()}@guild.example",
+            "en",
+            naming,
+            None,
+            shown,
+            scenario.staff.at,
+        )
+        for name, naming in NAMING.items()
+    ]
+    accepted = db.run(supporters.accept_answers, scenario.staff, round_id=scenario.round.id, answers=answers)
+    links = db.run(tokens.create_links, scenario.staff, [row.request_id for row in accepted])
+    actors = {
+        name: get_signer_actor(app, scenario, link.path.removeprefix("/sign/"))
+        for name, link in zip(NAMING, links, strict=True)
+    }
+    withdraw(scenario, actors["Gone Guild"])
+    return issue_open_vote(app, scenario), actors
+
+
+def get_record(issued):
+    return db.read(letters.get_full_record, issued.scenario.staff, issued.issue.id)
+
+
+def test_issued_letter_lists_and_emails_the_supporters_that_have_not_withdrawn(signed):
+    issued, _ = signed
+    record = get_record(issued)
+    assert [entry["names"]["en"] for entry in record["signatories"]["supporters"]] == [
+        "Quiet Guild",
+        "Tide Guild",
+    ]
+    assert record["signatories"]["total"] == record["quorum"]["tally"]["approved"] == 2
+    assert "Gone Guild" not in json.dumps(record)
+    mail = {to: context for to, context in list_mail("letters/issued") if "@guild." in to}
+    assert set(mail) == {"tide@guild.example", "quiet@guild.example"}
+    assert {(context["edition"], context["has_signed"]) for context in mail.values()} == {("public", True)}
+
+
+def test_register_reports_a_supporters_withdrawal_and_name_removal(signed):
+    issued, actors = signed
+    issued.run(letters.publish_issue)
+    tide = actors["Tide Guild"]
+    withdraw(issued.scenario, tide)
+
+    def read_entry():
+        return db.read(lambda session, _act: letters.find_by_reference(session, issued.issue.reference), tide)
+
+    entry = read_entry()
+    assert [withdrawal.names for withdrawal in entry.withdrawn.named] == [{"en": "Tide Guild"}]
+    assert entry.withdrawn.sentence.render("en").startswith("1 organisation has withdrawn")
+    assert (entry.sequel.total, entry.sequel.supporter_total) == (2, 1)
+    db.run(supplements.withdraw_name, tide, issue_id=issued.issue.id)
+    entry = read_entry()
+    assert (entry.withdrawn.named, entry.sequel.supporters.names[0].names) == ((), None)
+
+
+@pytest.mark.integration
+def test_certificate_and_receipt_say_how_a_supporter_signed(signed):
+    issued, _ = signed
+    house = issued.app.extensions["rensho-house"]
+    *_, files = db.read(collect_bundle_files, issued.scenario.staff, issue_id=issued.issue.id, house=house)
+    proof = json.loads(files["association/receipts/supporter-0001-Tide-Guild.json"]())
+    receipt = render_receipt_pdf(proof, "en")
+    assert verify_receipt_pdf(receipt, proof, house.log_key.vkey).holds
+    assert not verify_receipt_pdf(layout_v2.render_pdf(proof, "en"), proof, house.log_key.vkey).holds
+    for pdf in (receipt, render_certificate_pdf(get_record(issued))):
+        text = strip_whitespace(extract_pdf_text(pdf, "-raw"))
+        for part in ("Tide Guild", "sign-on link", "confirmed with a code", "not verified", "Accepted by"):
+            assert strip_whitespace(part) in text
+
+
+@pytest.mark.integration
+def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_scenario):
+    scenario, house = make_scenario(at=datetime.now(UTC)), app.extensions["rensho-house"]
+    configure(assurance="standard")
+    options = campaigns.LetterOptions(locations=True)
+    db.run(campaigns.set_letter_options, scenario.staff, campaign_id=scenario.campaign_id, options=options)
+    scenario.open("no minimum", deadline=scenario.staff.at + timedelta(days=3), only=())
+    scenario.support("Tide Guild")
+    scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    scenario.countersign()
+    issue = db.run(issuance.reserve_issue, scenario.staff, letter_id=scenario.letter_id, house=house)
+    issuance.seal_issue(scenario.staff, issue_id=issue.id, house=house)
+    record = db.read(letters.get_full_record, scenario.staff, issue.id)
+    assert record["signatories"]["total"] == 0
+    assert set(record["signatories"]["supporters"][0]["location"]) == set(record["languages"])
+    assert "no quorum required" in extract_pdf_text(render_certificate_pdf(record))
