@@ -27,7 +27,18 @@ EVIDENCE_TABLES: Final = (
 
 IDENTITY_COLUMNS: Final = {
     "person": ("id", "name", "created_at", "disabled_at"),
-    "member": ("id", "kind", "slug", "names", "category", "country", "weight", "created_at", "left_at"),
+    "member": (
+        "id",
+        "kind",
+        "slug",
+        "names",
+        "category",
+        "country",
+        "weight",
+        "created_at",
+        "left_at",
+        "is_supporter",
+    ),
     "authority": (
         *("id", "seat_id", "kind", "basis", "document_date", "valid_until", "claimed_by", "claimed_at"),
         *("state", "verified_by", "verified_at", "verified_name", "closed_by", "closed_at", "reason"),

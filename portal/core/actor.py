@@ -66,6 +66,7 @@ class RequestGrant:
     campaign_id: str
     letter_id: str = ""
     for_works: bool = False
+    for_supporter: bool = False
 
 
 def step_up_binding(*parts: str | None) -> str:
@@ -134,6 +135,11 @@ class Actor:
     factors: tuple[Factor, ...] = ()
     proof: StepUpProof | None = None
     grant: RequestGrant | None = None
+
+    @property
+    def is_supporter(self) -> bool:
+        """Whether the actor signs for a supporter, which may see only what the public edition would show."""
+        return self.grant is not None and self.grant.for_supporter
 
     @property
     def is_staff(self) -> bool:

@@ -94,7 +94,7 @@ def list_merged_entries(session: Session, act: Actor, *, member_id: str) -> tupl
 def plan_registry_merge(session: Session, *, twin_id: str, kept_id: str) -> MergePlan:
     """Return what a merge would do with the duplicate *twin_id* and its people. Raises `NotFound`."""
     duplicate, survivor = session.get(Member, twin_id), session.get(Member, kept_id)
-    if duplicate is None or survivor is None:
+    if duplicate is None or survivor is None or duplicate.is_supporter or survivor.is_supporter:
         raise NotFound
     return MergePlan(
         tuple(_find_blockers(session, duplicate, survivor)),

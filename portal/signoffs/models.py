@@ -234,6 +234,7 @@ class RollEntry(Base):
     )
 
 
+SUPPORTER_DECISIONS: Final = frozenset({Decision.approve, Decision.decline})
 IS_MEMBER: Final = RollEntry.kind != SUPPORTER_KIND
 """The condition that a roll entry counts. Every query of a whole roll needs it."""
 

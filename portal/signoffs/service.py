@@ -68,6 +68,7 @@ from portal.signoffs.rounds.extension import (
     get_deadline_extensions,
     restrict_visibility,
 )
+from portal.signoffs.rounds.frame import restrict_to_supporter
 from portal.signoffs.rounds.opening import add_to_roll, open_round
 from portal.signoffs.rounds.preview import OpeningDigests, RoundPreview, RoundTerms, preview_round
 from portal.signoffs.rounds.reminders import get_reminder_history
@@ -199,7 +200,12 @@ def get_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     row = get_round_row(session, round_id)
     if not act.is_staff and not merged_entries.is_on_roll(session, act, round_id):
         raise NotFound
-    return signoff_tally.build_round_view(session, row, reader=None if act.is_staff else act.member_id)
+    return _build_reader_view(session, act, row)
+
+
+def _build_reader_view(session: Session, act: Actor, row: Round) -> RoundView:
+    view = signoff_tally.build_round_view(session, row, reader=None if act.is_staff else act.member_id)
+    return restrict_to_supporter(view) if act.is_supporter else view
 
 
 def get_round_unchecked(session: Session, round_id: str) -> RoundView:
@@ -237,9 +243,7 @@ def find_letter_ballot(session: Session, act: Actor, *, letter_id: str) -> Membe
     require_permission(act, Permission.round_read)
     for row in signoff_tally.list_round_rows(session, letter_id):
         if merged_entries.is_on_roll(session, act, row.id):
-            return _build_ballot(
-                session, act, signoff_tally.build_round_view(session, row, reader=act.member_id)
-            )
+            return _build_ballot(session, act, _build_reader_view(session, act, row))
     return None
 
 

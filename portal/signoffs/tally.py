@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.core.errors import NotFound
+from portal.core.i18n.messages import msg_plural
 from portal.drafting import service as drafting
 from portal.signoffs import amendment_rules, consents, vote_groups
 from portal.signoffs.amendment_rules import AmendmentView, AnswerTerms, AnswerValidity, get_answer_validity
@@ -491,16 +492,25 @@ def count_open_reservations(session: Session, round_id: str, at: datetime) -> in
 def _compute_verdict(session: Session, round_id: str, at: datetime) -> Verdict:
     row = get_round_row(session, round_id)
     voters, votes = _load_votes(session, row, at)
-    verdict = evaluate_quorum(row.rule, voters, votes)
-    is_gathering = "supplements" in row.frame and row.rule["condition"] == NO_MINIMUM
-    if is_gathering and not verdict.tally.approved and not list_supporter_signoffs(session, round_id, at):
-        # A supplement has no minimum, but it must add somebody.
-        return evaluate_quorum({**row.rule, "condition": {**NO_MINIMUM, "at_least": 1}}, voters, votes)
+    verdict = _require_any_signature(session, row, at, evaluate_quorum(row.rule, voters, votes))
     if row.state is not RoundState.open or not verdict.reached or not verdict.tally.unanswered:
         return verdict
     # A decline is the worst answer under every kind of condition.
     worst = {voter.member_id: votes.get(voter.member_id, VoteChoice.decline) for voter in voters}
     return replace(verdict, provisional=not evaluate_quorum(row.rule, voters, worst).reached)
+
+
+def _require_any_signature(session: Session, row: Round, at: datetime, verdict: Verdict) -> Verdict:
+    """Under "no minimum", fail *verdict* until a member or a supporter has signed."""
+    if (
+        row.rule["condition"] != NO_MINIMUM
+        or verdict.tally.approved
+        or list_supporter_signoffs(session, row.id, at)
+    ):
+        return verdict
+    missing = msg_plural("%(n)s more signature", "%(n)s more signatures", 1)
+    unmet = replace(verdict.conditions[0], met=False, need=1, missing=missing)
+    return replace(verdict, reached=False, conditions=(unmet,))
 
 
 def evaluate_prospects(session: Session, round_id: str, at: datetime) -> tuple[Verdict, Verdict]:
@@ -513,7 +523,8 @@ def evaluate_prospects(session: Session, round_id: str, at: datetime) -> tuple[V
     voters, votes = _load_votes(session, row, at)
     settled = {member: voice for member, voice in votes.items() if voice is not VoteChoice.reserve}
     best = {voter.member_id: settled.get(voter.member_id, VoteChoice.approve) for voter in voters}
-    return evaluate_quorum(row.rule, voters, votes), evaluate_quorum(row.rule, voters, best)
+    current = _require_any_signature(session, row, at, evaluate_quorum(row.rule, voters, votes))
+    return current, evaluate_quorum(row.rule, voters, best)
 
 
 def get_tally(session: Session, round_id: str, at: datetime) -> Tally:

@@ -1,13 +1,21 @@
 """Supporters sign like members, but never count as members."""
 
+from datetime import timedelta
+
 import pytest
 
 from portal import db
-from portal.core.errors import Conflict
+from portal.core.actor import system_actor
+from portal.core.errors import Conflict, NotFound
+from portal.members import member_merge
 from portal.members import service as members
+from portal.signoffs import service as signoffs
 from portal.signoffs import supporters, tally
+from portal.signoffs.rounds import progress
+from portal.signoffs.voiding.service import void_approval
+from tests.signoffs.corrections import test_service as correcting
 from tests.signoffs.requests.helpers import configure
-from tests.signoffs.scenario import AT, make_answer
+from tests.signoffs.scenario import AT, DEADLINE, make_answer
 
 
 @pytest.fixture
@@ -43,3 +51,67 @@ def test_answer_accepted_as_a_members_counts_once(scenario):
     assert (get_verdict(scenario).tally.approved, list_names(scenario)) == (1, [])
     with pytest.raises(Conflict, match="already answered"):
         db.run(supporters.accept_as_member, scenario.staff, **details)
+
+
+def void(scenario, accepted):
+    target = {"round_id": scenario.round.id, "signoff_id": accepted.signoff_id}
+    db.run(void_approval, scenario.staff, **target, reason="Not the organisation's signer.")
+
+
+def test_supporter_cannot_be_read_edited_or_merged_as_a_member(scenario):
+    scenario.open()
+    member_id = scenario.support("Ink Society")[0].member_id
+    with pytest.raises(NotFound):
+        db.read(members.get_member, scenario.staff, member_id=member_id)
+    row = members.MemberRow(names={"en": "Ink"}, reading="インク", category="music")
+    with pytest.raises(NotFound):
+        db.run(members.edit_member, scenario.staff, member_id=member_id, row=row, shown="")
+    pair = {"twin_id": member_id, "kept_id": scenario.member_ids[0]}
+    with pytest.raises(NotFound):
+        db.read(lambda session, _act: member_merge.plan_registry_merge(session, **pair), scenario.staff)
+
+
+def test_round_without_minimum_needs_one_signature_and_reports_no_milestone(scenario):
+    scenario.open("no minimum", only=())
+    with pytest.raises(Conflict, match="1 more signature"):
+        db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    (accepted,) = scenario.support("Ink Society")
+    assert get_verdict(scenario).certain
+    assert db.read(progress.list_rounds_to_report, scenario.staff) == ()
+    db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    void(scenario, accepted)
+    assert scenario.now().sent_back
+
+
+def test_round_without_minimum_lapses_if_nobody_signs(scenario):
+    scenario.open("no minimum")
+    signoffs.close_due_rounds(system_actor(DEADLINE))
+    assert scenario.now().state == "lapsed"
+
+
+def test_new_round_takes_over_the_supporters_whose_signature_was_not_removed(scenario):
+    scenario.open()
+    kept, voided = scenario.support("Ink Society", "Open Reel Guild")
+    void(scenario, voided)
+    for _ in range(2):  # The supporter is asked again even if it has not answered in between.
+        db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="To be revised.")
+        scenario.open()
+        roll = db.read(
+            lambda session, _act: tally.get_roll(session, scenario.round.id, supporters=True), scenario.staff
+        )
+        assert [(line.member_id, line.location) for line in roll] == [(kept.member_id, "Lyon, France")]
+        assert list_names(scenario) == []
+
+
+def test_letter_is_not_issued_while_a_supporter_can_object_to_a_correction(scenario):
+    scenario.open()
+    scenario.support("Ink Society")
+    correcting.confirm(scenario, correcting.propose(scenario), correcting.add_second_staff_user(scenario))
+    scenario.now()
+    scenario.carry()
+    scenario.countersign()
+    with pytest.raises(Conflict, match="Supporters can still object"):
+        scenario.freeze()
+    scenario.staff = scenario.at(scenario.staff, AT + timedelta(days=3))
+    scenario.freeze()
+    assert list_names(scenario) == ["Ink Society"]

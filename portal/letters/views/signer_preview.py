@@ -57,7 +57,7 @@ def signer_preview(round_id: str) -> ResponseReturnValue:
 @with_link
 def link_preview(opened: LinkView, _token: str) -> ResponseReturnValue:
     """Download the same PDF with a personal link."""
-    if opened.round is None:
+    if opened.round is None or opened.for_supporter:
         raise NotFound
     return _send_preview(opened.round)
 

@@ -43,8 +43,14 @@ class Invitee:
 
 def is_current_member(session: Session, member_id: str) -> bool:
     """Return True unless the member has left the association. A supporter never leaves."""
-    member = session.get_one(Member, member_id)
-    return member.left_at is None or member.is_supporter
+    member = db.get_row(session, Member, member_id)
+    return member is not None and (member.left_at is None or member.is_supporter)
+
+
+def is_supporter(session: Session, member_id: str) -> bool:
+    """Return True if the id is a supporter's."""
+    member = db.get_row(session, Member, member_id)
+    return member is not None and member.is_supporter
 
 
 def has_account(session: Session, email: str) -> bool:

@@ -211,6 +211,8 @@ def edit_member(
     require_permission(act, Permission.member_edit)
     _validate_row(row, require_reading=require_reading)
     member = db.lock_row(session, Member, member_id)
+    if member.is_supporter:
+        raise NotFound
     if member_view(member).digest != shown:
         raise StaleDataError(
             msg("Another user has changed this member’s details. Review the latest version.")
@@ -308,9 +310,10 @@ def _check_unique(session: Session, row: validation.MemberRow, own: str | None) 
 
 def get_member(session: Session, act: Actor, *, member_id: str) -> MemberView:
     """Return a member. Staff may read any and other users only their own; otherwise raise `NotFound`."""
-    if not act.is_staff and act.member_id != member_id:
+    row = session.get(Member, member_id)
+    if row is None or (act.member_id != member_id and (row.is_supporter or not act.is_staff)):
         raise NotFound
-    return load_member(session, member_id)
+    return member_view(row)
 
 
 def list_members(

@@ -62,13 +62,15 @@ def join_letter(session: Session, act: Actor, *, letter_id: str) -> Stage:
 def take_part(session: Session, act: Actor, *, round_id: str) -> RoundView:
     """Make the acting member a participant in the campaign of an open round, and return the round.
 
-    Raises `NotFound` if the member is not on the roll, and `Conflict` if the round accepts no answers.
+    Raises `NotFound` unless a member on the roll acts, and `Conflict` if the round accepts no answers.
     """
     require_permission(act, Permission.round_read)
     row = db.lock_row_shared(session, Round, round_id)
     line = lock_roll_entry(session, act, row)
     view = tally.build_round_view(session, row)
     require_open(view, act)
+    if act.is_supporter:
+        raise NotFound
     campaigns.ensure_joined(session, act, view.campaign_id, line.member_id)
     return view
 

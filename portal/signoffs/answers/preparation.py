@@ -133,9 +133,12 @@ def _to_prepared_view(session: Session, row: PreparedAnswer) -> PreparedAnswerVi
 
 
 def requires_two_people(session: Session, act: Actor) -> bool:
-    """Return True if the association requires preparer and signatory to be different people."""
+    """Return True if the association requires preparer and signatory to be different people.
+
+    A supporter is exempt, because it has only one person.
+    """
     association = members.find_association(session, act)
-    return association is not None and bool(association.settings.get("two_people"))
+    return association is not None and bool(association.settings.get("two_people")) and not act.is_supporter
 
 
 def check_two_person_rule(

@@ -29,6 +29,7 @@ from portal.signoffs.consents import Consents, fit_consents, parse_consents
 from portal.signoffs.dto import ReceiptView, ReservationView, RollLine, RoundView, SignoffView
 from portal.signoffs.models import (
     RESERVATION_TRANSITIONS,
+    SUPPORTER_DECISIONS,
     SUPPORTER_KIND,
     Decision,
     Reservation,
@@ -103,6 +104,8 @@ def submit_signoff(
     view = tally.build_round_view(session, row)
     view = restrict_to_supporter(view) if line.kind == SUPPORTER_KIND else view
     require_open(view, act)
+    if line.kind == SUPPORTER_KIND and decision not in SUPPORTER_DECISIONS:
+        raise ValidationError([FieldError("decision", msg("A supporter can only sign or decline."))])
     submission = SubmissionRef(None, None, 0)
     if approves or shown.submission:  # Other answers do not cover the list, so need not have shown it.
         submission = get_current_submission(session, view.campaign_id, line.member_id)

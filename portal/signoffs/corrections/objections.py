@@ -55,7 +55,7 @@ def get_amended_answer_status(
     Raises `NotFound` unless the actor is staff or belongs to that member.
     """
     require_permission(act, Permission.round_read, member_id=member_id)
-    answer = tally.get_latest_answers(session, round_id).get(member_id)
+    answer = tally.get_latest_answers_for(session, round_id, [member_id]).get(member_id)
     if answer is None:
         return None
     row = session.get_one(Round, round_id)
@@ -63,7 +63,7 @@ def get_amended_answer_status(
     if not later:
         return None
     bearing = tally.get_answer_validities(session, round_id, {member_id: answer}, act.at)[member_id]
-    waits = bearing is AnswerValidity.waits and row.state is RoundState.open
+    waits = bearing is AnswerValidity.waits and (row.state is RoundState.open or answer.is_supporter)
     return AmendedAnswerStatus(
         answer,
         bearing,

@@ -352,14 +352,15 @@ def _apply_correction(
     session.flush()
     log.append(session, act, "signoffs:amendment:joined", new.id, {"round": view.id, "act": new.digest})
     updated = tally.build_round_view(session, session.get_one(Round, view.id))
-    answers = tally.get_latest_answers(session, view.id)
+    supporting = tally.get_latest_answers(session, view.id, supporters=True)
+    answers = {**tally.get_latest_answers(session, view.id), **supporting}
     validities = tally.get_answer_validities(session, view.id, answers, act.at)
     changes = _quote_changes(correction)
-    for line in tally.get_roll(session, view.id):
-        validity = validities.get(line.member_id)
-        approves = line.member_id in answers and answers[line.member_id].approves
+    for member_id in (*(line.member_id for line in tally.get_roll(session, view.id)), *supporting):
+        validity = validities.get(member_id)
+        approves = member_id in answers and answers[member_id].approves
         context = {
-            "reason": correction.reason,
+            "reason": "" if member_id in supporting else correction.reason,
             "changes": changes,
             "until": format_evidence_time(until),
             "approves": approves,
@@ -371,7 +372,7 @@ def _apply_correction(
             act,
             template="signoffs/corrected",
             round_=updated,
-            member_ids=[line.member_id],
+            member_ids=[member_id],
             about=new.id,
             context=context,
         )

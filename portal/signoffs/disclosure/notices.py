@@ -61,8 +61,11 @@ def get_mention_notice(
 ) -> MentionNotice:
     """Return where the letter mentions the member or a work in *submission_id*.
 
-    The result does not depend on any other member's answer or list.
+    The result does not depend on any other member's answer or list. A supporter gets no notice, which
+    would tell it about the roll and the quorum rule.
     """
+    if line.is_supporter:
+        return MentionNotice()
 
     def search_with(matcher: Matcher) -> tuple[list[Mention], list[Mention]]:
         exhibits = iter_exhibit_mentions(matcher, view.frame["exhibits"])

@@ -36,7 +36,15 @@ from portal.signoffs.answers import preparation
 from portal.signoffs.answers.service import build_receipt_view, find_receipt_by_key, insert_signoff
 from portal.signoffs.consents import parse_stored_consents
 from portal.signoffs.dto import ReceiptView, RoundView
-from portal.signoffs.models import Decision, OfflineAnswer, OfflineAnswerOutcome, RollEntry, Round, Signoff
+from portal.signoffs.models import (
+    SUPPORTER_KIND,
+    Decision,
+    OfflineAnswer,
+    OfflineAnswerOutcome,
+    RollEntry,
+    Round,
+    Signoff,
+)
 from portal.signoffs.offline import emails, withdrawals
 from portal.signoffs.offline.validation import (
     OfflineAnswerSource,
@@ -136,7 +144,7 @@ def record_offline_answer(
     require_permission(act, Permission.answer_record)
     row = db.lock_row(session, Round, round_id)
     line = session.get(RollEntry, (round_id, member_id))
-    if line is None:
+    if line is None or (line.kind == SUPPORTER_KIND and decision != Decision.withdraw):
         raise NotFound(msg("This company was not asked to sign this letter."))
     existing = session.scalar(
         sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, OfflineAnswer.key == key)

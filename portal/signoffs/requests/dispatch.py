@@ -73,7 +73,7 @@ def send_requests(
             _revoke_replaced(session, act, earlier[row.member_id], row)
             by_purpose[Purpose.ask].append(row)
         elif not _is_same_comment_request(old, row):
-            by_purpose[_compare_stages(session, old, stage)].append(old)
+            by_purpose[compare_stages(session, old, stage)].append(old)
             old.draft_id = row.draft_id or old.draft_id
             for column in _SENDING_COLUMNS.split():
                 setattr(old, column, getattr(row, column))
@@ -106,7 +106,7 @@ def _is_same_comment_request(old: SignatureRequest, row: SignatureRequest) -> bo
     return all(getattr(old, column) == getattr(row, column) for column in compared)
 
 
-def _compare_stages(session: Session, old: SignatureRequest, stage: Stage) -> Purpose:
+def compare_stages(session: Session, old: SignatureRequest, stage: Stage) -> Purpose:
     """Return how to ask someone again, given the text that they were last asked about."""
     asked_id = session.get_one(Round, old.round_id).revision_id if old.round_id else old.draft_id
     if asked_id == stage.revision_id:

@@ -58,6 +58,7 @@ class LinkView:
     subject: Mapping[str, str] = field(default_factory=dict)
     comments_due: datetime | None = None
     needs_invitation: bool = False
+    for_supporter: bool = False
 
     @property
     def round_id(self) -> str | None:

@@ -21,11 +21,10 @@ from portal.core.permissions import POLICY, Permission, Role
 from portal.drafting.text.document import check_text
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
-from portal.members import service as members
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.requests.stage import get_request_stage
+from portal.signoffs.requests.stage import Stage, get_request_stage
 
 MAX_TITLE = 200
 """Maximum length of a job title, in characters."""
@@ -54,9 +53,11 @@ def find_granted_role(
     if row is None or not links.is_valid(session, act, row) or row.email_key != address_key(user.email):
         return None
     stage = get_request_stage(session, row)
-    if stage.assurance is Assurance.strict or not _is_strong_enough(session, row, user):
+    if stage.assurance is Assurance.strict or not _is_strong_enough(session, row, user, stage):
         return None
-    grant = RequestGrant(row.id, stage.round_id, stage.campaign_id, stage.letter_id, row.for_works)
+    grant = RequestGrant(
+        row.id, stage.round_id, stage.campaign_id, stage.letter_id, row.for_works, stage.for_supporter
+    )
     title = row.title if row.declared_at else ""
     name = row.name if get_code_request_id(user.factors) else user.person_name
     return GrantedRole(
@@ -64,10 +65,12 @@ def find_granted_role(
     )
 
 
-def _is_strong_enough(session: Session, row: SignatureRequest, user: identity.SessionView) -> bool:
+def _is_strong_enough(
+    session: Session, row: SignatureRequest, user: identity.SessionView, stage: Stage
+) -> bool:
     if get_code_request_id(user.factors) is not None:
         return not links.needs_sign_in(session, row)
-    if members.get_association(session).second_factor_for_all and not user.is_strong:
+    if links.needs_second_factor(session, stage) and not user.is_strong:
         return False
     return identity.may_act_for(session, session_id=user.id, member_id=row.member_id)
 

@@ -107,8 +107,13 @@ def find_needing_sign_in(session: Session, rows: Sequence[SignatureRequest], vie
 
 def list_needing_sign_in(session: Session, rows: Sequence[SignatureRequest], stage: Stage) -> set[str]:
     """Return the ids of those requests at one stage for which `needs_sign_in` is True."""
-    must_all = stage.assurance is Assurance.strict or members.get_association(session).second_factor_for_all
+    must_all = stage.assurance is Assurance.strict or needs_second_factor(session, stage)
     return {row.id for row in rows if must_all or _has_stronger_sign_in(session, row)}
+
+
+def needs_second_factor(session: Session, stage: Stage) -> bool:
+    """Return True if every signer needs two-step verification. Supporters cannot be given accounts."""
+    return members.get_association(session).second_factor_for_all and not stage.for_supporter
 
 
 def _has_stronger_sign_in(session: Session, row: SignatureRequest) -> bool:
@@ -146,6 +151,7 @@ def open_link(session: Session, act: Actor, *, token: str) -> LinkView:
         letter_id=stage.letter_id,
         subject=stage.subject,
         comments_due=row.comments_due,
+        for_supporter=stage.for_supporter,
         needs_invitation=must_sign_in and not can_enrol and not signers.has_account(session, row.email),
     )
 
@@ -262,7 +268,7 @@ def _describe_stage(session: Session, stage: Stage, purpose: Purpose) -> dict[st
     else:
         association = members.get_association(session).names
         addressee = campaigns.load_campaign(session, stage.campaign_id).addressee
-    is_revised = purpose in {Purpose.revised, Purpose.sign_again}
+    is_revised = purpose in {Purpose.revised, Purpose.sign_again} and not stage.for_supporter
     return {
         "association": dict(association),
         "addressees": emails.list_recipients(addressee),

@@ -62,6 +62,11 @@ def _expand(endpoints: Mapping[str, str]) -> frozenset[str]:
     )
 
 
+_SUPPORTER_ENDPOINTS: Final = _expand(_RECORD_ENDPOINTS) - {
+    "signoffs.lift",
+    "letters.show",
+    "letters.signer_preview",
+} | {"members.logo_image"}
 _SHARED_ENDPOINTS: Final = _expand(_ENDPOINTS)
 ALLOWED_ENDPOINTS: Final = _expand(_RECORD_ENDPOINTS) | _SHARED_ENDPOINTS
 
@@ -103,7 +108,7 @@ def is_in_scope(session: Session, grant: RequestGrant, endpoint: str, arguments:
     """
     if endpoint.startswith(LINK_ENDPOINT_PREFIX):
         return links.find_request_id(session, arguments.get("token", "")) == grant.request_id
-    if endpoint not in ALLOWED_ENDPOINTS or not all(
+    if endpoint not in (_SUPPORTER_ENDPOINTS if grant.for_supporter else ALLOWED_ENDPOINTS) or not all(
         _find_owner(session, "campaign_id", name, value) == grant.campaign_id
         for name, value in arguments.items()
         if (name in _PARENTS or name.endswith("_id")) and name not in _CHECKED_BY_THE_VIEW

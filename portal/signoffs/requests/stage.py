@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 import sqlalchemy as sa
@@ -16,11 +16,17 @@ from portal.core.assurance import Assurance
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
+from portal.members.invitations import signers
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round
 from portal.signoffs.requests.models import SignatureRequest, is_for_letter
-from portal.signoffs.rounds.frame import get_assurance, get_campaign_assurance, has_schedule
+from portal.signoffs.rounds.frame import (
+    get_assurance,
+    get_campaign_assurance,
+    has_schedule,
+    restrict_to_supporter,
+)
 
 
 @dataclass(frozen=True)
@@ -36,6 +42,7 @@ class Stage:
     round: RoundView | None = None
     takes_comments: bool = False
     """For a draft: False once it has been discarded, or put to a vote without this company."""
+    for_supporter: bool = False
 
     @property
     def round_id(self) -> str | None:
@@ -67,10 +74,13 @@ def get_request_stage(session: Session, row: SignatureRequest) -> Stage:
 def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
     """Return the latest round with the member on its roll, unless a draft has been circulated since.
 
-    Raises `NotFound` if the member has been shown neither. The caller must check access.
+    A supporter never sees a draft. Raises `NotFound` if the member has been shown neither.
+    The caller must check access.
     """
     row = db.first_or_none(_query_latest_round(session, letter_id, member_id))
     view = None if row is None else tally.build_round_view(session, row, reader=member_id)
+    if view is not None and signers.is_supporter(session, member_id):
+        return build_supporter_stage(view)
     if view is not None and view.leads_to_letter:
         return build_round_stage(view)
     letter = drafting.load_letter(session, letter_id)
@@ -107,6 +117,11 @@ def build_round_stage(view: RoundView) -> Stage:
     return Stage(
         view.letter_id, view.campaign_id, view.revision_id, view.subject, assurance, collects_works, view
     )
+
+
+def build_supporter_stage(view: RoundView) -> Stage:
+    """Return the stage of a round's supporters."""
+    return replace(build_round_stage(restrict_to_supporter(view)), for_supporter=True)
 
 
 def build_draft_stage(session: Session, letter: drafting.LetterView) -> Stage:

@@ -356,6 +356,7 @@ def freeze_for_issue(
     if row.frozen_at is None:
         _require_issuable(view)
         require_no_pending_withdrawal(session, row.id)
+        _require_no_waiting_supporter(session, act, view)
         changes.require_changes_seen(session, row.id, act.at, changes_digest)
     verdict = tally.get_verdict(session, row.id, act.at)
     if not verdict.reached:
@@ -369,6 +370,15 @@ def freeze_for_issue(
         row.frozen_at = act.at
         session.flush()
     return _build_snapshot(session, act.at, row, view, verdict)
+
+
+def _require_no_waiting_supporter(session: Session, act: Actor, view: RoundView) -> None:
+    """Raise `Conflict` while a supporter's objection period runs: the letter would leave it out."""
+    answers = tally.get_latest_answers(session, view.id, supporters=True) if view.amendments else {}
+    if AnswerValidity.waits in tally.get_answer_validities(session, view.id, answers, act.at).values():
+        raise Conflict(
+            msg("Supporters can still object to a correction. Issue the letter after the objection period.")
+        )
 
 
 def release_cancelled_round(

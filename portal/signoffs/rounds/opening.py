@@ -27,6 +27,7 @@ from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import RollEntry, Round, RoundState, Visibility
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.quorum.rules import require_members
+from portal.signoffs.requests.carry_over import carry_over_supporters
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.preview import OpeningDigests, RoundTerms, compute_opening_digests
 from portal.signoffs.rounds.roll import (
@@ -78,14 +79,15 @@ def open_round(
     """Open a round on the letter's latest revision for the members that have joined the campaign.
 
     The roll, rule, revision, frame, works submissions and consent wording are frozen with their digests.
-    The frozen rule also requires the approval of each joint issuer in the frame.
+    The frozen rule also requires the approval of each joint issuer in the frame. The supporters of earlier
+    rounds are asked to sign again.
 
     *rule* is anything that `parse_rule` accepts, with members named by id. *deadline* must be timezone-aware.
     *seen* holds the digests from the preview, if there was one. *seal* describes the sealing key, if the
     caller knows it. *include_invited* and *also* widen the roll (see `build_roll`). Without *notify*, the
     caller emails the members. Without *accept_typed_signatories*, signatories typed into the text block the
     round. A caller that accepts them must show the warning, or have had it confirmed.
-    *only*, if given, holds the ids of the whole roll, which may be empty.
+    *only*, if given, holds the ids of the whole roll, which may be empty if there is no minimum.
 
     Raises `ValidationError` for an invalid rule, `Conflict` if a readiness check or the preflight blocks the
     round, and `StaleDataError` if anything in *seen* has changed.
@@ -112,7 +114,7 @@ def open_round(
     facts = collect_readiness_facts(
         session, act, letter, lines, bound, deadline, officers_needed=officers_needed, seal=seal
     )
-    items = readiness.check_round_readiness(replace(facts, allows_empty_roll=only is not None))
+    items = readiness.check_round_readiness(facts)
     if readiness.allows_opening(items):
         items += preflight.check_latest_revision(session, act, letter, lines, bound, letter_frame)
     if not readiness.allows_opening(items) or letter.latest is None:
@@ -150,6 +152,7 @@ def open_round(
     view = tally.build_round_view(session, row)
     log.append(session, act, "signoffs:round:opened", row.id, _build_log_payload(view, len(lines)))
     lapse_requests(session, act, view)
+    carry_over_supporters(session, act, view)
     if notify:
         member_ids = [line.member_id for line in lines]
         emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=member_ids)

@@ -73,8 +73,6 @@ class RoundReadinessFacts:
     seal: SealFacts | None = None
     """None if the caller has no information about the seal."""
     collects_works: bool = True
-    has_minimum: bool = True
-    """False for the rule "no minimum", under which the roll may be empty."""
     allows_empty_roll: bool = False
 
 
@@ -105,7 +103,7 @@ def _check_letter(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
 
 
 def _check_roll(facts: RoundReadinessFacts) -> tuple[CheckResult, ...]:
-    if not facts.roll and facts.has_minimum and not facts.allows_empty_roll:
+    if not facts.roll and not facts.allows_empty_roll:
         sentence = msg("No companies are taking part yet, so there is nobody to ask to sign.")
         return (CheckResult("roll", Severity.stop, sentence, "campaign"),)
     items = [

@@ -150,7 +150,7 @@ def collect_readiness_facts(
         strangers=bound.unknown if bound else (),
         seal=seal,
         collects_works=campaign.collects_works,
-        has_minimum=rule["condition"] != NO_MINIMUM,
+        allows_empty_roll=rule["condition"] == NO_MINIMUM,
     )
 
 

@@ -42,7 +42,7 @@ from portal.signoffs.forms.answers import (
     WithdrawSignoffForm,
     restrict_consent_choices,
 )
-from portal.signoffs.models import Decision
+from portal.signoffs.models import SUPPORTER_DECISIONS, Decision
 from portal.signoffs.preconditions import (
     CLOSED_MESSAGE,
     STALE_CONTENT_MESSAGES,
@@ -205,6 +205,8 @@ def _keep_title(page: SigningPage, form: SignoffForm) -> None:
 def _fit_form(page: SigningPage, form: SignoffForm) -> None:
     """Offer only the choices that the company has, and the name in Latin script that the user gave before."""
     restrict_consent_choices(form, page.round.frame, page.line.member_id)
+    if page.line.is_supporter:
+        form.decision.choices = [one for one in form.decision.choices if one[0] in SUPPORTER_DECISIONS]
     if page.own and form.entered_latin_name is None:
         form.latin_name.data = page.own.latin_name
 

@@ -22,7 +22,7 @@ from portal.drafting import service as drafting
 from portal.drafting.forms.letters import build_letter_field
 from portal.drafting.service import order_languages
 from portal.drafting.text.plain_text import remove_ids
-from portal.drafting.text.redline import group_redline_rows
+from portal.drafting.text.redline import compare_documents, group_redline_rows
 from portal.signoffs import service
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
@@ -374,7 +374,14 @@ def object_to(round_id: str) -> ResponseReturnValue:
         problems,
     )
     old_id = view.revision_id if status is None else status.signed_id
-    _, _, lines = db.read(drafting.compare_revisions, act, old_id=old_id, new_id=view.revision_id)
+    # Being on the roll gives access to these texts. A supporter takes no other part in the campaign.
+    old, new = db.read(
+        lambda session, _act: [
+            drafting.load_revision(session, one).document for one in (old_id, view.revision_id)
+        ],
+        act,
+    )
+    lines = {code: compare_documents(old, new, code) for code in new.languages}
     page = render_template(
         "signoffs/object.html",
         round=view,

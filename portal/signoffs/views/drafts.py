@@ -41,10 +41,11 @@ def letter(letter_id: str) -> ResponseReturnValue:
         db.read(drafting.get_letter, act, letter_id=letter_id)
         return redirect(url_for("drafting.letter", letter_id=letter_id), 303)
     stage, form = db.read(participation.get_own_stage, act, letter_id=letter_id), DraftForm()
-    if act.grant is not None and form.validate_on_submit():
-        return _continue(letter_id, form)
-    if act.grant is not None and (stage.round is None or act.grant.for_works or form.errors):
-        return _render_own_page(letter_id, form)
+    if act.grant is not None and not act.is_supporter:
+        if form.validate_on_submit():
+            return _continue(letter_id, form)
+        if stage.round is None or act.grant.for_works or form.errors:
+            return _render_own_page(letter_id, form)
     if stage.round is None:
         return redirect(url_for("drafting.letter", letter_id=letter_id), 303)
     return redirect(url_for("signoffs.sign", round_id=stage.round.id), 303)
@@ -52,7 +53,9 @@ def letter(letter_id: str) -> ResponseReturnValue:
 
 def is_draft_link(opened: LinkView) -> bool:
     """Return True if these pages serve the link. They also take a comment if a vote has just opened."""
-    return opened.round is None or opened.for_works or "comment" in request.form
+    return (
+        opened.round is None or opened.for_works or ("comment" in request.form and not opened.for_supporter)
+    )
 
 
 def respond_to_link(opened: LinkView, token: str, *, with_code: bool) -> ResponseReturnValue:

@@ -18,6 +18,7 @@ from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.identity.views.login import start_browser_session
 from portal.identity.views.security import resolve_link_token
+from portal.members.invitations.signers import is_supporter
 from portal.signoffs.requests import codes, grants, links, scope
 from portal.signoffs.requests.dto import LinkView
 from portal.web import code_sessions
@@ -99,12 +100,11 @@ def find_stored_session() -> StoredSession | None:
             key=lambda e: (e.request_id != seat_id, e.member_id != member_id, e.letter_id != letter_id)
         )
         for entry in stored:
-            if scope.is_in_scope(
-                session,
-                RequestGrant(entry.request_id, None, entry.campaign_id, entry.letter_id),
-                endpoint,
-                arguments,
-            ):
+            supports = is_supporter(session, entry.member_id)
+            grant = RequestGrant(
+                entry.request_id, None, entry.campaign_id, entry.letter_id, for_supporter=supports
+            )
+            if scope.is_in_scope(session, grant, endpoint, arguments):
                 return entry
         return None
 

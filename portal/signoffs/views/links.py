@@ -116,9 +116,10 @@ def link_logo(opened: LinkView, _token: str) -> ResponseReturnValue:
 def _redirect_to_task(opened: LinkView, task: LinkTask) -> ResponseReturnValue:
     endpoints = {LinkTask.works: "signoffs.upload_works", LinkTask.delegate: "signoffs.delegate"}
     is_open = opened.round is not None and opened.round.takes_acts(current_actor().at)
-    if task is LinkTask.logo and is_open:
+    is_offered = is_open and not opened.for_supporter
+    if task is LinkTask.logo and is_offered:
         return redirect(url_for("members.logo", member_id=opened.member_id, round=opened.round_id), 303)
-    endpoint = endpoints.get(task) if is_open else None
+    endpoint = endpoints.get(task) if is_offered else None
     return redirect(url_for(endpoint or "signoffs.sign", round_id=opened.round_id), 303)
 
 

@@ -1,0 +1,140 @@
+"""A supporter's personal link shows only what the public edition would, and its own answer."""
+
+import re
+from datetime import UTC, datetime, timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from portal import db
+from portal.notifications.models import Message
+from portal.signoffs import service as signoffs
+from portal.signoffs import supporters
+from portal.signoffs.consents import Naming
+from portal.signoffs.requests import service as requests
+from tests.faults.clients import hidden_fields
+from tests.signoffs.corrections import test_service as correcting
+from tests.signoffs.requests.helpers import configure
+from tests.signoffs.views import test_voting
+from tests.signoffs.views.test_links import EMAIL, Signer
+
+site = test_voting.site  # the fixture
+NOTE = "Counsel asked for this."
+
+
+def open_round(scenario):
+    return scenario.open(deadline=datetime.now(UTC) + timedelta(days=9), visibility=signoffs.Visibility.names)
+
+
+@pytest.fixture
+def supporter(site):
+    configure(assurance="standard")
+    scenario = site.scenario
+    open_round(scenario)
+    scenario.sign(0)
+    (accepted,) = scenario.support("Ink Society", email=EMAIL, naming=Naming.unnamed)
+    db.run(requests.resend_request, scenario.staff, round_id=scenario.round.id, member_id=accepted.member_id)
+    return Signer(site)
+
+
+def enter(supporter, task="view"):
+    """Enter a code, and return the page that follows."""
+    return supporter.confirm(supporter.start(task=task))
+
+
+def list_supporters(scenario):
+    return db.read(supporters.list_supporters, scenario.staff, round_id=scenario.round.id)
+
+
+def get_last_context(scenario, template):
+    query = (
+        sa.select(Message.context).filter_by(template=template, recipient=EMAIL).order_by(Message.id.desc())
+    )
+    return db.read(lambda session, _act: session.scalar(query), scenario.staff)
+
+
+def test_pages_show_no_exhibit_or_member_and_every_link_on_them_works(site, supporter):
+    exhibit = site.scenario.round.frame["exhibits"][0]
+    pages = [supporter.client.get(supporter.path), enter(supporter)]
+    for path in set(re.findall(r'href="(/(?!static|help)[^"#]*)', pages[1].text.partition("<main")[2])):
+        pages.append(supporter.client.get(path, follow_redirects=True))
+    assert any("Technical details" in page.text and "Answered by" in page.text for page in pages)
+    for page in pages:
+        assert page.status_code == 200, page.request.path
+        for hidden in (
+            exhibit["sha256"][:8],
+            "Company 0",
+            "works list",
+            "Preview PDF",
+            "someone else",
+            "Comment on",
+        ):
+            assert hidden not in page.text, page.request.path
+
+
+def test_members_pages_are_out_of_reach(site, supporter):
+    view = site.scenario.round
+    assert enter(supporter, "comment").request.path == f"/rounds/{view.id}/sign"
+    for endpoint, arguments in {
+        "letters.link_preview": {"token": supporter.path.removeprefix("/sign/")},
+        "letters.signer_preview": {"round_id": view.id},
+        "signoffs.delegate": {"round_id": view.id},
+        "signoffs.upload_works": {"round_id": view.id},
+        "drafting.revision": {"revision_id": view.revision_id},
+        "evidence.index": {"campaign_id": view.campaign_id},
+    }.items():
+        path = site.app.url_map.bind("").build(endpoint, arguments)
+        response = supporter.client.get(path)
+        assert response.status_code == 404 or response.location.startswith("/sign-in"), endpoint
+
+
+def test_supporter_withdraws_with_a_code_although_members_need_a_second_factor(site, supporter):
+    configure(second_factor_for_all=True)
+    enter(supporter)
+    path = f"/rounds/{site.scenario.round.id}/withdraw"
+    receipt = supporter.client.post(
+        path, data=hidden_fields(supporter.client.get(path).text), follow_redirects=True
+    )
+    assert "Answer withdrawn" in receipt.text
+    assert list_supporters(site.scenario) == ()
+
+
+def test_supporter_signs_a_revision_alone_and_keeps_its_naming_choice(site, supporter):
+    scenario = site.scenario
+    scenario.publish(NOTE, lambda _code, text: text.replace("Yet in response", "In response", 1))
+    db.run(signoffs.close_round_if_due, scenario.staff, scenario.round.id)
+    between = supporter.client.get(supporter.path).text
+    assert "Yet in response" in between
+    assert NOTE not in between
+    open_round(scenario)
+    configure(two_people=True)
+    email = get_last_context(scenario, "signoffs/request")
+    assert (email["revised"], email["note"]) == (True, "")
+    page = supporter.client.get(supporter.path).text
+    assert "The letter has been revised" in page
+    assert NOTE not in page
+    confirmation = supporter.confirm(supporter.start())
+    supporter.send(confirmation, f"/rounds/{scenario.round.id}/sign", title="Director")
+    assert [one.signoff.consents.naming for one in list_supporters(scenario)] == [Naming.unnamed]
+
+
+def test_supporter_cannot_abstain(site, supporter):
+    page = enter(supporter)
+    assert 'value="abstain"' not in page.text
+    assert "can only sign or decline" in supporter.send(page, page.request.path, decision="abstain").text
+
+
+def test_supporter_is_told_of_a_correction_and_can_object(site, supporter):
+    scenario = site.scenario
+    colleague = correcting.add_second_staff_user(scenario, scenario.staff.at)
+    correcting.confirm(scenario, correcting.propose(scenario, reason=NOTE), colleague)
+    email = get_last_context(scenario, "signoffs/corrected")
+    assert (email["waits"], email["reason"]) == (True, "")
+    page = enter(supporter).text
+    path = re.search(r'href="([^"]*/object[^"]*)"', page)[1]
+    form = supporter.client.get(path).text
+    assert NOTE not in page + form
+    assert (
+        "Objection recorded"
+        in supporter.client.post(path, data=hidden_fields(form), follow_redirects=True).text
+    )
