@@ -163,7 +163,11 @@ def find_signed_text(session: Session, view: RoundView, shown: DisplayedDigests)
     The text from before an editorial correction still serves: `amendment_rules` decides whether it counts.
     """
     first = drafting.load_letter(session, view.letter_id).supplements
-    rounds = [view, tally.get_round_row(session, first.round_id)] if first else [view]
+    rounds = (
+        (view, tally.build_round_view(session, tally.get_round_row(session, first.round_id)))
+        if first
+        else (view,)
+    )
     texts = {view.revision_digest, *(amendment.before_digest for amendment in view.amendments)}
     terms = {(round_.consent_digest, round_.frame_digest) for round_ in rounds}
     if shown.revision not in texts or (shown.consents, shown.frame) not in terms:

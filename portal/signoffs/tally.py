@@ -319,7 +319,8 @@ def is_quorum_met_without(session: Session, round_id: str, gone: Collection[str]
         if member not in gone
     }
     votes = {member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None}
-    return evaluate_quorum(row.rule, load_voters(session, row, signoffs), votes).reached
+    verdict = evaluate_quorum(row.rule, load_voters(session, row, signoffs), votes)
+    return _require_any_signature(session, row, at, verdict, gone).reached
 
 
 def get_answer_validities(
@@ -500,12 +501,14 @@ def _compute_verdict(session: Session, round_id: str, at: datetime) -> Verdict:
     return replace(verdict, provisional=not evaluate_quorum(row.rule, voters, worst).reached)
 
 
-def _require_any_signature(session: Session, row: Round, at: datetime, verdict: Verdict) -> Verdict:
-    """Under "no minimum", fail *verdict* until a member or a supporter has signed."""
+def _require_any_signature(
+    session: Session, row: Round, at: datetime, verdict: Verdict, gone: Collection[str] = ()
+) -> Verdict:
+    """Under "no minimum", fail *verdict* until a member or a supporter that is not *gone* has signed."""
     if (
         row.rule["condition"] != NO_MINIMUM
         or verdict.tally.approved
-        or list_supporter_signoffs(session, row.id, at)
+        or any(signoff.member_id not in gone for signoff in list_supporter_signoffs(session, row.id, at))
     ):
         return verdict
     missing = msg_plural("%(n)s more signature", "%(n)s more signatures", 1)

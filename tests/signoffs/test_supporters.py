@@ -12,10 +12,15 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import supporters, tally
 from portal.signoffs.rounds import progress
+from portal.signoffs.sign_on import links
 from portal.signoffs.voiding.service import void_approval
+from tests.bench.query_counter import count_queries
 from tests.signoffs.corrections import test_service as correcting
+from tests.signoffs.offline.test_service import record_answer
 from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import AT, DEADLINE, make_answer
+
+pytestmark = pytest.mark.both_databases
 
 
 @pytest.fixture
@@ -79,6 +84,8 @@ def test_round_without_minimum_needs_one_signature_and_reports_no_milestone(scen
     assert get_verdict(scenario).certain
     assert db.read(progress.list_rounds_to_report, scenario.staff) == ()
     db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
+    without = (scenario.round.id, {accepted.member_id}, AT)
+    assert not db.read(lambda session, _act: tally.is_quorum_met_without(session, *without), scenario.staff)
     void(scenario, accepted)
     assert scenario.now().sent_back
 
@@ -115,3 +122,30 @@ def test_letter_is_not_issued_while_a_supporter_can_object_to_a_correction(scena
     scenario.staff = scenario.at(scenario.staff, AT + timedelta(days=3))
     scenario.freeze()
     assert list_names(scenario) == ["Ink Society"]
+
+
+def test_round_without_minimum_stays_open_while_its_link_is_open(scenario):
+    scenario.open("no minimum", only=())
+    db.run(links.open_link, scenario.staff, letter_id=scenario.letter_id)
+    scenario.support("Ink Society")
+    assert signoffs.close_due_rounds(system_actor(AT)) == 0
+    signoffs.close_due_rounds(system_actor(DEADLINE))
+    assert scenario.now().state == "carried"
+
+
+def test_staff_cannot_record_an_answer_for_a_supporter(scenario):
+    scenario.open()
+    scenario.files = None  # Rejected before any evidence is stored.
+    scenario.member_ids.append(scenario.support("Ink Society")[0].member_id)
+    with pytest.raises(NotFound, match="not asked to sign"):
+        record_answer(scenario, 3, "withdraw")
+
+
+def test_statement_count_does_not_grow_with_accepted_answers(scenario):
+    scenario.open()
+    counts = []
+    for size in (1, 2, 30):  # The first fills the caches.
+        with count_queries() as counted:
+            scenario.support(*(f"Guild {size}-{n}" for n in range(size)))
+        counts.append(counted.statements)
+    assert counts[2] <= counts[1]

@@ -76,7 +76,8 @@ class SigningPage:
     @property
     def is_title_optional(self) -> bool:
         """Whether a link may leave the job title empty, because the company may have given one before."""
-        return self.own is None and (self.round.number > 1 or bool(self.round.amendments))
+        may_have_signed = self.round.number > 1 or bool(self.round.amendments) or self.line.is_supporter
+        return self.own is None and may_have_signed
 
     @property
     def asks_latin_name(self) -> bool:

@@ -144,7 +144,7 @@ def record_offline_answer(
     require_permission(act, Permission.answer_record)
     row = db.lock_row(session, Round, round_id)
     line = session.get(RollEntry, (round_id, member_id))
-    if line is None or (line.kind == SUPPORTER_KIND and decision != Decision.withdraw):
+    if line is None or line.kind == SUPPORTER_KIND:
         raise NotFound(msg("This company was not asked to sign this letter."))
     existing = session.scalar(
         sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, OfflineAnswer.key == key)

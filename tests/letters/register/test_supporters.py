@@ -1,6 +1,7 @@
 """A supporter's signature from the round to the sealed letter, and after it."""
 
 import json
+import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -21,7 +22,7 @@ from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
 from portal.signoffs.requests import tokens
 from tests.letters.register.test_signers_after_issue import issue_open_vote
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
-from tests.signoffs.requests.helpers import configure, open_vote
+from tests.signoffs.requests.helpers import client_with, configure, open_vote, start_code_session
 from tests.signoffs.requests.test_access import get_signer_actor
 from tests.signoffs.rounds.test_progress import list_mail
 
@@ -129,3 +130,19 @@ def test_letter_with_only_supporters_is_sealed_and_claims_no_quorum(app, make_sc
     assert record["signatories"]["total"] == 0
     assert set(record["signatories"]["supporters"][0]["location"]) == set(record["languages"])
     assert "no quorum required" in extract_pdf_text(render_certificate_pdf(record))
+
+
+def test_supporters_link_leads_to_the_public_edition_only(app, make_scenario):
+    scenario = open_vote(make_scenario(at=datetime.now(UTC)))
+    configure(members_get_addressee_edition=True)
+    (link,) = db.run(tokens.create_links, scenario.staff, [scenario.support("Tide Guild")[0].request_id])
+    issued = issue_open_vote(app, scenario)
+    issued.run(letters.publish_issue)
+    client = client_with(app, start_code_session(link.token))
+    page, files = issued.open_link(link.token, client), f"/issues/{issued.issue.id}"
+    assert "Remove our name from the public page" in page
+    for path in set(re.findall(r'href="(/(?:issues|rounds|signoffs)[^"#]*)', page)):
+        assert client.get(path).status_code == 200, path
+    assert f"{files}/public/letter.pdf" in page
+    assert client.get(f"{files}/addressee/letter.pdf").status_code == 404
+    assert client.get(files).status_code == 303

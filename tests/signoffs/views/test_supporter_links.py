@@ -12,6 +12,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import supporters
 from portal.signoffs.consents import Naming
 from portal.signoffs.requests import service as requests
+from portal.signoffs.sign_on import links
 from tests.faults.clients import hidden_fields
 from tests.signoffs.corrections import test_service as correcting
 from tests.signoffs.requests.helpers import configure
@@ -138,3 +139,13 @@ def test_supporter_is_told_of_a_correction_and_can_object(site, supporter):
         "Objection recorded"
         in supporter.client.post(path, data=hidden_fields(form), follow_redirects=True).text
     )
+
+
+@pytest.mark.usefixtures("supporter")
+def test_staff_void_a_supporters_signature_from_status(site):
+    staff, signoff = site.scenario.staff, list_supporters(site.scenario)[0].signoff
+    db.run(links.open_link, staff, letter_id=site.scenario.letter_id)
+    path = re.search(rf'href="([^"]*{signoff.id}/void)"', site.get(staff, f"/rounds/{signoff.round_id}"))[1]
+    site.post(staff, path, reason="The organisation did not authorise it.")
+    assert list_supporters(site.scenario) == ()
+    assert "Ink Society" in site.get(staff, f"/rounds/{signoff.round_id}")
