@@ -84,6 +84,7 @@ def publish_letter(coalition: Coalition, *, is_automatic: bool = False) -> tuple
     staff.waits_for("Schedule of works (CSV)")
     if not is_automatic:
         staff.clicks("Publish letter")
+        staff.clicks("All files")
     pdf = staff.downloads("Letter (PDF", "Public edition", coalition.folder)
     return staff.page.url, pdf.name.removesuffix(".public.pdf"), pdf
 
