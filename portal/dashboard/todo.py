@@ -154,7 +154,7 @@ def _get_signing_step(board: CampaignStatus, round_: signoffs.RoundView) -> Todo
     """Return the next step for a letter that has been sent: close signing, countersign or issue."""
     at = {"round_id": round_.id}
     if board.stage is LetterStage.signing:
-        if not (board.verdict and board.verdict.certain):
+        if not (board.verdict and board.verdict.certain and (round_.has_minimum or round_.is_gathering)):
             return None
         if round_.is_gathering:
             sentence, label = msg("New signatures are ready to be added"), msg("Review and countersign")

@@ -237,12 +237,17 @@ class RoundView:
         )
 
     @property
+    def has_minimum(self) -> bool:
+        """Whether the rule asks for any signature. If not, meeting it is no news."""
+        return bool(self.rule["condition"] != NO_MINIMUM)
+
+    @property
     def is_gathering(self) -> bool:
         """Whether this round gathers late signatures, which an officer can add to the letter at any time.
 
         A supplement that was opened with a quorum is closed, issued and published like any other letter.
         """
-        return "supplements" in self.frame and self.rule["condition"] == NO_MINIMUM
+        return "supplements" in self.frame and not self.has_minimum
 
     @property
     def sent_back(self) -> bool:

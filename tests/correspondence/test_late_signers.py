@@ -22,6 +22,7 @@ from portal.signoffs.sign_on import links
 from portal.signoffs.supporters import SignOnAnswer, accept_answers
 from tests.application.small_app import client_of
 from tests.letters.register.test_signers_after_issue import SILENT, issue_open_vote, list_recipients
+from tests.sending.test_sign_on import Visitor
 from tests.signoffs.requests.helpers import client_with, configure, start_code_session
 from tests.signoffs.rounds.test_progress import list_mail
 from tests.signoffs.scenario import CONSENTS
@@ -242,3 +243,11 @@ def test_public_page_offers_the_sign_on_link_only_if_staff_chose_to(issued):
     assert len(find_offers(is_public=True)) == 1
     issued.run(letters.withdraw_issue, reason="Settled.")
     assert read_public_page(issued).xpath("//a[starts-with(@href, '/sign-on/')]") == []
+
+
+def test_visitor_is_told_that_letter_is_issued_and_can_still_ask_to_sign(app, issued):
+    link = db.run(links.open_link, issued.scenario.staff, letter_id=issued.issue.letter_id)
+    visitor = Visitor(app, link.path)
+    assert "has already been issued" in visitor.response.text
+    visitor.ask()
+    assert "Your request has been sent" in visitor.confirm()

@@ -19,7 +19,7 @@ from portal.notifications import delivery, mailer
 from portal.notifications.models import Message
 from portal.privacy import erasure
 from portal.privacy.purge import has_expired_data, purge_expired_data
-from portal.sending.sign_on import requests
+from portal.sending.sign_on import requests, review
 from portal.signoffs.requests import codes
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.lifecycle import expects_supporters
@@ -63,7 +63,8 @@ def read_emails(template):
     """Return the subject and text of each queued email of this kind, oldest first."""
     query = sa.select(Message.context, Message.secret).where(Message.template == template)
     rows = db.read(
-        lambda session, _act: session.execute(query.order_by(sa.text("rowid"))).all(), anonymous_actor()
+        lambda session, _act: session.execute(query.order_by(Message.created_at, Message.id)).all(),
+        anonymous_actor(),
     )
     sender = mailer.get_mailer()
     return [
@@ -104,6 +105,17 @@ def test_visitor_asks_to_sign_with_three_pages_two_submissions_and_one_code(visi
     assert "Your request has been sent" in page
     assert "Tide &amp; &lt;Quay&gt; Trust" in page
     assert (list_states(office), len(read_emails("signoffs/code"))) == (["pending"], 1)
+
+
+def test_accepted_visitor_reaches_a_personal_link_from_the_request_page(visitor, office):
+    visitor.ask()
+    visitor.confirm()
+    own_page, ids = visitor.response.request.path, office.column("SELECT id FROM sign_on_request")
+    db.run(review.accept_requests, office.staff, letter_id=office.letter.id, request_ids=ids)
+    visitor.response = visitor.client.get(own_page)
+    assert "Your request was accepted" in visitor.response.text
+    assert "Tide &amp; &lt;Quay&gt; Trust" in visitor.submit()
+    assert visitor.response.request.path.startswith("/sign/")
 
 
 def test_invalid_details_are_reported_and_kept(visitor, office):

@@ -4,6 +4,7 @@ import pytest
 
 from portal import db
 from portal.signoffs import service as signoffs
+from portal.signoffs.rounds.progress import list_rounds_to_report
 from portal.signoffs.sign_on import links
 from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
 from tests.sending.test_sign_on import Visitor
@@ -48,7 +49,11 @@ def test_letter_without_invited_signers_has_no_minimum(site, office):  # noqa: F
     status = send_with_link_only(site, office)
     view = db.read(signoffs.get_round, office.staff, round_id=status.rpartition("/")[2])
     assert view.rule["condition"] == {"kind": "count", "at_least": 0}
-    assert get_link(office).path in site.get(office.staff, status)
+    page = site.get(office.staff, status)
+    assert get_link(office).path in page
+    assert "Collecting signatures" in page
+    assert not any(text in page + site.get(office.staff, "/") for text in ("Enough companies", "Quorum met"))
+    assert not db.read(list_rounds_to_report, office.staff)
     assert Visitor(site.app, get_link(office).path).response.status_code == 200
 
 

@@ -16,7 +16,6 @@ from portal.signoffs import emails, tally
 from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Round, RoundState
-from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.signoffs.sign_on.lifecycle import expects_supporters
@@ -81,7 +80,7 @@ def can_countersign_open_round(session: Session, view: RoundView, at: datetime) 
 
 def _find_new_milestone(session: Session, row: Round, at: datetime) -> Milestone | None:
     view = tally.build_round_view(session, row)
-    if not view.takes_acts(at) or (row.rule["condition"] == NO_MINIMUM and not view.is_gathering):
+    if not view.takes_acts(at) or not (view.has_minimum or view.is_gathering):
         return None
     verdict = tally.get_verdict(session, row.id, at)
     if view.is_gathering and (verdict.tally.unanswered or not verdict.reached):

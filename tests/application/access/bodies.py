@@ -521,6 +521,8 @@ NEVER_ACCEPTED = (
     "members.officer",  # Strict forbids self-appointment: tests/members/setup covers it.
     "members.seats",  # the seat does not exist
     "members.setup",  # The installation is set up: tests/members/setup covers it.
+    "sending.sign_on",  # Strict has no sign-on link. tests/sending/test_sign_on.py covers these two.
+    "sending.sign_on_status",
     "settings.email",  # This is a demo. tests/ops/settings covers these four.
     "settings.seal",
     "settings.test_email",
