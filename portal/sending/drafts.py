@@ -179,7 +179,8 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
 def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> tuple[Signer, ...]:
     """Return a supplement's stored list, or else the signers of the companies that have yet to answer.
 
-    Companies that declined, abstained or withdrew, and those that are being asked now, are left out.
+    Companies that declined, abstained or withdrew, and those that are being asked now, are left out. So are
+    those with no known signer, since a row without a name would stop staff from continuing.
     """
     assert letter.supplements is not None
     if find_letter_issue(session, letter.id) is None and (
@@ -198,13 +199,14 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
         waiting -= {answer.member_id for answer in answers if not answer.approves}
         waiting -= set(tally.list_members_with_withdrawals(session, round_id))
     asked = requests.get_latest_signers(session, act, campaign_id=letter.campaign_id)
-    return tuple(
+    signers = (
         replace(signer, name=request.name, email=request.email, language=request.language)
         if (request := asked.get(signer.member_id or ""))
         else signer
         for signer in suggest_signers(session, act)
         if signer.member_id in waiting
     )
+    return tuple(signer for signer in signers if signer.name)
 
 
 def list_typed_signers(session: Session, act: Actor, *, letter: drafting.LetterView) -> list[Signer]:
