@@ -137,6 +137,7 @@ def get_letter(
     """
     page = letters.get_public_letter(session, reference)
     public = page.edition
+    names = (*page.sequel.names, *page.sequel.supporters.names)
     return PublishedRecord.of(
         page.issue,
         reason=page.issue.end_reason,
@@ -144,7 +145,7 @@ def get_letter(
         withdrawn_since=page.withdrawn.as_json(),
         since=page.sequel.as_json(),
         signatories=page.sequel.backers,
-        record=None if any(name.unnamed_at for name in page.sequel.names) else page.projection,
+        record=None if any(name.unnamed_at for name in names) else page.projection,
     )
 
 

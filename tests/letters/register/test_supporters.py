@@ -97,6 +97,8 @@ def test_register_reports_a_supporters_withdrawal_and_name_removal(signed):
     db.run(supplements.withdraw_name, tide, issue_id=issued.issue.id)
     entry = read_entry()
     assert (entry.withdrawn.named, entry.sequel.supporters.names[0].names) == ((), None)
+    response = issued.app.test_client().get(f"/api/v1/letters/{issued.issue.reference}")
+    assert (response.status_code, "Tide Guild" in response.text) == (200, False)
 
 
 @pytest.mark.integration
