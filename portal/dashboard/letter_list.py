@@ -13,17 +13,22 @@ from portal.core.actor import Actor
 from portal.dashboard import progress, todo
 from portal.dashboard.stages import LetterStage
 from portal.drafting import service as drafting
-from portal.letters.register.queries import select_sealed_letter_ids
+from portal.letters.models import Issue
+from portal.letters.register.queries import build_addenda, select_sealed_letter_ids
 
 _FINAL_STAGES: Final = {LetterStage.issued, LetterStage.withdrawn, LetterStage.superseded}
 
 
 @dataclass(frozen=True)
 class LetterRow:
-    """A letter's status and its tasks, the next step first. Optional tasks are left to the Status page."""
+    """A letter's status and its tasks, the next step first. Optional tasks are left to the Status page.
+
+    ``total`` is the current number of signatories of a letter in force, with supporters and supplements.
+    """
 
     status: progress.CampaignStatus
     tasks: tuple[todo.TodoItem, ...]
+    total: int | None = None
 
     @property
     def is_finished(self) -> bool:
@@ -42,6 +47,17 @@ def load_rows(session: Session, act: Actor, campaign_ids: Iterable[str]) -> list
     """Return a row for each campaign, the most urgent first. Each runs its own queries, so pass one page."""
     statuses = (progress.get_campaign_status(session, act, id_, with_asked=False) for id_ in campaign_ids)
     return [
-        LetterRow(todos.board, tuple(item for item in todos.everything if not item.optional))
+        LetterRow(
+            todos.board,
+            tuple(item for item in todos.everything if not item.optional),
+            _count_signatories(session, todos.board),
+        )
         for todos in todo.sort_by_urgency(todo.get_campaign_todos(session, act, one) for one in statuses)
     ]
+
+
+def _count_signatories(session: Session, status: progress.CampaignStatus) -> int | None:
+    if status.issue is None or status.stage is not LetterStage.issued:
+        return None
+    addenda = build_addenda(session, session.get_one(Issue, status.issue.id), "addressee")
+    return addenda.total + addenda.supporter_total

@@ -210,6 +210,11 @@ def test_supporters_appear_under_their_own_heading_once_added(issued):
     assert "Valley Guild" in get_text(page.get_element_by_id("supporters"))
     assert "Quiet Guild" not in get_text(page)
     assert issued.run(letters.get_addenda, name="public").total == 2
+    press_page = issued.app.test_client().get(f"/letters/{issued.issue.reference}/press").text
+    for text in ("Valley Guild", "added 2 signatories.", "now has 4 signatories.", "not named."):
+        assert text in press_page
+    assert "Quiet Guild" not in press_page
+    assert "4 signatories in all" in client_of(issued.app, issued.scenario.staff).get("/").text
 
 
 @pytest.mark.integration

@@ -250,15 +250,17 @@ def _build_summary_part(case: EscalationCase) -> DocumentPart:
 def _build_supporters_part(case: EscalationCase) -> DocumentPart:
     names = case.sequel.backers
     paragraphs = [*map(multilingual_message, names)]
-    if unnamed := case.sequel.total - len(names):
+    if unnamed := case.sequel.total + case.sequel.supporter_total - len(names):
         paragraphs.append(
-            msg_plural(
+            msg_plural("%(n)s signatory is not named.", "%(n)s signatories are not named.", unnamed)
+            if case.sequel.supporter_total
+            else msg_plural(
                 "%(n)s member is included in the total but not named.",
                 "%(n)s members are included in the total but not named.",
                 unnamed,
             )
         )
-    return msg("Supporting members"), paragraphs
+    return msg("Signatories") if case.sequel.supporter_total else msg("Supporting members"), paragraphs
 
 
 def _build_verification_part(case: EscalationCase) -> DocumentPart:

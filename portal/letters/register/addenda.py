@@ -140,16 +140,26 @@ class LetterAddenda:
 
     @property
     def backers(self) -> list[Mapping[str, str]]:
-        """The names of the current, named supporters: the letter's in order, then each supplement's."""
+        """The names of the current, named members and supporters: the letter's, then each supplement's."""
         current = [
-            signatory.names for signatory in self.names if signatory.names and signatory.withdrew_at is None
+            signatory.names
+            for signatory in (*self.names, *self.supporters.names)
+            if signatory.names and signatory.withdrew_at is None
         ]
         return current + [names for supplement in self.joined.values() for names in supplement.backers]
 
     def sentences(self, *, withdrawals: bool = False) -> list[LazyMessage]:
         """Describe the addenda as messages. Set *withdrawals* if they are not reported elsewhere."""
         messages = [*self._of_first(), *self.own(withdrawals=withdrawals), *self._of_supplements()]
-        if self.stands and (self.gone or self.joined):
+        if self.stands and self.supporter_total and (self.gone or self.supporters.gone or self.joined):
+            messages.append(
+                msg_plural(
+                    "The letter now has %(n)s signatory.",
+                    "The letter now has %(n)s signatories.",
+                    self.total + self.supporter_total,
+                )
+            )
+        elif self.stands and (self.gone or self.joined):
             messages.append(
                 msg_plural(
                     "The letter now has the support of %(n)s member.",
@@ -177,9 +187,14 @@ class LetterAddenda:
 
     def _of_first(self) -> Iterator[LazyMessage]:
         if self.first:
-            yield msg("This supplement adds members to letter %(reference)s.", reference=self.first.reference)
+            params = {"reference": self.first.reference}
+            yield (
+                msg("This supplement adds signatories to letter %(reference)s.", **params)
+                if self.supporters.signed
+                else msg("This supplement adds members to letter %(reference)s.", **params)
+            )
             if not self.first.stands:
-                yield msg("%(reference)s is no longer in effect.", reference=self.first.reference)
+                yield msg("%(reference)s is no longer in effect.", **params)
 
     def own(self, *, withdrawals: bool) -> Iterator[LazyMessage]:
         """Yield the messages about this letter only, excluding related letters."""
@@ -199,11 +214,20 @@ class LetterAddenda:
                     **params,
                 )
             else:
-                yield msg_plural(
-                    "Supplement %(reference)s added %(n)s member.",
-                    "Supplement %(reference)s added %(n)s members.",
-                    supplement.sequel.signed,
-                    **params,
+                yield (
+                    msg_plural(
+                        "Supplement %(reference)s added %(n)s signatory.",
+                        "Supplement %(reference)s added %(n)s signatories.",
+                        supplement.sequel.signed + supplement.sequel.supporters.signed,
+                        **params,
+                    )
+                    if supplement.sequel.supporters.signed
+                    else msg_plural(
+                        "Supplement %(reference)s added %(n)s member.",
+                        "Supplement %(reference)s added %(n)s members.",
+                        supplement.sequel.signed,
+                        **params,
+                    )
                 )
                 for message in supplement.sequel.own(withdrawals=True):
                     yield msg("Regarding %(reference)s: %(said)s", said=message, **params)
