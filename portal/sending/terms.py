@@ -46,6 +46,9 @@ class Terms:
 
 def send_on_terms(session: Session, act: Actor, /, *, terms: Terms, **arguments: Any) -> signoffs.RoundView:
     """Call `service.send_for_signature` with *terms* and the other *arguments*, and remember the terms."""
+    if terms.link and not terms.link.is_open:
+        # Sending lapses pending requests, and their emails offer the link if it is still open.
+        links.close_link(session, act, letter_id=arguments["letter_id"])
     view = service.send_for_signature(
         session, act, rule=terms.rule, message=terms.message, **vars(terms.vote), **arguments
     )

@@ -67,10 +67,8 @@ def read_emails(template):
         anonymous_actor(),
     )
     sender = mailer.get_mailer()
-    return [
-        "\n".join(delivery.render_email(template, "en", {**context, **sender.decrypt(secret)}, sender)[:2])
-        for context, secret in rows
-    ]
+    contexts = ({**context, **(sender.decrypt(secret) if secret else {})} for context, secret in rows)
+    return ["\n".join(delivery.render_email(template, "en", context, sender)[:2]) for context in contexts]
 
 
 def list_states(office):

@@ -7,7 +7,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.progress import list_rounds_to_report
 from portal.signoffs.sign_on import links
 from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
-from tests.sending.test_sign_on import Visitor
+from tests.sending.test_sign_on import Visitor, read_emails
 from tests.signoffs.rounds.test_opening import read_review_form
 
 
@@ -37,6 +37,26 @@ def test_review_opens_link_and_offers_the_same_choice_for_a_revision(site, offic
     assert (fields["sign_on"], fields["eligibility"]) == (["y"], ["Open to ports."])
     press(site, page, 303, send="1", note="Stronger.", sign_on=[])
     assert not get_link(office).is_open
+
+
+def test_lapsed_request_is_not_offered_a_link_that_the_revision_closes(site, office):  # noqa: F811
+    press(site, open_review(site), 303, send="1", sign_on="y")
+    visitor = Visitor(site.app, get_link(office).path)
+    visitor.ask()
+    visitor.confirm()
+    office.edit("keep", "never raise")
+    page = site.get(office.staff, f"/drafts/{office.letter.id}/review")
+    press(site, page, 303, send="1", note="Stronger.", sign_on=[])
+    (email,) = read_emails("signoffs/sign_on_lapsed")
+    assert "/sign-on/" not in email
+
+
+def test_open_link_says_only_that_signing_is_not_open_after_it_ends(site, office):  # noqa: F811
+    round_id = send_with_link_only(site, office).rpartition("/")[2]
+    db.run(signoffs.cancel_round, office.staff, round_id=round_id, reason="Second thoughts.")
+    page = Visitor(site.app, get_link(office).path).response.text
+    assert "not open for signature at the moment" in page
+    assert not any(text in page for text in ("Second thoughts.", "keep the fees"))
 
 
 def test_link_is_not_available_at_strict(site, office):  # noqa: F811

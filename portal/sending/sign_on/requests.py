@@ -48,6 +48,13 @@ MAX_TEXT: Final = 200
 """Maximum length of an organisation, location, name or job title, in characters."""
 
 
+class LinkPausedError(NotFound):
+    """The link is open, but its letter is neither out for signature nor issued.
+
+    The reason is not given, since it would reveal whether enough members have signed.
+    """
+
+
 @dataclass(frozen=True)
 class SignOnPage:
     """What a link shows. It has the attributes that the signing page's macros read from a `SigningPage`."""
@@ -99,7 +106,7 @@ def load_page(session: Session, act: Actor, *, token: str) -> SignOnPage:
             document = drafting.load_revision(session, view.revision_id).document
             entry = PrintedEntry(get_signatory_style(view.frame))
             return SignOnPage(view, document, entry, link.eligibility, is_issued)
-    raise NotFound
+    raise NotFound if issue and issue.sealed_at else LinkPausedError
 
 
 def submit_request(

@@ -76,8 +76,9 @@ def _unlisted(view: _View) -> _View:
     def wrapper(token: str) -> ResponseReturnValue:
         try:
             page = view(token)
-        except NotFound:
-            page = render_template("sending/sign_on_closed.html", form=_SignOnForm()), NotFound.status
+        except NotFound as error:
+            context = {"form": _SignOnForm(), "is_paused": isinstance(error, requests.LinkPausedError)}
+            page = render_template("sending/sign_on_closed.html", **context), error.status
         response = hide_url_from_referrer(page)
         response.headers["X-Robots-Tag"] = "noindex, nofollow"
         return response

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
@@ -148,5 +149,11 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
         mentions=get_mention_notice(session, view, line),
         digests=get_current_digests(view, None),
         is_open=view.takes_acts(act.at),
-        can_answer=view.takes_acts(act.at),
+        can_answer=view.takes_acts(act.at) and not _joined_by_signing(session, view, line),
     )
+
+
+def _joined_by_signing(session: Session, view: RoundView, line: RollLine) -> bool:
+    """Return True for a supporter in the round that accepted it. This reveals nothing that it did since."""
+    elsewhere = sa.exists().where(RollEntry.member_id == line.member_id, RollEntry.round_id != view.id)
+    return line.is_supporter and not session.scalar(sa.select(elsewhere))

@@ -73,6 +73,12 @@ def test_pages_show_no_exhibit_or_member_and_every_link_on_them_works(site, supp
             assert hidden not in page.text, page.request.path
 
 
+def test_accepted_supporter_is_not_asked_to_sign_again(supporter):
+    page = supporter.client.get(supporter.path).text
+    assert "Your request was accepted" in page
+    assert "Approve and sign" not in page
+
+
 def test_members_pages_are_out_of_reach(site, supporter):
     view = site.scenario.round
     assert enter(supporter, "comment").request.path == f"/rounds/{view.id}/sign"
@@ -113,6 +119,7 @@ def test_supporter_signs_a_revision_alone_and_keeps_its_naming_choice(site, supp
     assert (email["revised"], email["note"]) == (True, "")
     page = supporter.client.get(supporter.path).text
     assert "The letter has been revised" in page
+    assert "Approve and sign" in page
     assert NOTE not in page
     confirmation = supporter.confirm(supporter.start())
     supporter.send(confirmation, f"/rounds/{scenario.round.id}/sign", title="Director")
