@@ -26,7 +26,7 @@ from portal.drafting.readiness.signatory_checks import check_typed_signatories
 from portal.drafting.text.document import Document
 from portal.letters.installation import Installation
 from portal.letters.issuance import snapshot
-from portal.letters.preflight import deadlines, disclosure, layout, publication, statements
+from portal.letters.preflight import deadlines, disclosure, layout, publication, statements, supporters
 from portal.letters.preflight.contents import LetterContents, count_contents
 from portal.letters.preflight.findings import Finding
 from portal.letters.preflight.planned import build_planned_record
@@ -80,6 +80,7 @@ def run_preflight(
         *disclosure.check_images(full),
         *publication.check_publication(full, works, choice),
         *statements.check_statement(full, works),
+        *supporters.check_supporters(full),
         *layout.check_printing(publication.apply_publication_choice(full, choice), works),
         *(deadlines.check_deadlines(full, opened_on) if opened_on else ()),
     ]

@@ -9,6 +9,7 @@ from portal.drafting.composition.brief import Publication
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.preflight.layout import check_printing
 from portal.letters.preflight.publication import apply_publication_choice
+from portal.letters.preflight.service import run_preflight
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.editions import project_record
 from portal.letters.record.schema import EditionKind, build_full_record
@@ -41,6 +42,15 @@ def test_edition_names_only_supporters_that_agreed_and_counts_them_apart(edition
 
 def test_record_without_supporters_has_no_supporter_keys():
     assert set(build_record(supporters=())["signatories"]) == {"total", "named"}
+
+
+def test_preflight_warns_of_a_supporter_with_a_signing_members_name():
+    def list_warnings(supporters):
+        findings = run_preflight(build_record(supporters=supporters), (), is_final=True)
+        return [finding.blocking for finding in findings if finding.code == "supporters"]
+
+    namesake = replace(SUPPORTERS[0], names={"en": SIGNATORIES[0].names["en"].upper()})
+    assert (list_warnings(SUPPORTERS), list_warnings([namesake])) == ([], [False])
 
 
 def test_frozen_layout_rejects_supporters():
