@@ -166,7 +166,7 @@ def attempt_named_limit(name, address="192.0.2.7", at=AT, **parts):
 def test_rate_limit_counters_have_unique_names_and_known_key_parts():
     kinds = [count.kind for counts in LIMITS.values() for count in counts]
     assert len(kinds) == len(set(kinds))
-    known = {"account", "corner", "site", "session", "request", "round", "member"}
+    known = {"account", "corner", "site", "session", "request", "round", "member", "letter"}
     assert {part for counts in LIMITS.values() for count in counts for part in count.by} <= known
 
 

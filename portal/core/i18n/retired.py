@@ -10,6 +10,7 @@ from typing import Final
 from portal.core.i18n.messages import msg
 
 RETIRED_MESSAGES: Final = (
+    msg("All members taking part have signed. Invite more members first."),
     msg("The file could not be read. Upload it again."),
     msg(
         "The letter mentions %(name)s, but that company has not agreed to be named. Remove the name "

@@ -237,14 +237,12 @@ WORDS: Mapping[str, Mapping[str, str]] = {
     "rule": {"en": "Quorum rule, as data", "ja": "定足数の規則（データ）"},
     "verdict": {"en": "Verdict", "ja": "結果"},
     "verdict_reached": {"en": "quorum reached", "ja": "定足数に到達"},
-    "verdict_no_minimum": {"en": "no quorum required", "ja": "定足数の定めなし"},
     "tally_roll": {"en": "Members on the roll", "ja": "名簿の会員数"},
     "tally_approved": {"en": "Approved", "ja": "承認"},
     "tally_declined": {"en": "Declined", "ja": "不承認"},
     "tally_abstained": {"en": "Abstained", "ja": "棄権"},
     "tally_unanswered": {"en": "No answer", "ja": "未回答"},
     "signoffs": {"en": "Sign-offs", "ja": "承認の一覧"},
-    "supporters": {"en": "Supporters (outside the quorum)", "ja": "賛同団体（定足数の対象外）"},
     "recorded_telephone": {"en": "* recorded by staff, by telephone", "ja": "* 事務局が記録（電話）"},
     "recorded_paper": {"en": "* recorded by staff, on paper", "ja": "* 事務局が記録（書面）"},
     "recorded_mail": {"en": "* recorded by staff, by e-mail", "ja": "* 事務局が記録（電子メール）"},
@@ -331,6 +329,8 @@ _LAYOUT_6_WORDS: Mapping[str, Mapping[str, str]] = {
     "deadline": {"en": "Deadline: {date}", "ja": "期限：{date}"},
     "edition_recipient": {"en": "Recipient edition", "ja": "宛先送付版"},
     "statement_title": {"en": "Statement {reference}", "ja": "{reference}"},
+    "supporters": {"en": "Supporters (outside the quorum)", "ja": "賛同団体（定足数の対象外）"},
+    "verdict_no_minimum": {"en": "no quorum required", "ja": "定足数の定めなし"},
 }
 
 REHEARSAL_STAMP = "予行 / REHEARSAL"
