@@ -18,6 +18,7 @@ from portal.drafting.text.blocks import OPENING_ID
 from portal.drafting.text.document import Block, BlockKind, Document, Section, document_from_json
 from portal.drafting.text.inline import escape_inline, to_plain_text
 from portal.letters.pdf.labels import format_western_date
+from portal.letters.record.supporters import count_supporters
 from portal.letters.register.addenda import LetterAddenda
 
 LANGUAGES: Final = ("en", "ja")
@@ -59,6 +60,13 @@ class EscalationCase:
     @property
     def lead(self) -> LazyMessage:
         """A one-sentence summary of the letter."""
+        if not self.letter["signatories"]["total"]:
+            return msg_plural(
+                "%(association)s issued %(reference)s on %(day)s, with %(n)s supporter.",
+                "%(association)s issued %(reference)s on %(day)s, with %(n)s supporters.",
+                count_supporters(self.letter),
+                **self.who,
+            )
         if is_statement(self.letter["addressee"]):
             return msg_plural(
                 "%(association)s issued the statement %(reference)s on %(day)s, on behalf of %(n)s member.",

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from portal.correspondence.escalation.documents import EscalationCase
 from portal.drafting.composition.brief import Publication
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.preflight.layout import check_printing
@@ -51,6 +52,11 @@ def test_preflight_warns_of_a_supporter_with_a_signing_members_name():
 
     namesake = replace(SUPPORTERS[0], names={"en": SIGNATORIES[0].names["en"].upper()})
     assert (list_warnings(SUPPORTERS), list_warnings([namesake])) == ([], [False])
+
+
+def test_summary_of_a_letter_with_no_members_counts_its_supporters():
+    projection, _ = project_record(build_record(members=()), EditionKind.public, ())
+    assert EscalationCase(projection, None, ()).lead.render("en").endswith("with 4 supporters.")
 
 
 def test_frozen_layout_rejects_supporters():
