@@ -13,8 +13,7 @@ from portal.core.actor import Actor
 from portal.dashboard import progress, todo
 from portal.dashboard.stages import LetterStage
 from portal.drafting import service as drafting
-from portal.letters.models import Issue
-from portal.letters.register.queries import build_addenda, select_sealed_letter_ids
+from portal.letters.register.queries import count_signatories, select_sealed_letter_ids
 
 _FINAL_STAGES: Final = {LetterStage.issued, LetterStage.withdrawn, LetterStage.superseded}
 
@@ -57,7 +56,5 @@ def load_rows(session: Session, act: Actor, campaign_ids: Iterable[str]) -> list
 
 
 def _count_signatories(session: Session, status: progress.CampaignStatus) -> int | None:
-    if status.issue is None or status.stage is not LetterStage.issued:
-        return None
-    addenda = build_addenda(session, session.get_one(Issue, status.issue.id), "addressee")
-    return addenda.total + addenda.supporter_total
+    issue = status.issue
+    return count_signatories(session, issue.id) if issue and status.stage is LetterStage.issued else None

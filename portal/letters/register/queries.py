@@ -24,6 +24,12 @@ from portal.letters.register.addenda import (
 from portal.signoffs import tally
 
 
+def count_signatories(session: Session, issue_id: str) -> int:
+    """Return a sealed letter's current number of members and supporters, with those of its supplements."""
+    addenda = build_addenda(session, session.get_one(Issue, issue_id), "addressee")
+    return addenda.total + addenda.supporter_total
+
+
 def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
     """Build the addenda that the holder of this edition of a sealed letter may see.
 

@@ -25,7 +25,8 @@ from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.accounts import has_two_person_rule
-from portal.signoffs.sign_on.models import RequestState, SignOnLink, SignOnRequest
+from portal.signoffs.sign_on.links import get_link
+from portal.signoffs.sign_on.models import RequestState, SignOnRequest
 from portal.signoffs.supporters import SignOnAnswer, Supporter, find_signed_text, list_supporters
 
 
@@ -85,7 +86,8 @@ def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
     require_permission(act, Permission.board_read)
     if first := drafting.load_letter(session, letter_id).supplements:
         letter_id = tally.get_round_row(session, first.round_id).letter_id
-    if not session.get(SignOnLink, letter_id) or not (sent := tally.list_letter_rounds(session, letter_id)):
+    link = get_link(session, act, letter_id=letter_id)
+    if link is None or not (sent := tally.list_letter_rounds(session, letter_id)):
         return None
     original, issue = sent[0], find_live_issue(session, letter_id)
     rounds = [original, *_list_supplement_rounds(session, original, issue.reference)] if issue else [original]

@@ -13,6 +13,7 @@ from typing import Final
 from cryptography.fernet import InvalidToken, MultiFernet
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission
 from portal.core.assurance import Assurance
@@ -48,20 +49,25 @@ class SignOnLinkView:
 def get_link(session: Session, act: Actor, *, letter_id: str) -> SignOnLinkView | None:
     """Return the letter's link, open or closed, or None if it never had one."""
     require_permission(act, Permission.board_read)
+    return _load_link(session, letter_id)
+
+
+@db.cached_query
+def _load_link(session: Session, letter_id: str) -> SignOnLinkView | None:
     row = session.get(SignOnLink, letter_id)
     return _to_view(row) if row else None
 
 
 def find_public_link(session: Session, letter_id: str) -> SignOnLinkView | None:
     """Return the link if it is open and staff offer it on the public page. Needs no permission."""
-    row = session.get(SignOnLink, letter_id)
-    return _to_view(row) if row and row.is_public and is_link_open(session, letter_id) else None
+    link = _load_link(session, letter_id)
+    return link if link and link.is_public and is_link_open(session, letter_id) else None
 
 
 def is_link_open(session: Session, letter_id: str) -> bool:
     """Return True if staff have opened the letter's link and nothing rules it out since."""
-    row = session.get(SignOnLink, letter_id)
-    return row is not None and row.is_open and find_obstacle(session, letter_id) is None
+    link = _load_link(session, letter_id)
+    return link is not None and link.is_open and find_obstacle(session, letter_id) is None
 
 
 def find_obstacle(session: Session, letter_id: str) -> LazyMessage | None:
