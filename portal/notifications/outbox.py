@@ -97,30 +97,58 @@ def enqueue_message(
     *attachments* are read when the message is sent. A file that is too large or missing is left out, and the
     message then refers to its button, which must therefore lead to a page that offers the file.
     """
+    row = build_message(
+        act,
+        key=key,
+        to=to,
+        language=language,
+        template=template,
+        context=context,
+        secret=secret,
+        attachments=attachments,
+    )
+    is_new = db.insert_if_absent(session, Message, "key", **row)
+    return str(row["id"] if is_new else session.scalar(sa.select(Message.id).where(Message.key == key)))
+
+
+def enqueue_messages(session: Session, rows: Sequence[Mapping[str, Any]]) -> None:
+    """Queue results of `build_message` in one statement, skipping those whose key already exists."""
+    if rows:
+        insert = db.dialect_insert(session, Message).on_conflict_do_nothing(index_elements=["key"])
+        session.execute(insert.execution_options(render_nulls=True), rows)
+
+
+def build_message(
+    act: Actor,
+    *,
+    key: str,
+    to: str,
+    language: str,
+    template: str,
+    context: Mapping[str, Any],
+    secret: Mapping[str, str] | None = None,
+    attachments: Sequence[MailAttachment] = (),
+) -> dict[str, Any]:
+    """Return a new message's columns, for `enqueue_messages`. See `enqueue_message` for the arguments."""
     if set(secret or ()) - {PERSONAL_LINK_KEY} and template not in SECRET_LINK_TEMPLATES:
         raise ValueError(f"{template} is given a secret and is not among PERSONAL")
     if attachments:
         context = {**context, ATTACHMENTS_KEY: [asdict(attachment) for attachment in attachments]}
-    message_id = new_id()
-    is_new = db.insert_if_absent(
-        session,
-        Message,
-        "key",
-        id=message_id,
-        key=key,
-        recipient=to,
-        language=language,
-        template=template,
-        context=dict(context),
-        secret=mailer.get_mailer().encrypt(secret) if secret else None,
-        state=MessageState.queued,
-        created_at=act.at,
-        next_at=act.at,
-        attempts=0,
-        priority=URGENT if template in URGENT_TEMPLATES else NORMAL,
-        request_id=act.request_id,
-    )
-    return message_id if is_new else session.scalars(sa.select(Message.id).where(Message.key == key)).one()
+    return {
+        "id": new_id(),
+        "key": key,
+        "recipient": to,
+        "language": language,
+        "template": template,
+        "context": dict(context),
+        "secret": mailer.get_mailer().encrypt(secret) if secret else None,
+        "state": MessageState.queued,
+        "created_at": act.at,
+        "next_at": act.at,
+        "attempts": 0,
+        "priority": URGENT if template in URGENT_TEMPLATES else NORMAL,
+        "request_id": act.request_id,
+    }
 
 
 def cancel_message(session: Session, _act: Actor, *, key: str, reason: str = WITHDRAWN) -> bool:

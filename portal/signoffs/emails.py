@@ -122,10 +122,16 @@ def queue_receipt_emails(
 
 def build_link_secret(session: Session, act: Actor, recipient: _Reader) -> dict[str, str] | None:
     """Return the ``secret`` that gives a requested signer a new personal link, or None for other readers."""
-    if not isinstance(recipient, RequestedSigner) or recipient.id == _CONTACT_ID:
-        return None
-    (link,) = tokens.create_links(session, act, [recipient.id])
-    return {outbox.PERSONAL_LINK_KEY: link.path}
+    return build_link_secrets(session, act, [recipient]).get(recipient.id)
+
+
+def build_link_secrets(session: Session, act: Actor, readers: Iterable[_Reader]) -> dict[str, dict[str, str]]:
+    """Return `build_link_secret` for each requested signer among the readers, by id, in one statement."""
+    ids = [one.id for one in readers if isinstance(one, RequestedSigner) and one.id != _CONTACT_ID]
+    return {
+        request_id: {outbox.PERSONAL_LINK_KEY: link.path}
+        for request_id, link in zip(ids, tokens.create_links(session, act, ids), strict=True)
+    }
 
 
 def _queue(

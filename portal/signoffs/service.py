@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.audit import log
+from portal.audit import bulk_proofs, log
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
@@ -131,6 +131,7 @@ __all__ = [
     "get_reminder_history",
     "get_roll",
     "get_round",
+    "get_round_receipts",
     "get_round_unchecked",
     "get_tally",
     "get_verdict",
@@ -313,28 +314,51 @@ def get_proof_document(
     erased. The document of a voided approval includes that of its voiding.
     """
     view = get_receipt(session, act, signoff_id=signoff_id)
-    proof = log.find_inclusion_proof(session, document.SIGNOFF_LOG_KIND, signoff_id, vkey=vkey)
-    opening = log.find_opening(session, document.SIGNOFF_LOG_KIND, signoff_id)
-    if proof is None or opening is None:
-        return None
-    voiding_proof = None
-    voiding = signoff_tally.find_voiding(session, view.signoff)
+    voiding, voiding_proof = signoff_tally.find_voiding(session, view.signoff), None
     if voiding is not None and log.find_opening(session, document.SIGNOFF_LOG_KIND, voiding.id) is not None:
         voiding_proof = get_proof_document(session, act, signoff_id=voiding.id, vkey=vkey)
         if voiding_proof is None:
             return None
-    letter_id = view.signoff.act["round"]["letter"]
-    text = drafting.load_revision(
-        session, signoff_tally.get_revision_by_digest(session, letter_id, view.signoff.text).id
-    ).document
-    return document.build_proof_document(
-        view.document,
-        text=text.as_json(),
-        proof=proof.text(),
-        opening=opening,
-        vkey=vkey,
-        voiding=voiding_proof,
-    )
+    return _build_proofs(session, [view], vkey, voiding_proof).get(signoff_id)
+
+
+def get_round_receipts(
+    session: Session, act: Actor, *, round_id: str, vkey: str
+) -> Mapping[str, Mapping[str, Any]]:
+    """Return `get_proof_document`, or else the bare receipt, for each of a round's sign-offs by id.
+
+    Staff only. A voiding is an entry of its own here. No statement is run per signature.
+    """
+    require_permission(act, Permission.board_read)
+    view, query = get_round_unchecked(session, round_id), sa.select(Signoff).filter_by(round_id=round_id)
+    receipts = [build_receipt_view(session, row, view) for row in session.scalars(query).all()]
+    return {one.signoff.id: one.document for one in receipts} | _build_proofs(session, receipts, vkey)
+
+
+def _build_proofs(
+    session: Session, receipts: list[ReceiptView], vkey: str, voiding: Mapping[str, Any] | None = None
+) -> dict[str, Mapping[str, Any]]:
+    """Return the proof documents of the receipts that can be proved, by id. *voiding* is for a single one."""
+    by_id = {one.signoff.id: one for one in receipts}
+    texts = {
+        digest: drafting.load_revision(
+            session, signoff_tally.get_revision_by_digest(session, letter_id, digest).id
+        ).document.as_json()
+        for letter_id, digest in {(one.signoff.act["round"]["letter"], one.signoff.text) for one in receipts}
+    }
+    return {
+        key: document.build_proof_document(
+            by_id[key].document,
+            text=texts[by_id[key].signoff.text],
+            proof=proof.text(),
+            opening=opening,
+            vkey=vkey,
+            voiding=voiding,
+        )
+        for key, (proof, opening) in bulk_proofs.find_opened_proofs(
+            session, document.SIGNOFF_LOG_KIND, by_id, vkey=vkey
+        ).items()
+    }
 
 
 def leave_campaign(

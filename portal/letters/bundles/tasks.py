@@ -210,6 +210,7 @@ def _collect_receipts(
 ) -> dict[str, Fetch]:
     """Collect each current sign-off with its log proof, named by roll position and ASCII member name."""
     paths: dict[str, Fetch] = {}
+    receipts = signoffs.get_round_receipts(session, act, round_id=issue.round_id, vkey=house.log_key.vkey)
     current = signoffs.current_signoffs(session, issue.round_id, act.at)
     roll = enumerate(signoffs.get_roll(session, issue.round_id), start=1)
     supporters = enumerate(list_supporters(session, act, round_id=issue.round_id), start=1)
@@ -218,9 +219,7 @@ def _collect_receipts(
         *((f"supporter-{n:04d}", supporter.line, supporter.signoff) for n, supporter in supporters),
     ):
         name = archive.sanitize_file_name(f"{prefix}-{line.names.get('en', '')}")
-        proof = signoffs.get_proof_document(session, act, signoff_id=signoff.id, vkey=house.log_key.vkey)
-        document = proof or signoffs.get_receipt(session, act, signoff_id=signoff.id).document
-        paths[f"association/receipts/{name}.json"] = partial(_dump_json, document)
+        paths[f"association/receipts/{name}.json"] = partial(_dump_json, receipts[signoff.id])
     return paths
 
 

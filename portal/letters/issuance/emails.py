@@ -13,7 +13,7 @@ from portal.letters.register.emails import build_letter_context, iter_recipients
 from portal.letters.service import EditionView, list_addressee_edition_readers
 from portal.members import service as members
 from portal.notifications import outbox
-from portal.signoffs.emails import build_link_secret
+from portal.signoffs.emails import build_link_secrets
 from portal.signoffs.requests.recipients import RequestedSigner
 
 
@@ -24,24 +24,28 @@ def notify_issued(session: Session, act: Actor, issue: Issue, editions: Iterable
     readers = list_addressee_edition_readers(session, issue.id)
     # An entry can be merged while its letter waits to be sealed. Only the survivor's users inherit from it.
     heirs = members.include_merge_targets(session, readers)
-    for member_id, recipient in iter_recipients(session, issue.round_id):
+    recipients, messages = list(iter_recipients(session, issue.round_id)), []
+    secrets = build_link_secrets(session, act, (recipient for _, recipient in recipients))
+    for member_id, recipient in recipients:
         by_link = isinstance(recipient, RequestedSigner)
         is_entitled = member_id is None or member_id in (readers if by_link else heirs)
         edition = "addressee" if is_entitled and "addressee" in digests else "public"
         file_name = f"{issue.reference}.{edition}.pdf"
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"letters/issued:{issue.id}:{recipient.id}",
-            to=recipient.email,
-            language=recipient.language,
-            template="letters/issued",
-            context={
-                **build_letter_context(issue, recipient),
-                "edition": edition,
-                "has_signed": member_id in signed,
-                "signature_request_id": recipient.id if by_link else None,
-            },
-            secret=build_link_secret(session, act, recipient),
-            attachments=[outbox.MailAttachment(file_name, "application/pdf", digests[edition])],
+        messages.append(
+            outbox.build_message(
+                act,
+                key=f"letters/issued:{issue.id}:{recipient.id}",
+                to=recipient.email,
+                language=recipient.language,
+                template="letters/issued",
+                context={
+                    **build_letter_context(issue, recipient),
+                    "edition": edition,
+                    "has_signed": member_id in signed,
+                    "signature_request_id": recipient.id if by_link else None,
+                },
+                secret=secrets.get(recipient.id),
+                attachments=[outbox.MailAttachment(file_name, "application/pdf", digests[edition])],
+            )
         )
+    outbox.enqueue_messages(session, messages)

@@ -233,31 +233,34 @@ def queue_request_emails(
         return
     member_names = _get_names(session, stage.round_id, [row.member_id for row in rows])
     senders = identity.get_people(session, {row.sent_by for row in rows if row.sent_by})
-    shared_context = _describe_stage(session, stage, purpose)
+    shared_context, messages = _describe_stage(session, stage, purpose), []
     for row, (link_id, path) in zip(rows, _create_links(session, act, rows), strict=True):
         deadline = stage.round.deadline if stage.round else row.comments_due
         if purpose is not Purpose.remind:
             row.link_id = link_id
-        outbox.enqueue_message(
-            session,
-            act,
-            key=get_message_key(link_id),
-            to=row.email,
-            language=row.language,
-            template="signoffs/request",
-            context={
-                **shared_context,
-                "deadline": format_evidence_time(deadline) if deadline else "",
-                "reader": row.name,
-                "member": member_names[row.member_id],
-                "message": row.message,
-                "sender": senders[row.sent_by].name if row.sent_by else "",
-                "for_works": row.for_works,
-                "needs_sign_in": row.id in signing_in,
-                "is_issuer": stage.round is not None and row.member_id in list_issuer_ids(stage.round.frame),
-            },
-            secret={"path": path},
+        messages.append(
+            outbox.build_message(
+                act,
+                key=get_message_key(link_id),
+                to=row.email,
+                language=row.language,
+                template="signoffs/request",
+                context={
+                    **shared_context,
+                    "deadline": format_evidence_time(deadline) if deadline else "",
+                    "reader": row.name,
+                    "member": member_names[row.member_id],
+                    "message": row.message,
+                    "sender": senders[row.sent_by].name if row.sent_by else "",
+                    "for_works": row.for_works,
+                    "needs_sign_in": row.id in signing_in,
+                    "is_issuer": stage.round is not None
+                    and row.member_id in list_issuer_ids(stage.round.frame),
+                },
+                secret={"path": path},
+            )
         )
+    outbox.enqueue_messages(session, messages)
     session.flush()
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import sqlalchemy as sa
@@ -13,7 +13,7 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
-from portal.signoffs.models import RollEntry
+from portal.signoffs.models import SUPPORTER_KIND, RollEntry
 from portal.signoffs.requests.models import SignatureRequest, is_for_letter, is_for_round
 
 
@@ -29,19 +29,20 @@ def list_round_recipients(
     A requested signer counts as a signatory, and has the request's id in place of a seat's.
     """
     wanted = set(member_ids)
+    if roles and Role.signatory not in roles:
+        signers: Sequence[Any] = ()
+    elif len(wanted) == 1:
+        signers = _select_member_signers(session, round_id, *wanted)
+    else:
+        signers = _select_round_signers(session, round_id)
+    may_have_seats = wanted - {row.member_id for row in signers if row.kind == SUPPORTER_KIND}
     recipients = {
         member_id: tuple(
             members.Recipient(seat.id, seat.email, seat.language, seat.person_name, seat.member_names or {})
             for seat in seats
         )
-        for member_id, seats in members.get_active_seats_by_member(session, wanted, *roles).items()
+        for member_id, seats in members.get_active_seats_by_member(session, may_have_seats, *roles).items()
     }
-    if roles and Role.signatory not in roles:
-        return recipients
-    if len(wanted) == 1:
-        signers = _select_member_signers(session, round_id, *wanted)
-    else:
-        signers = _select_round_signers(session, round_id)
     for row in signers:
         known = recipients.get(row.member_id, ())
         if row.member_id in wanted and all(address_key(other.email) != row.email_key for other in known):
@@ -81,7 +82,11 @@ def _select_current(for_works: bool) -> sa.Select[Any]:
 
 def _build_signer_query(round_id: str) -> sa.Select[Any]:
     is_on_roll = sa.and_(RollEntry.round_id == round_id, RollEntry.member_id == SignatureRequest.member_id)
-    query = _select_current(for_works=False).add_columns(RollEntry.names).join(RollEntry, is_on_roll)
+    query = (
+        _select_current(for_works=False)
+        .add_columns(RollEntry.names, RollEntry.kind)
+        .join(RollEntry, is_on_roll)
+    )
     return query.where(is_for_round(round_id))
 
 

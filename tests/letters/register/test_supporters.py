@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from portal import db
+from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.letters import service as letters
 from portal.letters import supplements
@@ -19,7 +20,9 @@ from portal.signoffs.consents import Naming
 from portal.signoffs.receipts import layout_v2
 from portal.signoffs.receipts.pdf import render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
+from portal.signoffs.receipts.verification import verify_proof_document
 from portal.signoffs.requests import tokens
+from tests.bench.query_counter import count_queries
 from tests.letters.register.test_signers_after_issue import issue_open_vote
 from tests.lib.pdf.poppler import extract_pdf_text, strip_whitespace
 from tests.signoffs.requests.helpers import client_with, configure, open_vote, start_code_session
@@ -148,3 +151,36 @@ def test_supporters_link_leads_to_the_public_edition_only(app, make_scenario):
     assert f"{files}/public/letter.pdf" in page
     assert client.get(f"{files}/addressee/letter.pdf").status_code == 404
     assert client.get(files).status_code == 303
+
+
+def test_statements_to_issue_and_bundle_do_not_grow_with_supporters(app, make_scenario, monkeypatch):
+    monkeypatch.setattr(issuance, "render_letter_pdf", lambda projection, *_: repr(projection).encode())
+    monkeypatch.setattr(issuance, "seal_pdf", lambda pdf, *_, **__: pdf)
+    issued = issue_open_vote(app, open_vote(make_scenario(at=datetime.now(UTC))))
+    scenario, house = issued.scenario, app.extensions["rensho-house"]
+
+    def count_statements(size):
+        round_id = db.run(supplements.get_or_open_round, scenario.staff, letter_id=issued.issue.letter_id)
+        view = scenario.round = db.read(signoffs.get_round, scenario.staff, round_id=round_id)
+        accepted = scenario.support(*(f"Guild {size} of {n}" for n in range(size)))
+        digests = {"revision_digest": view.revision_digest, "frame_digest": view.frame_digest}
+        with count_queries() as issuing:
+            issue = db.run(
+                issuance.countersign_and_issue,
+                scenario.officers[0],
+                round_id=round_id,
+                house=house,
+                **digests,
+            )
+            issuance.seal_issue(scenario.staff, issue_id=issue.id, house=house)
+        db.run(log.sign_checkpoint, scenario.staff, key=house.log_key)
+        with count_queries() as bundling:
+            *_, files = db.read(collect_bundle_files, scenario.staff, issue_id=issue.id, house=house)
+        proofs = [json.loads(fetch()) for path, fetch in files.items() if "/supporter-" in path]
+        assert [proof["receipt"]["act"]["id"] for proof in proofs] == [row.signoff_id for row in accepted]
+        assert all(verify_proof_document(proof, house.log_key.vkey).holds for proof in proofs)
+        return issuing.statements, bundling.statements
+
+    few, many = count_statements(2), count_statements(40)
+    # The log needs a statement more or fewer depending on its size, and each supplement adds a few.
+    assert all(more - fewer < 20 for fewer, more in zip(few, many, strict=True)), (few, many)
