@@ -13,7 +13,7 @@ from tests.walk.browser import Browser, Offer, Page
 from tests.walk.filling import Entry, Filler
 from tests.walk.goals import Goal
 from tests.walk.installation import Installation, Mail
-from tests.walk.people import Cast, Person, Role
+from tests.walk.people import OUTSIDERS, Cast, Person, Role
 
 _STEP = timedelta(seconds=7)
 _BETWEEN_VISITS = timedelta(minutes=1)
@@ -31,6 +31,9 @@ _OLD_TAB_RATE = 0.12
 _INTERRUPTION_RATE = 0.05
 _SECOND_TAB_RATE = 0.15
 _VISITS_AFTER_WITHDRAWAL = 6
+_AGENDA_RATE = 0.85
+_AGENDA_REPEAT_RATE = 0.08
+_MAX_AGENDA_ATTEMPTS = 4
 
 
 @dataclass(frozen=True)
@@ -72,6 +75,9 @@ class Actors:
         self._visits: Counter[str] = Counter()
         self._home: Offer | None = None
         self._circulates = seed % 2 == 1  # So that even a few walks reach the comments stage.
+        self._agenda = {stage: list(items) for stage, items in goals.SIGN_ON_AGENDA.items() if seed % 3 == 0}
+        self._agenda_attempts = 0
+        self._sign_on_link: Offer | None = None
 
     def act(self) -> Iterator[Step]:
         """Set up the portal, then take one letter through its life. This may never end."""
@@ -85,6 +91,8 @@ class Actors:
                 yield from self._visit(self._tabs.pop(self.random.randrange(len(self._tabs))), is_old=True)
             elif goal is goals.WAIT:
                 yield self._pause()
+            elif Role.visitor in goal.roles:
+                yield from self._ask_to_sign(goal)
             elif person := self._choose_person(goal):
                 yield from self._arrive(person, goal)
 
@@ -116,7 +124,9 @@ class Actors:
     def _choose_goal(self) -> Goal:
         if self._circulates and self._stage == "draft":
             return goals.CIRCULATE
-        asked = {person.company for person in self.cast if _list_mails(person)} - {None}
+        if goal := self._choose_from_agenda():
+            return goal
+        asked = {person.company for person in self.cast if _list_mails(person)} - {None, *OUTSIDERS}
         is_answered = self._stage == "out for signature" and asked <= self._signed
         weights: dict[Goal, float] = dict(goals.WEIGHTS["answered" if is_answered else self._stage])
         self._visits[self._stage] += 1
@@ -126,6 +136,32 @@ class Actors:
         (goal,) = self.random.choices(list(weights), list(weights.values()))
         self._attempts[goal] += 1
         return goal
+
+    def _choose_from_agenda(self) -> Goal | None:
+        if (items := self._agenda.get(self._stage)) is None:
+            return None
+        if self._agenda_attempts == _MAX_AGENDA_ATTEMPTS:
+            self._tick_off(items)
+        if items and self.random.random() < _AGENDA_RATE:
+            self._agenda_attempts += 1
+            return items[0]
+        if self.random.random() < _AGENDA_REPEAT_RATE:
+            return self.random.choice(
+                [one for one in goals.SIGN_ON_AGENDA[self._stage] if one not in goals.DISRUPTIVE]
+            )
+        return None
+
+    def _tick_off(self, items: list[Goal]) -> None:
+        del items[:1]
+        self._agenda_attempts = 0
+
+    def _ask_to_sign(self, goal: Goal) -> Iterator[Step]:
+        """Forward the sign-on link to someone new, at an outside organisation or at a member."""
+        unsigned = {person.company for person in self.cast if person.role is Role.signer} - self._signed
+        companies = self.cast.list_unasked_companies(OUTSIDERS) if goal is goals.ASK else sorted(unsigned)
+        if self._sign_on_link and companies:
+            visitor = self.cast.add(Role.visitor, companies[0])
+            yield from self._visit(Tab(visitor, Browser(self.installation.app), goal), self._sign_on_link)
 
     def _choose_person(self, goal: Goal) -> Person | None:
         people = [
@@ -219,7 +255,15 @@ class Actors:
         mails = self._deliver_mail() if offer.is_post else []
         if tab.button.startswith(("Replace all links", "Send request")):
             self._end_links(mails, sent_at, is_resent=tab.button.startswith("Replace all links"))
-        if result.is_completion and goals.SIGN.is_met_by(offer):
+        for url in result.tree.xpath("//input[@id='sign-on-url']/@value"):
+            self._sign_on_link = Offer("the sign-on link", url)
+        if (
+            self._agenda.get(self._stage, [])[:1] == [tab.goal]
+            and result.is_completion
+            and tab.goal.is_met_by(offer)
+        ):
+            self._tick_off(self._agenda[self._stage])
+        if result.is_completion and goals.SIGN.is_met_by(offer) and tab.person.role is Role.signer:
             self._signed.add(tab.person.company)
         elif result.is_completion and (goals.DECLINE.is_met_by(offer) or goals.RETRACT.is_met_by(offer)):
             self._signed.discard(tab.person.company)
@@ -236,6 +280,10 @@ class Actors:
         for mail in mails:
             if person := self.cast.find(mail.to):
                 person.inbox.append(mail)
+                if person.company in OUTSIDERS and mail.subject.startswith(
+                    "Your request to sign was accepted"
+                ):
+                    person.role = Role.supporter
         return mails
 
     def _end_links(self, mails: list[Mail], at: datetime, *, is_resent: bool) -> None:

@@ -9,8 +9,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from tests.walk.actors import Step
-from tests.walk.browser import get_text
-from tests.walk.people import Cast, get_work_title
+from tests.walk.browser import Values, get_text
+from tests.walk.people import Cast, Role, get_work_title
 from tests.walk.records import Records
 
 _MIN_LINK_LIFETIME = timedelta(days=30)
@@ -28,6 +28,8 @@ def check_page(step: Step) -> Iterator[str]:
     )
     if (is_link_refused and (is_ended or is_old)) or (is_ended and page.is_sign_in):
         return
+    if "sending/sign_on_closed.html" in page.templates and person.role is Role.visitor:
+        return  # Nobody tells a visitor that the link has stopped taking requests.
     if page.is_error:
         yield f"Error page: {page}"
     elif page.is_sign_in and not person.is_staff:
@@ -43,7 +45,7 @@ def check_input(step: Step, records: Records) -> Iterator[str]:
     for name, text in step.tab.typed.items():
         if text in step.result.form_content or text in step.result.recovered_input:
             continue
-        if not records.contains(text):
+        if text not in records.dump():
             yield f"Lost input: {name} is neither in the form nor stored"
         elif name == "message" and step.mails and not any(text in mail.text for mail in step.mails):
             yield "Lost input: the message is in none of the emails"
@@ -93,8 +95,12 @@ class ConsentCheck:
     def __init__(self, records: Records) -> None:
         self._records = records
         self._chosen: dict[str, dict[str, Any]] = defaultdict(dict)
+        self._requested: dict[str, Values] = {}
+        """What each visitor chose, which takes effect when staff accept the request."""
 
     def __call__(self, step: Step) -> Iterator[str]:
+        if step.tab and step.tab.person.role is Role.visitor and step.tab.chosen:
+            self._requested[step.tab.person.email] = step.tab.chosen
         for signoff in self._records.take_new_rows("signoff"):
             if signoff.consents:
                 yield from self._check_approval(step, signoff)
@@ -104,8 +110,10 @@ class ConsentCheck:
     def _check_approval(self, step: Step, signoff: Any) -> Iterator[str]:
         company = self._records.get_company(signoff.member_id)
         chosen = self._chosen[company]
+        request = signoff.act["evidence"].get("signature_request", {})
+        entered = self._requested[request["sent_to"]] if "accepted_at" in request else step.tab.chosen
         for name in ("naming", "listing", "corrections"):
-            if (values := step.tab.chosen.get(name)) is not None:
+            if (values := entered.get(name)) is not None:
                 chosen[name] = bool(values) if name == "corrections" else values[0]
         limits = {name: value for name, value in chosen.items() if value != "same"}
         for name, limit in limits.items():
@@ -129,7 +137,7 @@ def _get_terms(round_: Any) -> dict[str, Any]:
     """Return a round's terms, each under a pattern for the fields and buttons that edit it."""
     presentation = round_.frame.get("presentation", {})
     return {
-        "threshold|rule.*|customize|do": round_.rule["condition"],
+        "threshold|rule.*|customize|do|issuers": round_.rule["condition"],
         "abstentions": round_.rule["abstentions"],
         "reservations": round_.rule["reservations"],
         "officers_needed": round_.officers_needed,

@@ -42,13 +42,13 @@ _FREE_TEXT = re.compile(
     r"message|note|reason|reservation|title$|comment|^text$|body|answer|reply|contact_name$"
 )
 _NEVER_CHANGED = re.compile(
-    r"strict|language|translation|prevails|timezone|countersigner|^rule|^column|remove-file|^start$"
+    r"strict|language|translation|prevails|timezone|countersigner|^rule|^column|remove-file|^start$|^part_"
 )
 """These would leave Standard assurance or English, or need more than a valid value to make sense."""
 _CHANGE_RATES = {
     "naming": 0.5, "listing": 0.25, "corrections": 0.15, "collects_works": 0.9, "threshold": 0.5, "decision": 0.15,
     "abstentions": 0.3, "reservations": 0.2, "visibility": 0.3, "officers_needed": 0.4,
-    "numbered": 0.2, "signatory_style": 0.2, "order_rule": 0.2,
+    "numbered": 0.2, "signatory_style": 0.2, "order_rule": 0.2, "request": 1,
 }  # fmt: skip
 _DEFAULT_CHANGE_RATE = 0.05
 
@@ -166,6 +166,8 @@ class _Filling:
             return None
         if each.type in {"date", "datetime-local"}:
             return self._write_date(each) if each.is_required else None
+        if "organisation" in self.fields and name in {"organisation", "name", "email"}:
+            return getattr(self.person, "company" if name == "organisation" else name)
         if name in {"name", "email", "company"} and self._asks_for_person():
             return getattr(self._get_addressee(), name)
         if name == "lines":

@@ -34,7 +34,7 @@ class Goal:
 
 
 _SECRETARY, _OFFICER, _SIGNER = (Role.secretary,), (Role.officer,), (Role.signer,)
-_STAFF, _COMPANY = (Role.secretary, Role.officer), (Role.signer, Role.uploader)
+_STAFF, _COMPANY = (Role.secretary, Role.officer), (Role.signer, Role.uploader, Role.supporter)
 _TO_STATUS = ("^(View status|Status)$",)
 _TO_REVIEW = ("^Save and continue", "^Continue$", "^(Review and send|Send for signature)")
 _TO_EDITOR = ("^Edit (letter|draft)", "^View all revisions", *_TO_STATUS, "^Letter$")
@@ -71,7 +71,7 @@ RESEND = Goal("resend", _SECRETARY, ("^(Remind|Send link|Send reminders)", *_TO_
 REPLACE_LINKS = Goal("replace links", _SECRETARY, ("^Replace all links", "^Change signer\\b", *_TO_STATUS))
 ADD_COMPANY = Goal("add a company", _SECRETARY, ("^Add company", *_TO_STATUS))
 CLOSE = Goal("close signing", _SECRETARY, ("^Close signing", *_TO_STATUS))
-COUNTERSIGN = Goal("countersign", _STAFF, ("^Countersign", *_TO_STATUS))
+COUNTERSIGN = Goal("countersign", _STAFF, ("^Countersign", "^New signatures are ready", *_TO_STATUS))
 DELIVER = Goal(
     "send to the recipient",
     _SECRETARY,
@@ -101,8 +101,18 @@ DELEGATE_LIST = Goal(
 COMMENT = Goal(
     "comment", _SIGNER, ("^(Add comment|Submit proposal|Confirm and send)", _CODE, "^(Comment|Propose)")
 )
-RETRACT = Goal("retract", _SIGNER, ("^(Withdraw|Remove|Object)", _CODE, "^View your"))
+RETRACT = Goal("retract", (Role.signer, Role.supporter), ("^(Withdraw|Remove|Object)", _CODE, "^View your"))
 READ = Goal("read", _COMPANY)
+
+OPEN_LINK = Goal("open the sign-on link", _SECRETARY, ("^(Open link|Save link settings)", *_TO_STATUS))
+ASK = Goal("ask to sign", (Role.visitor,), ("^Confirm and sign", "^Approve and sign"))
+ASK_AS_MEMBER = Goal("ask to sign for a member", ASK.roles, ASK.labels)
+ACCEPT_REQUEST = Goal("accept a request", _SECRETARY, ("^Accept (selected|the \\d|all \\d)", *_TO_STATUS))
+ACCEPT_FOR_MEMBER = Goal("accept a member's request", _SECRETARY, ("^Accept as the answer", *_TO_STATUS))
+REJECT_REQUEST = Goal("reject a request", _SECRETARY, ("^Reject selected", *_TO_STATUS))
+WITHDRAW_SUPPORT = Goal("withdraw support", (Role.supporter,), ("^Withdraw", _CODE, "^View your"))
+SUPPORT_AGAIN = Goal("sign again", (Role.supporter,), SIGN.labels)
+ADD_SUPPORTERS = Goal("add late supporters", _STAFF, ("^Countersign and add", "^New signatures are ready"))
 
 WAIT = Goal("wait", ())
 """Nobody does anything for a while."""
@@ -124,6 +134,18 @@ WEIGHTS: dict[str, dict[Goal, int]] = {
 """How often each goal is chosen, by the stage at which people believe the letter to be.
 
 The first goal leads to the next stage, and gains weight the longer the stage lasts.
+"""
+
+SIGN_ON_AGENDA: dict[str, tuple[Goal, ...]] = {
+    "out for signature": (
+        OPEN_LINK, ASK, ACCEPT_REQUEST, ASK, REJECT_REQUEST, ASK, CHANGE, SUPPORT_AGAIN, ASK_AS_MEMBER,
+        ACCEPT_FOR_MEMBER, ASK, ACCEPT_REQUEST, WITHDRAW_SUPPORT, ASK,
+    ),
+    "issued": (ASK, ACCEPT_REQUEST, ADD_SUPPORTERS),
+}  # fmt: skip
+"""What a walk with a sign-on link sets out to do in each stage, in this order, between the other goals.
+
+Chance alone would need many walks to get through these. Afterwards they recur at random.
 """
 
 DISRUPTIVE = {CHANGE, CORRECT}

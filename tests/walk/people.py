@@ -17,6 +17,11 @@ COMPANIES = (
     "Tsubaki Films Ltd",
     "Yuzu Music Ltd",
 )
+OUTSIDERS = tuple(
+    f"{name} Society"
+    for name in ("Alder", "Birch", "Cypress", "Dogwood", "Elm", "Fir", "Ginkgo", "Hazel", "Juniper")
+)
+"""Organisations that are not members, and can only ask to sign through the sign-on link."""
 PASSWORD = "paper boats under the bridge"
 _GIVEN_NAMES = ("Aiko", "Ben", "Chie", "Dan", "Emi", "Finn", "Gina", "Hugo", "Iris", "Jun", "Kai")
 _FAMILY_NAMES = ("Mori", "Okafor", "Marchand", "Aoki", "Silva", "Novak", "Kita")
@@ -27,6 +32,8 @@ class Role(StrEnum):
     officer = "officer"
     signer = "signer"
     uploader = "uploader"
+    visitor = "visitor"
+    supporter = "supporter"
 
 
 @dataclass(eq=False)
@@ -69,8 +76,8 @@ class Cast(list[Person]):
     def find(self, email: str) -> Person | None:
         return next((person for person in self if person.email == email), None)
 
-    def list_unasked_companies(self) -> list[str]:
-        return [name for name in COMPANIES if all(person.company != name for person in self)]
+    def list_unasked_companies(self, names: tuple[str, ...] = COMPANIES) -> list[str]:
+        return [name for name in names if all(person.company != name for person in self)]
 
 
 def find_company(offer: Offer) -> str | None:
@@ -84,4 +91,4 @@ def find_company(offer: Offer) -> str | None:
 
 def get_work_title(company: str) -> str:
     """Return how the titles of a company's works begin."""
-    return f"Chronicle {COMPANIES.index(company)} volume"
+    return f"Chronicle {(*COMPANIES, *OUTSIDERS).index(company)} volume"

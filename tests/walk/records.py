@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Collection
+from datetime import UTC, datetime
 from typing import Any
 
 import sqlalchemy as sa
 
 from portal import db
+from portal.signoffs import tally
+from portal.signoffs.quorum.evaluation import Verdict
 from tests.walk.installation import Installation
 
+_SUPPORTER_ANSWERS = "signoff JOIN roll_entry USING (round_id, member_id) WHERE kind = 'supporter'"
 _STAGES = {
     "draft": "letter",
     "out for comments": "signature_request WHERE round_id IS NULL",
@@ -24,6 +29,12 @@ _STAGES = {
     "issued": "letter_issue WHERE sealed_at IS NOT NULL",
     "published": "letter_issue WHERE published_at IS NOT NULL",
     "withdrawn": "letter_issue WHERE state = 'withdrawn'",
+    "request rejected": "sign_on_request WHERE state = 'rejected'",
+    "request accepted for a member": "sign_on_request JOIN roll_entry USING (member_id) WHERE kind != 'supporter'",
+    "supporter accepted": _SUPPORTER_ANSWERS,
+    "supporter withdrew": f"{_SUPPORTER_ANSWERS} AND decision = 'withdraw'",
+    "supporter signed again": f"{_SUPPORTER_ANSWERS} AND decision = 'approve' GROUP BY member_id HAVING count(DISTINCT round_id) > 1",
+    "late supporter added": "letter_issue WHERE sealed_at IS NOT NULL AND json_extract(record, '$.supplements') IS NOT NULL AND json_extract(record, '$.signatories.supporters_total')",
 }
 STAGES = tuple(_STAGES)
 MAIN_STAGES = tuple(name for name in STAGES if name not in {"commented", "declined"})
@@ -57,14 +68,23 @@ class Records:
         self._seen.update((table, row_id) for row_id, _error in rows)
         return new
 
-    def contains(self, text: str) -> bool:
-        """Return whether any column of any table holds *text*."""
+    def dump(self, without: Collection[str] = ()) -> str:
+        """Return every column of every table as text."""
         with db.get_database().read.connect() as connection:
-            return any(
-                text in str(tuple(row))
+            return "\n".join(
+                str(tuple(row))
                 for table in db.Base.metadata.tables
+                if table not in without
                 for row in connection.exec_driver_sql(f'SELECT * FROM "{table}"').all()
             )
+
+    def get_verdicts(self) -> dict[str, Verdict]:
+        """Return each round's result as the portal counts it."""
+        with db.get_database().readers() as session:
+            return {
+                row.id: tally.get_verdict(session, row.id, datetime.now(UTC))
+                for row in self.list_rows("round")
+            }
 
     def get_company(self, member_id: str) -> str:
         return next(row.names["en"] for row in self.list_rows("member") if row.id == member_id)

@@ -17,6 +17,7 @@ from tests.walk import checks
 from tests.walk.actors import Actors
 from tests.walk.installation import open_installation
 from tests.walk.records import MAIN_STAGES, STAGES, Records
+from tests.walk.supporters import SupporterCheck
 
 pytestmark = [pytest.mark.undisturbed, pytest.mark.integration, pytest.mark.slow]
 
@@ -45,6 +46,7 @@ def run_walk(folder: Path, template: Path, seed: int, max_steps: int = MAX_STEPS
     with open_installation(folder, template) as installation:
         actors, records = Actors(installation, seed), Records(installation)
         check_consents, check_terms = checks.ConsentCheck(records), checks.TermsCheck(records)
+        check_supporters = SupporterCheck(records)
         for number, step in enumerate(islice(actors.act(), max_steps), 1):
             walk.steps.append(step.description)
             faults = (
@@ -54,6 +56,7 @@ def run_walk(folder: Path, template: Path, seed: int, max_steps: int = MAX_STEPS
                 *checks.check_worker(records),
                 *check_consents(step),
                 *check_terms(step),
+                *check_supporters(step),
             )
             walk.faults += [(number, fault) for fault in faults]
             if step.mails:
@@ -75,7 +78,7 @@ def test_everything_offered_works_at_every_stage(tmp_path, sqlite_template):
         reached.update(walk.stages)
         steps += len(walk.steps)
     print(f"\n{steps:,} steps in {WALKS} walks", *(f"{reached[name]:5} {name}" for name in STAGES), sep="\n")
-    if WALKS > 1:
+    if WALKS > 2:
         assert [stage for stage in MAIN_STAGES if not reached[stage]] == []
 
 

@@ -34,6 +34,7 @@ class InvariantChecks:
     round_ids: list[str]
     placed: dict[int, list[tuple[int, str, str]]]
     issues: dict[str, str]
+    supporter_ids: set[str]
     campaign_id: str
     staff: Any
     of: Any
@@ -140,7 +141,9 @@ class InvariantChecks:
         """Compare the latest round (and the previous one, at first), the letters and one member's view."""
         for number in range(len(self.round_ids))[-1 if self.placed.get(len(self.round_ids) - 1) else -2 :]:
             self.compare_vote(session, act, number)
-        issued = letters.list_campaign_issues(session, self.campaign_id)
+        issued = [
+            one for one in letters.list_campaign_issues(session, self.campaign_id) if not one.supplements
+        ]
         assert {issue.letter_id: issue.id for issue in issued} == self.issues, "not exactly one letter"
         assert len({issue.reference for issue in issued}) == len(issued)
         if issued and self.model.letter.issue:
@@ -178,6 +181,7 @@ class InvariantChecks:
         acts = sorted(
             (signoff.member_id, signoff.sequence, signoff.digest)
             for signoff in signoffs.list_signoff_history(session, round_id)
+            if signoff.member_id not in self.supporter_ids
         )
         acknowledged = [(self.member(who), digest) for who, _, digest in self.placed.get(number, [])]
         assert [(member, digest) for member, _, digest in acts] == sorted(
@@ -203,4 +207,4 @@ class InvariantChecks:
         answers = [signoff.content for signoff in vote.counted_answers(self.model.now).values()]
         public = sum(answer.decision in APPROVALS and answer.naming == "public" for answer in answers)
         assert len(ballot.names) == (public if vote.shows == "names" else 0)
-        assert not any(other in repr(ballot) for other in others)
+        assert not any(other in repr(ballot) for other in (*others, *self.supporter_ids))

@@ -30,10 +30,11 @@ from tests.signoffs.histories.strategies import (
     SELDOM,
     SIMPLE,
 )
+from tests.signoffs.histories.supporter_steps import SupporterRules
 from tests.signoffs.histories.vote import AnswerContent
 
 
-class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules):
+class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules, SupporterRules):
     """A campaign from its first day until its letters are issued or abandoned."""
 
     @rule(wording=st.sampled_from("ABC"), now=SELDOM)
@@ -79,6 +80,7 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
         if result:
             self.model.open(quorum, deadline, officers, shows)
             self.round_ids.append(result.id)
+            self.carry_over_applicants()
 
     @precondition(lambda self: self.screens)
     @rule(who=MEMBER_INDEX, person=PERSON, content=ANSWER)
@@ -297,6 +299,8 @@ class CampaignStateMachine(CorrectionRules, OfflineAnswerRules, RoundChangeRules
     def advance(self) -> None:
         """Take the next step on the happy path, so that many histories reach an end."""
         vote, letter = self.model.vote, self.model.letter
+        if self.advance_supporters():
+            return
         if letter.abandoned or letter.issue in {"published", "withdrawn"}:
             self.abandon_or_start_next()
         elif letter.issue:

@@ -41,6 +41,7 @@ from tests.signoffs.histories.expected import CampaignModel, ExpectedLetter, Exp
 from tests.signoffs.histories.invariants import InvariantChecks
 from tests.signoffs.histories.strategies import MEMBER_INDEX
 from tests.signoffs.histories.vote import AnswerContent, DisplayedState
+from tests.signoffs.requests.helpers import configure
 from tests.signoffs.scenario import AT
 
 STEPS = 50
@@ -76,10 +77,15 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
         self.seen["whole histories"] += self.steps >= STEPS
 
     @initialize(
-        midway=st.sampled_from([True, True, False]), two_people=st.sampled_from([False, False, False, True])
+        midway=st.sampled_from([True, True, False]),
+        two_people=st.sampled_from([False, False, False, True]),
+        has_link=st.sampled_from([True, True, False]),
     )
-    def start(self, midway: bool, two_people: bool) -> None:
-        """Start on the first day, or with most members joined and the letter published."""
+    def start(self, midway: bool, two_people: bool, has_link: bool) -> None:
+        """Start on the first day, or with most members joined and the letter published.
+
+        A history that *has_link* is at Standard assurance and takes supporters. The others are at Strict.
+        """
         start = self.world.midway if midway else self.world.first_day
         self.campaign_id, self.letter_ids = start.campaign_id, [start.letter_id]
         companies = [
@@ -101,6 +107,9 @@ class BaseCampaignMachine(InvariantChecks, RuleBasedStateMachine):
         if two_people:
             self.model.two_people = True
             db.run(enable_two_person_rule, system_actor(self.model.now))
+        self.has_link, self.supporter_ids = has_link, set()
+        if has_link:
+            configure(assurance="standard")
 
     def advance(self) -> None:
         """Take the next step on the happy path. Rules call this instead of doing nothing."""

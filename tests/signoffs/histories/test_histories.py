@@ -77,12 +77,14 @@ def test_random_campaign_histories_match_reference_model(database, installation,
     if SOAK:
         soak.run_soak_batch("sqlite" if database.is_sqlite else "postgresql", batch, run)
     else:
-        assert run(1, histories=4)["whole histories"] >= 2
+        seen = run(1, histories=4)
+        assert seen["whole histories"] >= 2
+        assert seen["accept_requests"]
 
 
 # --- Fixed sequences ---
 
-OPEN = [("start", True, False), ("open", SIMPLE, 24, 1, "nothing")]
+OPEN = [("start", True, False, False), ("open", SIMPLE, 24, 1, "nothing")]
 CARRIED = [*OPEN, ("answer", 0, 0, FULL_APPROVAL), ("answer", 1, 0, FULL_APPROVAL), ("close", False)]
 
 
@@ -108,7 +110,7 @@ def replay(machine_class, steps):
         ),
         (answers, "return_if_quorum_lost", [*CARRIED, ("withdraw", 0, 1)]),
         (answers, "close_if_past_deadline", [*OPEN, ("answer", 0, 0, FULL_APPROVAL), ("answer", 1, 0, FULL_APPROVAL), ("wait", 24, False), ("withdraw", 0, 1)]),
-        (preparation, "check_two_person_rule", [("start", True, True), *OPEN[1:], ("load_page", 0), ("submit_loaded_form", 0, 0, FULL_APPROVAL)]),
+        (preparation, "check_two_person_rule", [("start", True, True, False), *OPEN[1:], ("load_page", 0), ("submit_loaded_form", 0, 0, FULL_APPROVAL)]),
         (closing, "_require_issuable", [*CARRIED, ("issue",)]),
     ],
     ids=["too late", "another screen", "quorum lost", "after the deadline", "one person", "no officer"],
@@ -135,7 +137,7 @@ def test_accepting_unsubmitted_works_list_matches_reference_model(sqlite_databas
     replay(
         make_machine_class(sqlite_database, installation),
         [
-            ("start", False, False),
+            ("start", False, False, False),
             ("take_part", 2, "joined"),
             ("take_part", 2, "joined"),
             ("works_list", 2, "fill", 1),
@@ -149,3 +151,24 @@ def test_resubmitting_form_after_offline_answer_matches_reference_model(sqlite_d
         make_machine_class(sqlite_database, installation),
         [*OPEN, ("record_and_confirm", 0, AnswerContent("abstain")), ("resubmit_form", 0)],
     )
+
+
+@pytest.mark.integration
+def test_supporters_from_request_to_late_addition_match_reference_model(database, installation):
+    machine_class = make_machine_class(database, installation)
+    steps = [
+        ("start", True, False, True), OPEN[1],
+        ("ask_and_review", "public", None, "accept"), ("ask_and_review", "public", None, "accept"),
+        ("ask_and_review", "public", None, "reject"), ("ask_to_sign", "public", None),
+        ("answer", 0, 0, FULL_APPROVAL), ("close", False), ("answer_as_supporter", 0),
+        ("publish", "B"), ("wait", 1, True), OPEN[1], ("answer_as_supporter", 0),
+        ("ask_and_review", "unnamed", None, "accept"), ("ask_and_review", "addressee", 1, "accept"),
+        ("ask_and_review", "public", 1, "accept"), ("answer", 0, 0, FULL_APPROVAL), ("ask_to_sign", "public", None),
+        ("close", False), ("countersign", 0, False), ("review_request", -1, "accept"), ("issue",),
+        ("after_issue", "sealed"), ("review_request", -1, "accept"),
+    ]  # fmt: skip
+    replay(machine_class, steps)
+    assert machine_class.seen.keys() >= {
+        "accept_requests", "not accept_requests", "reject_requests", "accept_for_member", "not accept_for_member",
+        "supporter withdrew", "supporter signed again", "countersign_and_add",
+    }  # fmt: skip

@@ -1,0 +1,63 @@
+"""What must hold for requests through a sign-on link, and for supporters."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from portal.signoffs.quorum.evaluation import Verdict
+from tests.walk import goals
+from tests.walk.actors import Step
+from tests.walk.people import OUTSIDERS, Role
+from tests.walk.records import Records
+
+
+class SupporterCheck:
+    """Supporters change no round's result, and a request leaves no trace until staff accept it."""
+
+    def __init__(self, records: Records) -> None:
+        self._records = records
+        self._accepted: set[str] = set()
+        self._verdicts: dict[str, Verdict] = {}
+
+    def __call__(self, step: Step) -> Iterator[str]:
+        if requests := self._records.list_rows("sign_on_request"):
+            if step.tab and step.tab.person.is_staff and step.offer.label.startswith("Accept"):
+                self._accepted |= {row.id for row in requests if row.state == "accepted"}
+            waiting = [row for row in requests if row.id not in self._accepted]
+            named = {row.organisation for row in requests if row.id in self._accepted}
+            outsiders = {row.organisation for row in waiting if row.organisation in OUTSIDERS}
+            texts = {row.location for row in waiting} | (outsiders - named)
+            yield from self._check_hidden(step, texts)
+            if step.offer is None or step.offer.is_post:
+                yield from self._check_results(step)
+
+    def _check_hidden(self, step: Step, texts: set[str]) -> Iterator[str]:
+        """Only a visitor's own pages and the staff's list of requests may show these *texts*."""
+        places = {"an email": " ".join(mail.subject + mail.text for mail in step.mails)}
+        if step.result and not step.result.is_download and step.tab.person.role is not Role.visitor:
+            outside_review = "//text()[not(ancestor::form[contains(@action, '/sign-on-requests')])]"
+            places["the page"] = " ".join(step.result.tree.xpath(outside_review))
+        if texts and step.offer and step.offer.is_post:
+            places["the database"] = self._records.dump(without={"sign_on_request"})
+        for place, content in places.items():
+            for text in sorted(texts):
+                if text in content:
+                    yield f"Not accepted: “{text}” is in {place}"
+
+    def _check_results(self, step: Step) -> Iterator[str]:
+        before, self._verdicts = self._verdicts, self._records.get_verdicts()
+        is_about_supporters = step.tab is not None and (
+            step.tab.person.company in OUTSIDERS
+            or goals.ACCEPT_REQUEST.is_met_by(step.offer)
+            or goals.REJECT_REQUEST.is_met_by(step.offer)
+        )
+        members = [
+            row for row in self._records.list_rows("roll_entry") if row.names.get("en") not in OUTSIDERS
+        ]
+        answered = {(row.round_id, row.member_id) for row in self._records.list_rows("signoff")}
+        for round_id, verdict in self._verdicts.items():
+            roll = {(round_id, row.member_id) for row in members if row.round_id == round_id}
+            if verdict.tally.roll != len(roll) or verdict.tally.approved > len(roll & answered):
+                yield f"Supporter counted: {verdict.tally} for {len(roll)} members"
+            if is_about_supporters and before.get(round_id, verdict) != verdict:
+                yield f"Supporter counted: {before[round_id].tally} became {verdict.tally}"
