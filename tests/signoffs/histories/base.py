@@ -213,9 +213,9 @@ class SingleConnectionDatabase(db.Database):
             self.reads -= 1
 
     def _refuse_writing(self, _connection, _cursor, statement, *_rest) -> None:
-        assert not self.reads or statement.lstrip().startswith(("SELECT", "WITH")), (
-            f"a reader wrote: {statement}"
-        )
+        assert not self.reads or statement.lstrip().startswith(
+            ("SELECT", "WITH", "PRAGMA main.table_info")
+        ), f"a reader wrote: {statement}"
 
     def dispose(self) -> None:
         """Do nothing: the caller owns the connection."""
