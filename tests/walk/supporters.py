@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from portal.signoffs.quorum.evaluation import Verdict
+from portal.signoffs.quorum.evaluation import Tally, Verdict
 from tests.walk import goals
 from tests.walk.actors import Step
 from tests.walk.people import OUTSIDERS, Role
 from tests.walk.records import Records
+
+_NO_MINIMUM = "any number of members sign"
 
 
 class SupporterCheck:
@@ -59,5 +61,14 @@ class SupporterCheck:
             roll = {(round_id, row.member_id) for row in members if row.round_id == round_id}
             if verdict.tally.roll != len(roll) or verdict.tally.approved > len(roll & answered):
                 yield f"Supporter counted: {verdict.tally} for {len(roll)} members"
-            if is_about_supporters and before.get(round_id, verdict) != verdict:
-                yield f"Supporter counted: {before[round_id].tally} became {verdict.tally}"
+            if is_about_supporters and _get_result(before.get(round_id, verdict)) != _get_result(verdict):
+                yield f"Supporter counted: {_get_result(before[round_id])} became {_get_result(verdict)}"
+
+
+def _get_result(verdict: Verdict) -> tuple[Tally, bool]:
+    """Return the count and whether there is a quorum.
+
+    A letter with no minimum has none to meet, but it needs one signature, which may be a supporter's.
+    """
+    has_minimum = any(condition.sentence.msgid != _NO_MINIMUM for condition in verdict.conditions)
+    return verdict.tally, has_minimum and verdict.reached
