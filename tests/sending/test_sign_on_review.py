@@ -236,16 +236,16 @@ def test_api_lists_accepts_and_rejects(desk):
 
 
 @pytest.mark.parametrize("size", [60, pytest.param(2_000, marks=pytest.mark.integration)])
-def test_reads_do_not_grow_with_the_number_of_requests(app, desk, size):
-    def count_reads(count):
+def test_statements_do_not_grow_with_the_number_of_requests(app, desk, size):
+    def count_statements(count):
         desk.ask(*(f"Guild {count} of {n:04}" for n in range(count)))
         unwanted = desk.ask(*["Twin"] * count)
-        reads = []
+        statements = []
 
         def record(_connection, _cursor, statement, *_):
             # Whether the log reads its tree nodes depends on its size, not on the batch.
-            if statement.startswith(("SELECT", "WITH")) and "log_node" not in statement:
-                reads.append(statement)
+            if "log_node" not in statement:
+                statements.append(statement)
 
         sa.event.listen(sa.Engine, "before_cursor_execute", record)
         try:
@@ -254,10 +254,10 @@ def test_reads_do_not_grow_with_the_number_of_requests(app, desk, size):
             assert len(desk.run(review.reject_requests, request_ids=unwanted).decided) == count
         finally:
             sa.event.remove(sa.Engine, "before_cursor_execute", record)
-        return len(reads)
+        return len(statements)
 
-    count_reads(2)
-    assert count_reads(3) == count_reads(size)
+    count_statements(2)
+    assert count_statements(3) == count_statements(size)
     desk.ask(*(f"Club {n}" for n in range(51)))
     page = desk.status(app, "?requests_page=2&select_requests=all")
     assert (page.count('name="request"'), page.count(" checked> <label"), page.count("/signoffs/")) == (

@@ -13,7 +13,7 @@ from portal.letters.models import Issue
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs import tally
-from portal.signoffs.emails import build_link_secret
+from portal.signoffs.emails import build_link_secrets
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
 
 
@@ -59,9 +59,9 @@ def notify_status_change(
         for round_id in (issue.round_id, *supplement_round_ids)
         for member_id, recipient in iter_recipients(session, round_id)
     }
-    for (member_id, _), (recipient, round_id) in recipients.items():
-        outbox.enqueue_message(
-            session,
+    secrets = build_link_secrets(session, act, (recipient for recipient, _ in recipients.values()))
+    messages = [
+        outbox.build_message(
             act,
             key=f"{template}:{issue.id}:{recipient.id}",
             to=recipient.email,
@@ -74,5 +74,8 @@ def notify_status_change(
                 "has_supplement": round_id != issue.round_id,
                 "page": f"/rounds/{round_id}/sign" if member_id else f"/issues/{issue.id}",
             },
-            secret=build_link_secret(session, act, recipient),
+            secret=secrets.get(recipient.id),
         )
+        for (member_id, _), (recipient, round_id) in recipients.items()
+    ]
+    outbox.enqueue_messages(session, messages)

@@ -73,8 +73,10 @@ def reject_requests(session: Session, act: Actor, *, letter_id: str, request_ids
     queue = _lock_queue(session, act, letter_id)
     chosen = _select(queue, request_ids)
     _record_decision(session, act, queue, RequestState.rejected, dict.fromkeys(one.id for one in chosen))
-    for request in chosen:
-        _notify(session, act, request, "signoffs/sign_on_rejected", {"subject": dict(queue.original.subject)})
+    context = {"subject": dict(queue.original.subject)}
+    outbox.enqueue_messages(
+        session, [_build_email(act, one, "signoffs/sign_on_rejected", context) for one in chosen]
+    )
     return Outcome([request.id for request in chosen])
 
 
@@ -123,6 +125,7 @@ def _record_acceptance(
     signer_ids = [accepted.request_id for _, accepted in pairs if accepted.request_id]
     links = dict(zip(signer_ids, tokens.create_links(session, act, signer_ids), strict=True))
     shared = {**build_round_context(queue.original), "is_issued": queue.is_issued, "as_member": as_member}
+    messages = []
     for request, accepted in pairs:
         answer, link = request.answer, links.get(accepted.request_id or "")
         context = {
@@ -133,7 +136,8 @@ def _record_acceptance(
             "by_link": True,
         }
         secret = {outbox.PERSONAL_LINK_KEY: link.path} if link else None
-        _notify(session, act, request, "signoffs/sign_on_accepted", context, secret)
+        messages.append(_build_email(act, request, "signoffs/sign_on_accepted", context, secret))
+    outbox.enqueue_messages(session, messages)
 
 
 def _record_decision(
@@ -148,16 +152,14 @@ def _record_decision(
         log.append(session, act, f"signoffs:sign_on:{state.value}", request_id, payload)
 
 
-def _notify(
-    session: Session,
+def _build_email(
     act: Actor,
     request: PendingRequest,
     template: str,
     context: Mapping[str, Any],
     secret: Mapping[str, str] | None = None,
-) -> None:
-    outbox.enqueue_message(
-        session,
+) -> dict[str, Any]:
+    return outbox.build_message(
         act,
         key=f"{template}:{request.id}",
         to=request.answer.email,

@@ -39,9 +39,8 @@ def lapse_requests(session: Session, act: Actor, view: RoundView) -> None:
         .values(state=RequestState.lapsed, decided_at=act.at)
         .returning(SignOnRequest.id, SignOnRequest.email, SignOnRequest.language)
     )
-    for row in session.execute(lapsed).all():
-        outbox.enqueue_message(
-            session,
+    messages = [
+        outbox.build_message(
             act,
             key=f"signoffs/sign_on_lapsed:{row.id}",
             to=row.email,
@@ -50,6 +49,9 @@ def lapse_requests(session: Session, act: Actor, view: RoundView) -> None:
             context={"subject": dict(view.subject)},
             secret={outbox.PERSONAL_LINK_KEY: path} if path else None,
         )
+        for row in session.execute(lapsed).all()
+    ]
+    outbox.enqueue_messages(session, messages)
 
 
 def has_expired_requests(session: Session, act: Actor, *, kept: timedelta) -> bool:

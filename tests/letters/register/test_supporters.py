@@ -153,7 +153,7 @@ def test_supporters_link_leads_to_the_public_edition_only(app, make_scenario):
     assert client.get(files).status_code == 303
 
 
-def test_statements_to_issue_and_bundle_do_not_grow_with_supporters(app, make_scenario, monkeypatch):
+def test_statements_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app, make_scenario, monkeypatch):
     monkeypatch.setattr(issuance, "render_letter_pdf", lambda projection, *_: repr(projection).encode())
     monkeypatch.setattr(issuance, "seal_pdf", lambda pdf, *_, **__: pdf)
     issued = issue_open_vote(app, open_vote(make_scenario(at=datetime.now(UTC))))
@@ -179,7 +179,9 @@ def test_statements_to_issue_and_bundle_do_not_grow_with_supporters(app, make_sc
         proofs = [json.loads(fetch()) for path, fetch in files.items() if "/supporter-" in path]
         assert [proof["receipt"]["act"]["id"] for proof in proofs] == [row.signoff_id for row in accepted]
         assert all(verify_proof_document(proof, house.log_key.vkey).holds for proof in proofs)
-        return issuing.statements, bundling.statements
+        with count_queries() as withdrawing:
+            db.run(letters.withdraw_issue, scenario.staff, issue_id=issue.id, reason="Sent in error")
+        return issuing.statements, bundling.statements, withdrawing.statements
 
     few, many = count_statements(2), count_statements(40)
     # The log needs a statement more or fewer depending on its size, and each supplement adds a few.
