@@ -171,8 +171,8 @@ def test_rate_limit_counters_have_unique_names_and_known_key_parts():
 
 
 SIGNED_IN_LIMITS = {"settings-test", "email"}
-SIGNATURE_REQUEST_LIMITS = {"code-email", "code-guess", "delegation", "link-email"}
-"""These need a personal link. They are tested in tests/signoffs/requests and tests/sending."""
+SIGNATURE_REQUEST_LIMITS = {"code-email", "code-guess", "delegation", "link-email", "sign-on"}
+"""These need a personal or sign-on link. They are tested in tests/signoffs/requests and tests/sending."""
 
 
 @pytest.mark.integration
