@@ -220,7 +220,7 @@ class RollEntry(Base):
     )
     language: Mapped[str] = mapped_column(sa.String(35), comment="the language whose name comes first")
     reading: Mapped[str] = mapped_column(sa.Text, comment="ヨミ, for the order")
-    category: Mapped[str] = mapped_column(sa.String(40))
+    category: Mapped[str] = mapped_column(sa.String(64))
     country: Mapped[str] = mapped_column(sa.String(2), comment="ISO 3166-1 alpha-2, may be empty")
     weight: Mapped[int] = mapped_column(comment="its weight in shares by weight")
     submission_id: Mapped[str | None] = mapped_column(
