@@ -1,5 +1,7 @@
 """Settings are read once, and an invalid one stops start-up with an error that names it."""
 
+import os
+
 import pytest
 
 from portal.config import InvalidSettingError, from_environment
@@ -18,6 +20,50 @@ def test_default_settings_suit_local_development_and_the_secret_key_persists(tmp
     assert load_settings(tmp_path).secret_key == settings.secret_key
 
 
+def test_failed_write_leaves_no_secret_key_file(tmp_path, monkeypatch):
+    def fail(_descriptor):
+        raise OSError("No space left on device")
+
+    monkeypatch.setattr(os, "fsync", fail)
+    with pytest.raises(OSError, match="No space"):
+        load_settings(tmp_path)
+    assert list((tmp_path / "keys").iterdir()) == []
+
+
+def test_processes_that_start_together_use_the_first_secret_key(tmp_path, monkeypatch):
+    path = tmp_path / "keys" / "secret"
+    monkeypatch.setattr(os, "fsync", lambda _descriptor: path.write_text("w" * 64))
+    assert load_settings(tmp_path).secret_key == "w" * 64
+    assert list(path.parent.iterdir()) == [path]
+
+
+@pytest.mark.parametrize("name", ["secret", "secret.before"])
+@pytest.mark.parametrize(
+    "content", [b"", b"abc", b"\0" * 64, b"\xff" * 64], ids=["empty", "short", "zeros", "binary"]
+)
+def test_damaged_secret_key_file_is_named_and_not_replaced(tmp_path, name, content):
+    path = tmp_path / "keys" / name
+    path.parent.mkdir()
+    path.write_bytes(content)
+    with pytest.raises(InvalidSettingError, match=f"{path} is damaged"):
+        load_settings(tmp_path)
+    assert path.read_bytes() == content
+
+
+@pytest.mark.parametrize("url", ["http://[::1]:8000", "https://書簡.example", "https://portal.example:8443/"])
+def test_base_url_may_have_any_host_and_port(tmp_path, url):
+    assert load_settings(tmp_path, RENSHO_BASE_URL=url).base_url == url.rstrip("/")
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "limits"),
+    [("RENSHO_STATEMENT_SECONDS", "3600", "0 to 999"), ("RENSHO_BACKUP_KEEP", "0", "1 to 999")],
+)
+def test_number_out_of_range_is_rejected_with_the_range(tmp_path, name, value, limits):
+    with pytest.raises(InvalidSettingError, match=f"{name}.* from {limits}"):
+        load_settings(tmp_path, RENSHO_BACKUP_DIR=str(tmp_path), **{name: value})
+
+
 def test_settings_repr_omits_secrets(tmp_path):
     settings = load_settings(tmp_path, RENSHO_SEAL_PASSPHRASE="passphrase of the seal")
     assert settings.secret_key not in repr(settings)
@@ -30,6 +76,9 @@ def test_settings_repr_omits_secrets(tmp_path):
         ("RENSHO_SECRET_KEY", "short"),
         ("RENSHO_BASE_URL", "portal.example"),
         ("RENSHO_BASE_URL", "ftp://portal.example"),
+        ("RENSHO_BASE_URL", "https://portal.example/letters"),
+        ("RENSHO_BASE_URL", "https://portal.example?letters"),
+        ("RENSHO_BASE_URL", "https://portal.example:https"),
         ("RENSHO_MAIL", "http://mail.example"),
         ("RENSHO_TRUSTED_PROXIES", "many"),
         ("RENSHO_TRUSTED_PROXIES", "-1"),

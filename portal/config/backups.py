@@ -19,9 +19,7 @@ def read_backup_settings(env: Mapping[str, str]) -> dict[str, Any]:
     """
     if not (folder := env.get("RENSHO_BACKUP_DIR")):
         return {}
-    keep = read_int(env, "RENSHO_BACKUP_KEEP", 14)
-    if keep < 1:
-        raise InvalidSettingError("RENSHO_BACKUP_KEEP must be at least 1.")
+    keep = read_int(env, "RENSHO_BACKUP_KEEP", 14, minimum=1)
     passphrase = read_secret(env, "RENSHO_BACKUP_PASSPHRASE")
     if passphrase and len(passphrase) < MIN_PASSPHRASE_LENGTH:
         raise InvalidSettingError(

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import os
+import re
+import tempfile
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -27,40 +30,71 @@ from portal.core.paths import get_default_data_dir
 PREVIOUS_SECRET_FILE = "secret.before"  # noqa: S105 - a file name, not a secret
 MAX_WITNESSES = 14
 """Verifiers of a signed note must accept 16 signatures (C2SP signed-note); two may be the log's own."""
+_MIN_SECRET_LENGTH = 32
+_ORIGIN = re.compile(r"https?://(\[[\da-f:.]+\]|[^\s/?#@:\[\]]+)(:\d{1,5})?", re.IGNORECASE)
 
 
 def _load_secret_key(env: Mapping[str, str], data_dir: Path) -> str:
     """Return the configured secret key, or one generated on first start and stored with the keys."""
     secret = env.get("RENSHO_SECRET_KEY")
     if secret is not None:
-        if len(secret) < 32:
+        if len(secret) < _MIN_SECRET_LENGTH:
             raise InvalidSettingError(
                 "RENSHO_SECRET_KEY must be at least 32 characters long. Use a random value."
             )
         return secret
     path = data_dir / "keys" / "secret"
     if not path.exists():
-        path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-        try:
-            handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-        except FileExistsError:  # Another process starting at the same time created it first.
-            return path.read_text()
-        with os.fdopen(handle, "w") as file:
-            file.write(os.urandom(32).hex())
-    return path.read_text()
+        _create_secret_file(path)
+    return _read_secret_file(path)
+
+
+def _create_secret_file(path: Path) -> None:
+    """Write a new key so that *path* is never seen incomplete. The first of several processes wins."""
+    path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
+    with tempfile.NamedTemporaryFile("w", dir=path.parent, prefix=f".{path.name}.") as file:  # Mode 0600.
+        file.write(os.urandom(32).hex())
+        file.flush()
+        os.fsync(file.fileno())
+        with suppress(FileExistsError):
+            os.link(file.name, path)
+
+
+def _read_secret_file(path: Path) -> str:
+    """Return the key in *path*. A damaged one is not replaced, because stored data is encrypted with it."""
+    try:
+        secret = path.read_text()
+    except OSError as error:
+        raise InvalidSettingError(f"Cannot read the secret key file {path}: {error.strerror}.") from error
+    except UnicodeDecodeError:
+        secret = ""
+    if len(secret) < _MIN_SECRET_LENGTH or "\0" in secret:
+        raise InvalidSettingError(
+            f"The secret key file {path} is damaged: it must contain at least {_MIN_SECRET_LENGTH} "
+            "characters of text. Restore it from a backup. If the portal has never started, delete it."
+        )
+    return secret
 
 
 def _load_fallback_secret(env: Mapping[str, str], data_dir: Path) -> str:
     """Return the second accepted secret key: from the environment, or retired by `rensho secret change`."""
     secret = read_secret(env, "RENSHO_SECRET_KEY_ALSO")
-    if secret and len(secret) < 32:
+    if secret and len(secret) < _MIN_SECRET_LENGTH:
         raise InvalidSettingError("RENSHO_SECRET_KEY_ALSO must be at least 32 characters long.")
     previous_path = data_dir / "keys" / PREVIOUS_SECRET_FILE
-    return (
-        secret
-        or ("RENSHO_SECRET_KEY" not in env and previous_path.exists() and previous_path.read_text())
-        or ""
-    )
+    if secret or "RENSHO_SECRET_KEY" in env or not previous_path.exists():
+        return secret
+    return _read_secret_file(previous_path)
+
+
+def _read_base_url(env: Mapping[str, str]) -> str:
+    url = env.get("RENSHO_BASE_URL", f"http://localhost:{env.get('PORT', '8000')}").rstrip("/")
+    if not _ORIGIN.fullmatch(url):
+        raise InvalidSettingError(
+            f"RENSHO_BASE_URL is “{url}”; use a URL without a path, such as "
+            "https://portal.association.example"
+        )
+    return url
 
 
 def _read_metrics_token(env: Mapping[str, str]) -> str:
@@ -132,11 +166,7 @@ def from_environment(env: Mapping[str, str] | None = None) -> Settings:
     env = os.environ if env is None else env
     data_dir = Path(env.get("RENSHO_DATA", get_default_data_dir())).resolve()
     data_dir.mkdir(parents=True, exist_ok=True)
-    base_url = env.get("RENSHO_BASE_URL", f"http://localhost:{env.get('PORT', '8000')}").rstrip("/")
-    if not is_http_url(base_url):
-        raise InvalidSettingError(
-            f"RENSHO_BASE_URL is “{base_url}”; use a URL such as https://portal.association.example"
-        )
+    base_url = _read_base_url(env)
     timezone = env.get("RENSHO_TIMEZONE", "Asia/Tokyo")
     try:
         ZoneInfo(timezone)

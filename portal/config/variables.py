@@ -12,10 +12,11 @@ class InvalidSettingError(SystemExit):
     """A missing or invalid setting. The message names the variable and the expected value."""
 
 
-def read_int(env: Mapping[str, str], name: str, default: int) -> int:
+def read_int(env: Mapping[str, str], name: str, default: int, *, minimum: int = 0) -> int:
+    """Read a whole number from *minimum* to 999."""
     text = env.get(name, str(default))
-    if not re.fullmatch(r"\d{1,3}", text):
-        raise InvalidSettingError(f"{name} is “{text}”; it must be a whole number.")
+    if not re.fullmatch(r"\d{1,3}", text) or int(text) < minimum:
+        raise InvalidSettingError(f"{name} is “{text}”; it must be a whole number from {minimum} to 999.")
     return int(text)
 
 
