@@ -5,9 +5,7 @@ name: rensho
 
 x-portal: &portal
   image: rensho
-  build:
-    context: ..
-    dockerfile: deploy/Containerfile
+  pull_policy: never  # init builds it.
   restart: unless-stopped
   read_only: true
   tmpfs: [/tmp]
@@ -65,8 +63,12 @@ services:
   worker2: *worker
 
   # Migrates the database and creates the keys before the other services start.
+  # Only this service builds the image: parallel builds of one tag can fail.
   init:
     <<: *portal
+    build:
+      context: ..
+      dockerfile: deploy/Containerfile
     command: [python, -m, flask, --app, wsgi, portal, init]
     healthcheck: {disable: true}
     restart: "no"

@@ -23,7 +23,7 @@ from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal, Self
-from urllib.request import urlopen
+from urllib.request import HTTPSHandler, ProxyHandler, build_opener
 
 ROOT = Path(__file__).resolve().parent.parent
 NODES = ("web1", "web2", "worker1", "worker2")
@@ -141,8 +141,9 @@ class Topology:
 
     def answers(self, path: str = "/readyz") -> bool:
         """Return True if *path* responds with status 200 through the proxy."""
+        direct = build_opener(ProxyHandler({}), HTTPSHandler(context=self.trust))
         try:
-            with urlopen(self.url + path, timeout=5, context=self.trust) as response:  # noqa: S310 - our own URL
+            with direct.open(self.url + path, timeout=5) as response:
                 return bool(response.status == 200)
         except OSError:
             return False

@@ -106,6 +106,10 @@ def test_container_image_includes_every_file_that_the_application_reads():
     } <= development_only
 
 
+def test_only_one_compose_service_builds_the_image(compose):
+    assert [name for name, service in compose["services"].items() if "build" in service] == ["init"]
+
+
 def test_compose_workers_run_the_same_command_as_the_systemd_worker_unit(compose):
     for name in ("worker1", "worker2"):
         assert compose["services"][name]["command"] == ["python", *read_unit_command("worker")]
