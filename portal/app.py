@@ -106,7 +106,7 @@ MEBIBYTE = 1 << 20
 def create_app(settings: Settings | None = None) -> Flask:
     """Create the WSGI application. *settings* default to those of the environment.
 
-    The database must be at the newest migration (``rensho init``). Exits with status 3 if the keys or the
+    The database must have no pending migrations (``rensho init``). Exits with status 3 if the keys or the
     database cannot be used.
     """
     settings = settings or config.from_environment()
@@ -147,13 +147,15 @@ def create_app(settings: Settings | None = None) -> Flask:
 def _open_installation(settings: Settings) -> Installation:
     """Connect to the database and load the keys.
 
-    Refuses to start if the database is behind the last signed checkpoint.
+    Refuses to start if the database needs newer code, or is behind the last signed checkpoint.
     """
     limits = db.DatabaseTimeouts(settings.statement_seconds, settings.lock_seconds, settings.idle_seconds)
     try:
         db.set_database(db.Database(settings.database_url, limits))
+        if problem := db.check_schema_compatibility(db.get_database()):
+            refuse_to_start(problem)
         installation = stored_settings.use_stored_settings(open_installation(settings))
-        if db.is_schema_at_head(db.get_database()):
+        if not db.is_schema_behind(db.get_database()):
             db.read(
                 lambda session, _act: log.require_consistent(session, installation.log_key),
                 system_actor(datetime.now(UTC)),

@@ -79,10 +79,10 @@ def exit_with_error(error: PortalError) -> NoReturn:
 
 
 def require_database() -> None:
-    """Exit with status 2 unless the database is at the newest migration."""
+    """Exit with status 2 if the database has pending migrations."""
     from portal import db
 
-    if not db.is_schema_at_head(db.get_database()):
+    if db.is_schema_behind(db.get_database()):
         print_error(
             msg(
                 "Run `rensho init` to set up or upgrade the database. To verify a letter without a "

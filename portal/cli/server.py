@@ -70,7 +70,7 @@ def worker(once: bool, again: bool, drop: bool) -> None:
 
 
 @group.command("up")
-@click.option("--workers", default=2, show_default=True, help="web worker processes")
+@click.option("--workers", type=click.IntRange(1), default=2, show_default=True, help="web worker processes")
 @click.option("--port", type=click.IntRange(1, 65535), help="local port, if it differs from the base URL's")
 def up(workers: int, port: int | None = None) -> None:
     """Run the web server and the worker together.
@@ -85,7 +85,7 @@ def up(workers: int, port: int | None = None) -> None:
     _require_free_port(port)
     print_storage_locations()
     _warn_about_seal()
-    if not db.is_schema_at_head(db.get_database()):
+    if db.is_schema_behind(db.get_database()):
         db.run_migrations(db.get_database())
     lines: list[str] = []
     if settings.demo:
@@ -238,15 +238,15 @@ def _has_ipv6(port: int) -> bool:
 
 def _wait_until_ready(port: int, web: BaseProcess) -> None:
     """Wait until the web server responds on the loopback address, whatever its public URL."""
-    from urllib.error import URLError
-    from urllib.request import urlopen
+    from urllib.request import ProxyHandler, build_opener
 
+    direct = build_opener(ProxyHandler({}))  # Ignores http_proxy.
     for _ in range(600):
         if not web.is_alive():
             print_error(msg("The web server failed to start. See the output above."))
             sys.exit(1)
         try:
-            with urlopen(f"http://127.0.0.1:{port}/healthz", timeout=2):
+            with direct.open(f"http://127.0.0.1:{port}/healthz", timeout=2):
                 return
-        except (URLError, OSError):
+        except OSError:
             time.sleep(0.05)

@@ -24,8 +24,12 @@ def init_(admin: str | None, name: str) -> None:
     from portal.members import service as members
 
     print_storage_locations()
-    db.run_migrations(db.get_database())
-    print_message(msg("The database is up to date."))
+    if db.is_schema_behind(db.get_database()):
+        db.run_migrations(db.get_database())
+    if db.is_schema_at_head(db.get_database()):
+        print_message(msg("The database is up to date."))
+    else:
+        print_message(msg("The database is from a newer version of Rensho, and is compatible with this one."))
     if not admin:
         if link := create_setup_notice():
             print_message(link)

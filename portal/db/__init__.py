@@ -22,6 +22,7 @@ from portal.db.columns import (
 from portal.db.engines import Database, DatabaseTimeouts, get_database, set_database
 from portal.db.locks import acquire_advisory_lock, lock_row, lock_row_readonly, lock_row_shared
 from portal.db.migrations import (
+    check_schema_compatibility,
     disable_timeouts,
     get_schema_revision,
     is_known_revision,
@@ -74,6 +75,7 @@ __all__ = [
     "bulk_copy",
     "bulk_insert",
     "cached_query",
+    "check_schema_compatibility",
     "dialect_insert",
     "disable_timeouts",
     "enum_type",

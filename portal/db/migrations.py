@@ -1,4 +1,12 @@
-"""Check a database's schema revision and run Alembic migrations."""
+"""Check a database's schema revision and run Alembic migrations.
+
+Code runs on a newer schema than its own, which allows rolling upgrades and rollbacks. A migration that breaks
+older code says so by replacing a view, which names the oldest revision whose code still works::
+
+    CREATE VIEW schema_compatibility AS SELECT '0123' AS min_revision
+
+Unlike a row in a table, the view is not part of a backup and leaves a new database empty.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +18,7 @@ from typing import TYPE_CHECKING, Final, cast
 import sqlalchemy as sa
 from sqlalchemy.exc import OperationalError
 
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.paths import MIGRATIONS_DIR
 from portal.db.engines import Database
 
@@ -58,10 +67,31 @@ def is_schema_at_head(database: Database) -> bool:
 def is_schema_behind(database: Database) -> bool:
     """Return whether any migration known to this version has not been applied.
 
-    A newer schema is acceptable: each version runs on the next version's tables, which allows rolling
-    upgrades. Revisions are four-digit numbers.
+    Revisions are four-digit numbers. For a newer schema, see `check_schema_compatibility`.
     """
     return (get_schema_revision(database) or "") < _get_head_revision()
+
+
+def check_schema_compatibility(database: Database) -> LazyMessage | None:
+    """Return an error message if the database declares that it needs newer code, otherwise None."""
+    required = _get_min_revision(database)
+    if required <= _get_head_revision():
+        return None
+    return msg(
+        "The database needs a newer version of Rensho (migration %(required)s; this version ends at "
+        "%(head)s). Start the newer version, or restore a backup from before the upgrade into an empty "
+        "installation.",
+        required=required,
+        head=_get_head_revision(),
+    )
+
+
+def _get_min_revision(database: Database) -> str:
+    """Return the oldest revision whose code runs on this schema, or "" if no migration has set one."""
+    with database.read.connect() as connection:
+        if not sa.inspect(connection).has_table("schema_compatibility"):
+            return ""
+        return str(connection.scalar(sa.text("SELECT min_revision FROM schema_compatibility")))
 
 
 def is_known_revision(revision: str) -> bool:

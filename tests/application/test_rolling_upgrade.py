@@ -1,10 +1,8 @@
 """Old nodes run on the new schema until each has been restarted (docs/operations.md, "Upgrading").
 
-A migration may therefore only add. One that does more defines a constant ``OLD_CODE`` that explains why this
-is safe, or what must be stopped first.
+A migration may therefore only add. One that does more must raise ``min_revision`` (`portal.db.migrations`),
+so that older code refuses to start.
 """
-
-import importlib.util
 
 import pytest
 import sqlalchemy as sa
@@ -49,24 +47,19 @@ def list_breaking_changes(before: dict, after: dict) -> list[str]:
     return sorted(changes)
 
 
-def read_old_code_note(path) -> str:
-    spec = importlib.util.spec_from_file_location(path.stem, path)
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return getattr(module, "OLD_CODE", "")
-
-
 @pytest.mark.integration
-def test_each_migration_is_compatible_with_old_code_or_explains_why_not(tmp_path):
+def test_each_migration_is_compatible_with_old_code_or_raises_the_minimum_revision(tmp_path):
     database = db.Database(f"sqlite:///{tmp_path / 'rolling.db'}")
     try:
         db.run_migrations(database, SINCE)
         before, broken = read_columns(database.write), {}
         for path in VERSIONS:
             if path.name[:4] > SINCE:
+                minimum = db.migrations._get_min_revision(database)
                 db.run_migrations(database, path.name[:4])
                 after = read_columns(database.write)
-                if (changes := list_breaking_changes(before, after)) and not read_old_code_note(path):
+                is_declared = minimum < db.migrations._get_min_revision(database) <= path.name[:4]
+                if (changes := list_breaking_changes(before, after)) and not is_declared:
                     broken[path.name] = changes
                 before = after
     finally:

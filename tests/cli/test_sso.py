@@ -28,7 +28,7 @@ def system_now():
 def run_oidc(database, tmp_path, monkeypatch):
     """Return a function that runs ``portal oidc …`` and returns its exit status and output."""
     monkeypatch.setattr(
-        db, "is_schema_at_head", lambda _database: True
+        db, "is_schema_behind", lambda _database: False
     )  # The schema was created from the models.
     monkeypatch.setattr(discovery, "REQUEST_TIMEOUT", 0.5)
     monkeypatch.setenv("LC_ALL", "C.UTF-8")

@@ -1,9 +1,14 @@
-"""Start-up and shutdown: a changed URL, a log that does not match its checkpoint, and signals."""
+"""Start-up and shutdown: a changed URL, a newer database, a log that does not match its checkpoint, and signals."""
 
+import json
 import os
 import signal
+import sqlite3
+import subprocess
+import sys
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 from urllib.error import URLError
 from urllib.request import urlopen
@@ -15,8 +20,11 @@ from portal.app import create_app
 from portal.audit.keys import load_or_make_signer
 from portal.audit.signed_note import sign_checkpoint
 from portal.config import from_environment
-from tests.cli.runner import run_command
-from tests.support.servers import running_portal
+from tests.cli.runner import build_environment, run_command
+from tests.deploy.test_files import read_instructions
+from tests.support.servers import free_port, running_portal
+
+NEXT_REVISION = f"{int(db.migrations._get_head_revision()) + 1:04d}"
 
 
 @pytest.fixture
@@ -26,6 +34,52 @@ def data(tmp_path: Path) -> Path:
     assert run_command(tmp_path / "var", "worker", "--once").returncode == 0
     assert (tmp_path / "var/keys/checkpoint.last").exists()
     return tmp_path / "var"
+
+
+def apply_next_migration(data: Path, *, min_revision: str | None = None) -> None:
+    """Change the database as the next version's first migration would."""
+    with closing(sqlite3.connect(data / "rensho.db")) as database, database:
+        database.execute("UPDATE alembic_version SET version_num = ?", [NEXT_REVISION])
+        if min_revision:
+            database.execute("DROP VIEW IF EXISTS schema_compatibility")
+            database.execute(f"CREATE VIEW schema_compatibility AS SELECT '{min_revision}' AS min_revision")
+
+
+def test_commands_run_on_a_database_one_revision_ahead(data: Path):
+    apply_next_migration(data)
+    result = run_command(data, "init")
+    assert result.returncode == 0
+    assert "from a newer version of Rensho, and is compatible" in result.stdout
+    assert run_command(data, "worker", "--once").returncode == 0
+
+
+def test_database_that_needs_newer_code_stops_startup_with_a_clear_error(data: Path):
+    apply_next_migration(data, min_revision=NEXT_REVISION)
+    for command in (["init"], ["up"], ["worker", "--once"]):
+        result = run_command(data, *command)
+        assert result.returncode == 3
+        assert f"needs a newer version of Rensho (migration {NEXT_REVISION};" in result.stderr
+
+
+@pytest.mark.integration
+def test_server_is_ready_on_a_database_one_revision_ahead(data: Path):
+    apply_next_migration(data)
+    with running_portal(data, workers=1) as running, urlopen(f"{running.url}/readyz", timeout=10) as response:
+        assert "migrations: ok" in response.read().decode()
+
+
+@pytest.mark.integration
+def test_startup_probe_and_container_health_check_ignore_http_proxy(tmp_path: Path):
+    port, proxy = (
+        free_port(),
+        {"http_proxy": f"http://127.0.0.1:{free_port()}", "no_proxy": "", "NO_PROXY": ""},
+    )
+    health_check = dict(read_instructions("Containerfile"))["HEALTHCHECK"].partition(" CMD ")[2]
+    _python, *arguments = json.loads(health_check.replace(":8000/", f":{port}/"))
+    # The probe gives up after 30 seconds, and start-up then continues.
+    with running_portal(tmp_path / "var", port=port, workers=1, seconds=29, **proxy):
+        result = subprocess.run([sys.executable, *arguments], env=build_environment(**proxy), check=False)
+    assert result.returncode == 0
 
 
 def test_an_installation_may_move_to_another_port_and_host(data: Path):
@@ -45,7 +99,10 @@ def test_changed_log_origin_stops_startup_with_a_clear_error(data: Path):
     assert "Traceback" not in result.stderr
 
 
-def test_database_behind_its_checkpoint_stops_startup_with_a_clear_error(data: Path):
+@pytest.mark.parametrize("is_newer", [False, True])
+def test_database_behind_its_checkpoint_stops_startup_with_a_clear_error(data: Path, is_newer: bool):
+    if is_newer:
+        apply_next_migration(data)
     key = load_or_make_signer(data / "keys/log.seed", "localhost:8000/log")
     key.remember(sign_checkpoint(key.signer, 1, b"\1" * 32))  # The database lacks this entry.
     result = run_command(data, "doctor")

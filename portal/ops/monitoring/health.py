@@ -75,7 +75,7 @@ def _check_database(_house: Installation, act: Actor) -> LazyMessage | None:
 def _check_migrations(_house: Installation, _act: Actor) -> LazyMessage | None:
     if db.is_schema_behind(db.get_database()):
         return msg("The database has pending migrations. Run `rensho init`.")
-    return None
+    return db.check_schema_compatibility(db.get_database())
 
 
 def _check_file_store(house: Installation, _act: Actor) -> LazyMessage | None:

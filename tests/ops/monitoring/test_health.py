@@ -53,6 +53,18 @@ def test_migrations_check_fails_for_an_older_schema_but_not_a_newer_one(
     assert list_failing_checks(installation) == (["migrations"] if fails else [])
 
 
+@pytest.mark.parametrize("ahead", [0, 1])
+def test_migrations_check_fails_once_the_database_needs_newer_code(installation, database, ahead):
+    required = f"{int(db.migrations._get_head_revision()) + ahead:04d}"
+    with database.write.begin() as connection:
+        connection.exec_driver_sql(f"CREATE VIEW schema_compatibility AS SELECT '{required}' AS min_revision")
+    try:
+        assert list_failing_checks(installation) == (["migrations"] if ahead else [])
+    finally:
+        with database.write.begin() as connection:
+            connection.exec_driver_sql("DROP VIEW schema_compatibility")
+
+
 def test_files_check_fails_if_the_store_is_not_writable(installation):
     shutil.rmtree(installation.settings.files_dir, ignore_errors=True)
     installation.settings.files_dir.write_text("no folder")
