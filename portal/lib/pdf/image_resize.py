@@ -89,7 +89,7 @@ def _load_flattened(data: bytes, most: tuple[int, int]) -> Image.Image:
         with Image.open(io.BytesIO(data), formats=ACCEPTED_IMAGE_FORMATS) as source:
             if source.width * source.height > MAX_IMAGE_PIXELS:
                 raise UnusableImageError("it has too many pixels")
-            upright = ImageOps.exif_transpose(source).convert("RGBA")
+            upright = _convert_to_rgba(ImageOps.exif_transpose(source))
     except (UnidentifiedImageError, OSError, SyntaxError, ValueError, Image.DecompressionBombError) as error:
         if isinstance(error, UnusableImageError):
             raise
@@ -98,3 +98,13 @@ def _load_flattened(data: bytes, most: tuple[int, int]) -> Image.Image:
     background = Image.new("RGB", upright.size, "white")
     background.paste(upright, mask=upright.getchannel("A"))
     return background
+
+
+def _convert_to_rgba(image: Image.Image) -> Image.Image:
+    """Convert to 8 bits per channel. Pillow would clip the levels of 16-bit greyscale, not scale them."""
+    if not image.mode.startswith("I"):
+        return image.convert("RGBA")
+    wide, levels, transparent = image.convert("I"), range(1 << 16), image.info.get("transparency")
+    grey = wide.point([level >> 8 for level in levels], "L")
+    alpha = wide.point([255 * (level != transparent) for level in levels], "L")
+    return Image.merge("RGBA", (grey, grey, grey, alpha))

@@ -36,6 +36,14 @@ def test_transparent_pixels_become_white():
     assert Image.open(io.BytesIO(data)).getpixel((5, 5)) == (255, 255, 255)
 
 
+@pytest.mark.parametrize(
+    ("options", "level"), [({}, 31), ({"transparency": 8001}, 31), ({"transparency": 8000}, 255)]
+)
+def test_16_bit_grey_is_scaled_to_8_bits(options, level):
+    data = image_resize.resize_to_png(make_image("I;16", colour=8000, **options), (100, 100))
+    assert Image.open(io.BytesIO(data)).getpixel((5, 5)) == (level,) * 3
+
+
 def test_exif_rotation_is_applied_and_metadata_removed():
     exif = Image.Exif()
     exif[0x0112] = 6  # Orientation: rotated by 90°.
