@@ -93,10 +93,12 @@ def decide_double(campaign_id: str) -> ResponseReturnValue:
         db.run(duplicates.mark_rows_distinct, act, **scope, **pair)
         message, undo_url = msg("Both works kept."), url_for(".decide_double", campaign_id=campaign_id)
         fields = {"first": pair["first"], "second": pair["second"], "version": pair["shown"], "do": "ask"}
-    else:
+    elif action == "one":
         db.run(duplicates.merge_rows, act, **scope, **pair)
         message, undo_url = msg("Works merged."), url_for(".undo", campaign_id=campaign_id)
         fields = {"version": pair["shown"] + 1}
+    else:
+        raise NotFound
     undo_fields = {name: str(value) for name, value in fields.items()}
     return flash_undo_and_redirect(message, undo_url, undo_fields, ".show_doubles", campaign_id=campaign_id)
 

@@ -224,6 +224,9 @@ def test_duplicates_page_compares_merges_and_separates_pairs(app):
         assert expected in text
     assert "ISBN 978" not in text  # equal fields are not shown
     version = re.search(r'name="version" value="(\d+)"', client.get(f"{home}/doubles").text).group(1)
+    for unknown in ({}, {"do": "other"}):
+        response = submit(client, f"{home}/doubles", first="1", second="2", version=version, **unknown)
+        assert response.status_code == 404
     response = submit(client, f"{home}/doubles", first="1", second="2", version=version, do="one")
     assert response.status_code == 303
     text = page_text(client.get(f"{home}/doubles"))
