@@ -10,8 +10,7 @@ from typing import Final
 
 from sqlalchemy.orm import Session
 
-from portal.audit import log
-from portal.campaigns.service import CampaignView, Participant
+from portal.campaigns.service import CampaignView, Participant, list_stage_history
 from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.drafting import service as drafting
@@ -42,16 +41,10 @@ class CampaignEvent:
     what: LazyMessage
 
 
-def _list_stage_changes(session: Session, act: Actor, campaign_id: str) -> list[tuple[datetime, str]]:
-    """Return the time and new stage of each stage change in the log, oldest first."""
-    entries = log.list_log_entries(session, act, kind="campaigns:stage:moved", subject=campaign_id, limit=50)
-    return [(entry.at, str(entry.content["payload"]["to"])) for entry in reversed(entries) if entry.content]
-
-
 def get_stage_start_times(session: Session, act: Actor, campaign: CampaignView) -> dict[str, datetime]:
     """Return the start time of each stage that the campaign has reached. For staff only."""
-    first = {"outreach": campaign.created_at}
-    return first | {stage: at for at, stage in _list_stage_changes(session, act, campaign.id)}
+    history = list_stage_history(session, act, campaign_id=campaign.id)
+    return {entry.stage.value: entry.at for entry in history if entry.at}
 
 
 def list_campaign_events(
