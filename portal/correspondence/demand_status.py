@@ -72,23 +72,23 @@ def extract_demands(record: Mapping[str, Any]) -> tuple[Demand, ...]:
 
 
 def compute_demand_statuses(
-    demands: Iterable[Demand], answers: Sequence[AssessedResponse], today: date
+    demands: Iterable[Demand], answers: Sequence[AssessedResponse], today: date | None
 ) -> tuple[DemandStatus, ...]:
     """Return the status of each demand on *today*, a date in the association's time zone.
 
     The latest response that addresses a demand counts; one that leaves it unanswered does not override an
-    earlier one. The day of the deadline is still on time.
+    earlier one. The day of the deadline is still on time. Without *today*, deadlines are not counted.
     """
     ordered = sorted(answers, key=lambda answer: answer.received_at)
     return tuple(_compute_status(demand, ordered, today) for demand in demands)
 
 
-def _compute_status(demand: Demand, ordered: Sequence[AssessedResponse], today: date) -> DemandStatus:
+def _compute_status(demand: Demand, ordered: Sequence[AssessedResponse], today: date | None) -> DemandStatus:
     assessment, answered_at = Assessment.unanswered, None
     for answer in ordered:
         assessed = answer.assessed.get(demand.number, Assessment.unanswered)
         if assessed is not Assessment.unanswered:
             assessment, answered_at = assessed, answer.received_at
-    days_left = None if demand.deadline is None else (demand.deadline - today).days
+    days_left = None if demand.deadline is None or today is None else (demand.deadline - today).days
     overdue = days_left is not None and days_left < 0 and assessment is Assessment.unanswered
     return DemandStatus(demand, assessment, answered_at, days_left, overdue)

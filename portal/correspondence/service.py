@@ -99,11 +99,13 @@ _SEALED_STATES: Final = frozenset({"sealed", "published", "superseded", "withdra
 # --- Queries ---
 
 
-def get_correspondence(session: Session, act: Actor, *, campaign_id: str, today: date) -> CorrespondenceView:
+def get_correspondence(
+    session: Session, act: Actor, *, campaign_id: str, today: date | None = None
+) -> CorrespondenceView:
     """Return a campaign's letters, oldest first, with deliveries, responses, demands and inquiries.
 
-    *today* is the date in the association's time zone, in which deadlines are counted. Raise `NotFound` if
-    the actor has no access to the campaign.
+    *today* is the date in the association's time zone, in which deadlines are counted. Without it, no demand
+    is overdue or has days left. Raise `NotFound` if the actor has no access to the campaign.
     """
     require_permission(act, Permission.correspondence_read)
     require_participant(session, act, campaign_id)
@@ -123,7 +125,7 @@ def get_correspondence(session: Session, act: Actor, *, campaign_id: str, today:
 
 
 def _build_issue_correspondence(
-    session: Session, act: Actor, issue: IssueView, today: date, sight: MemberAccess
+    session: Session, act: Actor, issue: IssueView, today: date | None, sight: MemberAccess
 ) -> IssueCorrespondence:
     query = _select_deliveries(act).where(Delivery.issue_id == issue.id)
     deliveries = session.scalars(query.order_by(Delivery.prepared_at, Delivery.id)).all()

@@ -46,7 +46,7 @@ def _build_demand_events(session: Session, act: Actor, campaign_id: str) -> Iter
 
     A demand's text is omitted, because third parties host calendars.
     """
-    overview = correspondence.get_correspondence(session, act, campaign_id=campaign_id, today=act.at.date())
+    overview = correspondence.get_correspondence(session, act, campaign_id=campaign_id)
     for letter in overview.issues:
         issue = letter.issue
         for demand in (status.demand for status in letter.demands):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from datetime import date
 from typing import Final
 
 from sqlalchemy.orm import Session
@@ -42,7 +43,7 @@ def list_campaign_ids(session: Session, act: Actor) -> list[str]:
     return sorted((view.id for view in campaigns.list_campaigns(session, act)), key=finished.__contains__)
 
 
-def load_rows(session: Session, act: Actor, campaign_ids: Iterable[str]) -> list[LetterRow]:
+def load_rows(session: Session, act: Actor, campaign_ids: Iterable[str], today: date) -> list[LetterRow]:
     """Return a row for each campaign, the most urgent first. Each runs its own queries, so pass one page."""
     statuses = (progress.get_campaign_status(session, act, id_, with_asked=False) for id_ in campaign_ids)
     return [
@@ -51,7 +52,9 @@ def load_rows(session: Session, act: Actor, campaign_ids: Iterable[str]) -> list
             tuple(item for item in todos.everything if not item.optional),
             _count_signatories(session, todos.board),
         )
-        for todos in todo.sort_by_urgency(todo.get_campaign_todos(session, act, one) for one in statuses)
+        for todos in todo.sort_by_urgency(
+            todo.get_campaign_todos(session, act, one, today) for one in statuses
+        )
     ]
 
 

@@ -150,8 +150,7 @@ def _list_events(
     events = timeline.list_campaign_events(session, act, campaign, participants, rounds, timeline.PAGE_LABELS)
     for issue in letters.list_campaign_issues(session, campaign.id):
         events += _list_issue_events(issue)
-    today = act.at.date()  # The time zone is irrelevant: only responses are used, not overdue deadlines.
-    for entry in correspondence.get_correspondence(session, act, campaign_id=campaign.id, today=today).issues:
+    for entry in correspondence.get_correspondence(session, act, campaign_id=campaign.id).issues:
         events += _list_correspondence_events(entry)
     return tuple(sorted(events, key=lambda event: event.at))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import date
 
 from sqlalchemy.orm import Session
 
@@ -38,13 +39,13 @@ class StatusPage:
         return letter.title if letter and is_later else self.status.campaign.title
 
 
-def get_status_page(session: Session, act: Actor, status: CampaignStatus) -> StatusPage:
+def get_status_page(session: Session, act: Actor, status: CampaignStatus, today: date) -> StatusPage:
     """Return the page of a letter that is not, or no longer, in a round."""
-    todos = todo.get_campaign_todos(session, act, status)
+    todos = todo.get_campaign_todos(session, act, status, today)
     return StatusPage(status, todos, _list_invitation_tasks(session, act, status), None, is_outdated=False)
 
 
-def get_round_status_page(session: Session, act: Actor, round_id: str) -> StatusPage:
+def get_round_status_page(session: Session, act: Actor, round_id: str, today: date) -> StatusPage:
     """Return the page of a letter in one of its rounds. Raises `NotFound`."""
     round_ = signoffs.get_round(session, act, round_id=round_id)
     campaign = campaigns.get_campaign(session, act, round_.campaign_id)
@@ -53,7 +54,7 @@ def get_round_status_page(session: Session, act: Actor, round_id: str) -> Status
     latest = signoffs.list_letter_rounds(session, letter.id)[0]
     return StatusPage(
         status,
-        todo.get_campaign_todos(session, act, status),
+        todo.get_campaign_todos(session, act, status, today),
         _list_invitation_tasks(session, act, status),
         get_round_overview(session, act, round_),
         is_outdated=latest.id != round_id or status.circulation is not None,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -68,10 +68,15 @@ class CampaignTodos:
         return ((self.next,) if self.next else ()) + self.beside
 
 
-def get_campaign_todos(session: Session, act: Actor, board: CampaignStatus) -> CampaignTodos:
-    """Return the pending tasks of the campaign *board*. ``mine`` is True if the actor can do any of them."""
+def get_campaign_todos(
+    session: Session, act: Actor, board: CampaignStatus, today: date | None = None
+) -> CampaignTodos:
+    """Return the pending tasks of the campaign *board*. ``mine`` is True if the actor can do any of them.
+
+    *today* is the date in the association's time zone. It defaults to the date in UTC.
+    """
     step = get_next_step(board)
-    others = tuple(_list_other_todos(session, act, board))
+    others = tuple(_list_other_todos(session, act, board, today or act.at.date()))
     if board.issue is not None and (send := _build_send_todo(board.issue)) in others:
         step, others = send, tuple(item for item in others if item != send)
     everything = ((step,) if step else ()) + others
@@ -197,7 +202,7 @@ def _query_pending(campaign_id: str, letter_id: str, round_id: str) -> sa.Execut
     )
 
 
-def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> Iterable[TodoItem]:
+def _list_other_todos(session: Session, act: Actor, board: CampaignStatus, today: date) -> Iterable[TodoItem]:
     """Yield the other tasks: works lists, claims, comments, legal review, reservations, correspondence."""
     [pending] = _query_pending(
         session,
@@ -273,7 +278,7 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus) -> It
             Permission.round_change,
         )
     if pending.has_correspondence:
-        yield from _list_correspondence_todos(session, act, board)
+        yield from _list_correspondence_todos(session, act, board, today)
         yield from _list_supplement_todos(session, act, board)
 
 
@@ -316,10 +321,10 @@ def _list_offline_answer_todos(
         )
 
 
-def _list_correspondence_todos(session: Session, act: Actor, board: CampaignStatus) -> Iterable[TodoItem]:
-    overview = correspondence.get_correspondence(
-        session, act, campaign_id=board.campaign.id, today=act.at.date()
-    )
+def _list_correspondence_todos(
+    session: Session, act: Actor, board: CampaignStatus, today: date
+) -> Iterable[TodoItem]:
+    overview = correspondence.get_correspondence(session, act, campaign_id=board.campaign.id, today=today)
     endpoint, label = "correspondence.index", msg("View enquiries")
     raised = sum(inquiry.state == "open" for inquiry in overview.inquiries)
     if raised:

@@ -1,6 +1,6 @@
 """A letter's Status page at each stage, its to-do list and the letter's tabs."""
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 from types import SimpleNamespace
 
 import pytest
@@ -23,7 +23,7 @@ from tests.application.small_app import client_of, client_with_new_seat, small_a
 from tests.bench.query_counter import commit_unrelated_write, count_queries
 from tests.conftest import make_actor
 from tests.correspondence.conftest import app_and_letter
-from tests.signoffs.scenario import EXAMPLE, build_scenario, start_of_minute
+from tests.signoffs.scenario import DUE, EXAMPLE, build_scenario, start_of_minute
 from tests.works.sample_lists import make_works_scenario
 
 __all__ = ["app_and_letter"]
@@ -209,6 +209,20 @@ def test_issued_letter_stays_on_status_while_its_supplement_is_a_todo(app_and_le
     issued.run(letters.withdraw_issue, reason="Settled.")
     status = read_status(app, scenario)
     assert (status.stage, status.todos) == ("Withdrawn", {})
+
+
+@pytest.mark.parametrize(("zone", "is_overdue"), [("Asia/Tokyo", True), ("America/Los_Angeles", False)])
+def test_demand_is_overdue_by_the_date_in_the_associations_time_zone(
+    app_and_letter, monkeypatch, zone, is_overdue
+):
+    app, issued = app_and_letter
+    now = datetime.fromisoformat(f"{DUE}T20:00Z")
+    monkeypatch.setattr("portal.correspondence.views.base.datetime", SimpleNamespace(now=now.astimezone))
+    monkeypatch.setattr("portal.members.service.resolve_time_zone", lambda *_: zone)
+    client = client_of(app, issued.scenario.staff)
+    todos = read_status(app, issued.scenario, client=client).todos
+    assert any("passed" in sentence for sentence in todos) is is_overdue
+    assert ("Overdue" in client.get("/").text) is is_overdue
 
 
 def test_failed_delivery_is_a_todo_until_a_later_one_succeeds(app_and_letter):

@@ -51,7 +51,7 @@ class _ChronologyEntry:
 def enqueue_case_file(session: Session, act: Actor, *, campaign_id: str) -> str:
     """Enqueue a task to export the case file and return its ID. Raise `Conflict` if no letter is sealed."""
     require_permission(act, Permission.record_read)
-    if not service.get_correspondence(session, act, campaign_id=campaign_id, today=act.at.date()).issues:
+    if not service.get_correspondence(session, act, campaign_id=campaign_id).issues:
         raise Conflict(msg("No letter has been sealed yet."))
     return tasks.enqueue_task(
         session,
@@ -94,7 +94,7 @@ def _collect_files(
     session: Session, act: Actor, *, campaign_id: str, house: Installation
 ) -> dict[str, bundle_tasks.Fetch]:
     require_permission(act, Permission.record_read)
-    view = service.get_correspondence(session, act, campaign_id=campaign_id, today=act.at.date())
+    view = service.get_correspondence(session, act, campaign_id=campaign_id)
     paths: dict[str, bundle_tasks.Fetch] = {}
     events = [event for inquiry in view.inquiries for event in _iter_inquiry_events(session, act, inquiry)]
     for entry in view.issues:

@@ -18,6 +18,7 @@ from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
+from portal.correspondence.views.base import get_association_date
 from portal.dashboard import charts, exports, getting_started, ical, letter_list, progress, stats, todo
 from portal.dashboard.progress import MemberChecklist
 from portal.dashboard.views.base import bp
@@ -68,7 +69,9 @@ def home() -> ResponseReturnValue:
 def _render_letters(act: Actor) -> str:
     campaign_ids = db.read(letter_list.list_campaign_ids, act)
     page, pages, first = get_page_bounds(len(campaign_ids), get_int_parameter("page", 1), _LETTERS_PER_PAGE)
-    rows = db.read(letter_list.load_rows, act, campaign_ids[first : first + _LETTERS_PER_PAGE])
+    rows = db.read(
+        letter_list.load_rows, act, campaign_ids[first : first + _LETTERS_PER_PAGE], get_association_date()
+    )
     statuses = [row.status for row in rows]
     return render_template(
         "desk/staff.html",

@@ -9,6 +9,7 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import FieldError
 from portal.core.permissions import Permission
+from portal.correspondence.views.base import get_association_date
 from portal.dashboard import progress
 from portal.dashboard.status_page import StatusPage, get_round_status_page, get_status_page
 from portal.dashboard.views.base import bp
@@ -27,7 +28,7 @@ def status(campaign_id: str) -> ResponseReturnValue:
     current = db.read(progress.get_campaign_status, act, campaign_id, with_asked=False)
     if current.round is not None and current.circulation is None:
         return redirect_with_query(url_for("signoffs.show", round_id=current.round.id))
-    return _render(act, db.read(get_status_page, act, current))
+    return _render(act, db.read(get_status_page, act, current, get_association_date()))
 
 
 def redirect_with_query(path: str) -> ResponseReturnValue:
@@ -39,7 +40,9 @@ def render_round_status(
     act: Actor, round_id: str, problems: tuple[FieldError, ...], action: OfficerAction | None
 ) -> str:
     """Render Status for a round. *problems* and *action* hold the errors and forms of a failed POST."""
-    return _render(act, db.read(get_round_status_page, act, round_id), problems, action)
+    return _render(
+        act, db.read(get_round_status_page, act, round_id, get_association_date()), problems, action
+    )
 
 
 def _render(
