@@ -253,7 +253,8 @@ def upgrade() -> None:
             "language", sa.String(length=35), nullable=False, comment="the language whose name comes first"
         ),
         sa.Column("reading", sa.Text(), nullable=False, comment="ヨミ, for the order"),
-        sa.Column("category", sa.String(length=40), nullable=False),
+        # As wide as 0068 makes it, because a backup is loaded at its own revision and may need the room.
+        sa.Column("category", sa.String(length=64), nullable=False),
         sa.Column("country", sa.String(length=2), nullable=False, comment="ISO 3166-1 alpha-2, may be empty"),
         sa.Column("weight", sa.Integer(), nullable=False, comment="its weight in shares by weight"),
         sa.Column(

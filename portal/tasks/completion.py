@@ -15,7 +15,7 @@ from portal.identity import service as identity
 from portal.jobs import queue
 from portal.notifications import outbox
 from portal.tasks.dto import TaskFile
-from portal.tasks.models import TASK_TRANSITIONS, Task, TaskState
+from portal.tasks.models import MAX_FILE_NAME_LENGTH, TASK_TRANSITIONS, Task, TaskState
 
 NOTIFY_JOB: Final = "errands.tell"
 """Job kind that emails the user who started the task. Stored names call a task an errand."""
@@ -34,7 +34,7 @@ def end_task(
     if file is not None:
         row.file_digest, row.file_name, row.file_type, row.file_size = (
             file.digest,
-            file.name,
+            file.name[-MAX_FILE_NAME_LENGTH:],  # A name that derives from an upload's can be longer.
             file.mimetype,
             file.size,
         )

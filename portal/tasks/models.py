@@ -13,6 +13,7 @@ from sqlalchemy.orm import Mapped, mapped_column
 from portal.db import TEMPORARY_FILES, Base, Digest, Id, Instant, Json, enum_type
 
 MAX_TASK_KEY_LENGTH: Final = 200
+MAX_FILE_NAME_LENGTH: Final = 200
 
 
 class TaskState(StrEnum):
@@ -71,7 +72,7 @@ class Task(Base):
     file_digest: Mapped[str | None] = mapped_column(
         Digest, comment="its file, among passing files", info=TEMPORARY_FILES
     )
-    file_name: Mapped[str | None] = mapped_column(sa.String(200))
+    file_name: Mapped[str | None] = mapped_column(sa.String(MAX_FILE_NAME_LENGTH))
     file_type: Mapped[str | None] = mapped_column(sa.String(100), comment="MIME type")
     file_size: Mapped[int | None] = mapped_column(comment="bytes")
 

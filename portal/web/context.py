@@ -158,7 +158,7 @@ def current_actor() -> Actor:
         # Until the second factor is given, the user has no roles, even on public pages.
         roles=user.roles if user and not user.lacks_factor else frozenset(),
         language=current_language(),
-        address=request.remote_addr,
+        address=(request.remote_addr or "")[:64] or None,  # Behind a proxy, it comes from a header.
         user_agent=(request.user_agent.string or "")[:300] or None,
         request_id=current_request_id(),
         authority=user.authority if user else "",

@@ -44,6 +44,13 @@ def test_task_runs_as_its_owner_and_gives_a_message_file_and_next_link(scenario)
     assert scenario.runs == [scenario.owner.person_id]  # The task runs as its owner.
 
 
+def test_overlong_file_name_is_shortened_and_keeps_its_extension(scenario):
+    file = tasks.TaskFile(scenario.files.put(b"made"), "w" * 200 + ".xlsx", "text/csv", 4)
+    task_id = scenario.enqueue(scenario.owner)
+    scenario.worker(lambda *_: TaskResult(lambda *_: msg("Done"), file)).drain(time_after(seconds=1))
+    assert db.read(tasks.get_task_file, scenario.owner, errand_id=task_id).name == "w" * 195 + ".xlsx"
+
+
 def test_duplicate_request_returns_the_same_task_until_the_task_ends(scenario):
     first = scenario.enqueue(scenario.owner)
     assert scenario.enqueue(scenario.owner) == first

@@ -180,6 +180,8 @@ def verify_registration(at: RelyingParty, challenge: bytes, answer: str) -> Regi
         )
     except (WebAuthnException, ValueError, KeyError, TypeError, AttributeError) as error:
         raise PasskeyError(str(error)) from error
+    if len(verified.credential_id) > 1023:  # The limit in WebAuthn Level 3, §7.1.
+        raise PasskeyError("the credential ID is too long")
     response = credential["response"]
     reported = response.get("transports") if isinstance(response, dict) else None
     supported = [transport.value for transport in AuthenticatorTransport]

@@ -27,7 +27,8 @@ def get_email_error(text: str) -> LazyMessage | None:
             "“%(address)s” is not a valid email address. Use the format name@company.example.",
             address=text.strip(),
         )
-    return None if len(text.strip()) <= 320 else msg("This email address is too long.")
+    length = max(len(text.strip()), len(address_key(text)))  # Both are stored, and the key can be longer.
+    return None if length <= 320 else msg("This email address is too long.")
 
 
 def domain_key(text: str) -> str | None:

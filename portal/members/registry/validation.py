@@ -63,12 +63,16 @@ def member_row(values: Mapping[str, str], *, weight: int = 1) -> MemberRow:
         kind="company" if kind in _COMPANY else "association" if kind in _ASSOCIATION else kind,
         slug=text["slug"] or None,
         weight=weight,
-        corporate_number=re.sub(r"[\s-]", "", unicodedata.normalize("NFKC", text["corporate_number"]))
-        or None,
-        lei=unicodedata.normalize("NFKC", text["lei"]).upper() or None,
+        corporate_number=_compact_identifier(text["corporate_number"]),
+        lei=_compact_identifier(text["lei"]),
         contact_email=text["contact_email"],
         legal_name=text["legal_name"],
     )
+
+
+def _compact_identifier(text: str) -> str | None:
+    """Remove the spaces and dashes of any kind that group an identifier's characters."""
+    return lei_number.compact("".join(unicodedata.normalize("NFKC", text).split())) or None
 
 
 def get_member_row_errors(row: MemberRow, *, require_reading: bool = True) -> tuple[FieldError, ...]:
@@ -122,12 +126,14 @@ def _iter_attribute_errors(row: MemberRow) -> Iterator[tuple[str, LazyMessage]]:
         yield "slug", msg("The member code can contain only letters, digits, hyphens and full stops.")
     if not 1 <= row.weight <= 1_000_000:
         yield "weight", msg("Voting weight must be a whole number of 1 or more.")
-    if row.corporate_number is not None and not corporate.is_valid(row.corporate_number):
+    if row.corporate_number is not None and not (
+        len(row.corporate_number) == 13 and corporate.is_valid(row.corporate_number)
+    ):
         yield (
             "corporate_number",
             msg("Enter a valid 13-digit corporate number (法人番号)."),
         )
-    if row.lei is not None and not lei_number.is_valid(row.lei):
+    if row.lei is not None and not (len(row.lei) == 20 and lei_number.is_valid(row.lei)):
         yield "lei", msg("Enter a valid 20-character LEI.")
     if row.contact_email and (problem := get_email_error(row.contact_email)):
         yield "contact_email", problem

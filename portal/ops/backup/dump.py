@@ -17,6 +17,8 @@ from typing import Any, Final
 
 import sqlalchemy as sa
 
+from portal.core.errors import PortalError
+from portal.core.i18n.messages import msg
 from portal.db import Database, disable_timeouts
 
 ALEMBIC_TABLE: Final = "alembic_version"
@@ -109,7 +111,10 @@ def _drop_foreign_keys(connection: sa.Connection) -> list[tuple[str, str, str]]:
 
 
 def load_table(connection: sa.Connection, table: str, text: Iterable[str]) -> int:
-    """Insert the output of `dump_table` into *table*. Return the number of rows."""
+    """Insert the output of `dump_table` into *table*. Return the number of rows.
+
+    Raises `PortalError` for a value that SQLite stored but PostgreSQL cannot, such as an overlong text.
+    """
     source = iter(text)
     columns = json.loads(next(source))
     column_list = ", ".join(f'"{column}"' for column in columns)
@@ -122,10 +127,20 @@ def load_table(connection: sa.Connection, table: str, text: Iterable[str]) -> in
             driver.executemany(f'INSERT INTO "{table}" ({column_list}) VALUES ({placeholders})', batch)  # noqa: S608
             count += len(batch)
         return count
-    with driver.cursor() as cursor, cursor.copy(f'COPY "{table}" ({column_list}) FROM STDIN') as copy:
-        for row in rows:
-            copy.write_row(row)
-            count += 1
+    try:
+        with driver.cursor() as cursor, cursor.copy(f'COPY "{table}" ({column_list}) FROM STDIN') as copy:
+            for row in rows:
+                copy.write_row(row)
+                count += 1
+    except driver.DataError as error:
+        raise PortalError(
+            msg(
+                "PostgreSQL cannot store a value in table %(table)s, so no data was restored. Correct the "
+                "value and create a new backup, or restore to SQLite. Details: %(details)s",
+                table=table,
+                details=" ".join(str(error).split()),
+            )
+        ) from error
     return count
 
 

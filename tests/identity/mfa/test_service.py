@@ -452,6 +452,11 @@ def test_passkey_registration_for_wrong_origin_or_unverified_user_is_rejected(pe
         enrol_passkey(person, **overrides)
 
 
+def test_passkey_with_overlong_credential_id_is_rejected(person):
+    with pytest.raises(ValidationError):
+        enrol_passkey(person, id=b"x" * 1024)
+
+
 def test_passkey_registration_challenge_is_single_use_session_bound_and_expires(person):
     device, first, other = SoftwareAuthenticator(), start_session(person), start_session(person)
     act = factor_change_actor(person)

@@ -135,6 +135,7 @@ def test_valid_email_address_is_accepted(address):
         "a@b@c.example",
         "a@localhost",
         "x" * 330 + "@x.example",
+        "ﷺ" * 20 + "@x.example",  # Its comparison key has 370 characters.
     ],
 )
 def test_invalid_email_address_is_rejected(address):

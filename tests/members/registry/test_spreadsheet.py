@@ -9,7 +9,12 @@ from hypothesis import strategies as st
 
 from portal.members.registry.columns import COLUMNS
 from portal.members.registry.spreadsheet import read_members_csv
-from portal.members.registry.validation import get_member_country_codes, get_member_row_errors, member_row
+from portal.members.registry.validation import (
+    MemberRow,
+    get_member_country_codes,
+    get_member_row_errors,
+    member_row,
+)
 
 HEADER = "slug,name_en,name_ja,name_kana,category,country,contact_email\n"
 GOOD = "mizuki,Mizuki Music Publishing Inc.,水城音楽出版株式会社,ミズキオンガクシュッパン,music,JP,aya@mizuki.example\n"
@@ -126,6 +131,16 @@ def test_corporate_number_and_lei_check_digits_are_validated():
         {"name_en": "A", "category": "x", "corporate_number": "4835678256246", "lei": "213800KUD8LXJWSQ9D15"}
     )
     assert [problem.where for problem in get_member_row_errors(bad)] == ["corporate_number", "lei"]
+
+
+def test_grouped_corporate_number_and_lei_are_stored_without_separators():
+    row = member_row({"corporate_number": "5‐8356−7825 6246", "lei": "2138 00ku-d8la JWSQ 9D15"})
+    assert (row.corporate_number, row.lei) == ("5835678256246", "213800KUD8LAJWSQ9D15")
+
+
+def test_overlong_identifiers_with_valid_check_digits_are_rejected():
+    row = MemberRow({"en": "A"}, corporate_number="5-8356-7825-6246", lei="00213800KUD8LAJWSQ9D15")
+    assert [problem.where for problem in get_member_row_errors(row)] == ["corporate_number", "lei"]
 
 
 @pytest.mark.parametrize(
