@@ -311,10 +311,18 @@ def create_mailer(house: Installation) -> mailer.Mailer:
     return replace(
         configured,
         later=later,
+        has_expired=_has_email_expired,
         branding=load_branding,
         files=house.files,
         apply_stored_settings=partial(stored_settings.get_effective_mailer, house),
     )
+
+
+def _has_email_expired(email: FailedEmail, at: datetime) -> bool:
+    """Return True if a delayed email's link no longer works, or it asks for an answer too late."""
+    if email.template in {"invitation", "invitation_reminder"}:
+        return datetime.fromisoformat(email.context["expires_at"]) <= at
+    return db.read(failed_emails.has_round_email_expired, system_actor(at), email=email)
 
 
 def _get_recipient_preferences(settings: Settings, email: str) -> mailer.RecipientPreferences:

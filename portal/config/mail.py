@@ -5,13 +5,16 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from typing import Any, Final
-from urllib.parse import SplitResult, urlsplit
+from urllib.parse import SplitResult, unquote, urlsplit
 
 from portal.config.variables import InvalidSettingError, read_bool, read_secret
 
 DEFAULT_SENDER: Final = "portal@association.example"
+"""A placeholder for the test inbox. No email from it is given to a real server."""
 _PROVIDER_RATES: Final = {"smtp.office365.com": 30}
 """The documented limits of providers in emails per minute, used unless a rate is set."""
+_PROVIDER_DAILY_LIMITS: Final = {"smtp.office365.com": 10_000, "smtp.gmail.com": 2_000}
+"""The documented limits of paid accounts in emails per 24 hours, used unless a limit is set."""
 _NAMED_ADDRESS: Final = re.compile(r"(.*)<([^<>]*)>")
 
 
@@ -30,7 +33,9 @@ def read_mail_settings(env: Mapping[str, str]) -> dict[str, Any]:
     """Return the `Settings` fields for the ``RENSHO_MAIL…`` variables. Raises `InvalidSettingError`."""
     url = read_secret(env, "RENSHO_MAIL") or env.get("RENSHO_MAIL", "inbox")
     server = urlsplit("") if url == "inbox" else _parse_server_url(url)
-    sender = env.get("RENSHO_MAIL_FROM", DEFAULT_SENDER)
+    user = unquote(server.username or "")
+    is_user_an_address = re.fullmatch(r"[^\s<>,@]+@[^\s<>,@]+", user)
+    sender = env.get("RENSHO_MAIL_FROM", user if is_user_an_address else DEFAULT_SENDER)
     if not re.fullmatch(r"[^\s<>,]+", split_sender(sender)[1]):
         raise InvalidSettingError(
             "RENSHO_MAIL_FROM must be one email address, such as portal@association.example or "
@@ -44,19 +49,23 @@ def read_mail_settings(env: Mapping[str, str]) -> dict[str, Any]:
     insecure = bool(env.get("RENSHO_MAIL_INSECURE")) and read_bool(env, "RENSHO_MAIL_INSECURE")
     if insecure and (server.username or password or oauth or server.scheme == "smtps"):
         raise InvalidSettingError("RENSHO_MAIL_INSECURE is only for an smtp:// relay that needs no sign-in.")
-    rate = env.get("RENSHO_MAIL_RATE") or str(_PROVIDER_RATES.get(server.hostname or "", 0))
-    if not re.fullmatch(r"[0-9]{1,6}", rate):
-        raise InvalidSettingError(
-            "RENSHO_MAIL_RATE must be a number of emails per minute, or 0 for no limit."
-        )
+    host = server.hostname or ""
     return {
         "mail": url,
         "mail_from": sender,
         "mail_password": password,
-        "mail_rate": int(rate),
+        "mail_rate": _read_limit(env, "RENSHO_MAIL_RATE", _PROVIDER_RATES.get(host, 0)),
+        "mail_daily_limit": _read_limit(env, "RENSHO_MAIL_DAILY_LIMIT", _PROVIDER_DAILY_LIMITS.get(host, 0)),
         "mail_insecure": insecure,
         **oauth,
     }
+
+
+def _read_limit(env: Mapping[str, str], name: str, default: int) -> int:
+    value = env.get(name) or str(default)
+    if not re.fullmatch(r"[0-9]{1,6}", value):
+        raise InvalidSettingError(f"{name} must be a number of emails from 1 to 999999, or 0 for no limit.")
+    return int(value)
 
 
 def _parse_server_url(url: str) -> SplitResult:

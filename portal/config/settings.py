@@ -89,6 +89,8 @@ class Settings:
     mail_password: str = field(default="", repr=False)
     mail_rate: int = 0
     """The maximum number of emails per minute across all workers; 0 means no limit."""
+    mail_daily_limit: int = 0
+    """The number of emails that the provider accepts in 24 hours; 0 means no known limit."""
     mail_insecure: bool = False
     """Whether a relay on another host may be used without TLS or a trusted certificate."""
     mail_oauth_client_id: str = ""
@@ -143,6 +145,11 @@ class Settings:
         Always False behind a proxy, where every request appears to come from this machine.
         """
         return self.mail == "inbox" and self.is_local_without_proxy
+
+    @property
+    def lacks_mail_server(self) -> bool:
+        """Whether emails must wait for a server: there is none, and the installation is in real use."""
+        return self.mail == "inbox" and not (self.local or self.demo or self.rehearsal)
 
     @property
     def allows_private_servers(self) -> bool:

@@ -32,6 +32,7 @@ from portal.notifications import mailer
 from portal.notifications.content.composition import compose_email
 from portal.notifications.content.rendering import render_email
 from portal.notifications.dsn import redact_server_text
+from portal.notifications.failures.resend import FailedEmail
 from portal.notifications.leases import LEASE, has_due_message, lease_first, lease_next
 from portal.notifications.mailer import (
     MailBackend,
@@ -44,6 +45,7 @@ from portal.notifications.mailer import (
     configure_mailer,
 )
 from portal.notifications.models import MESSAGE_TRANSITIONS, Message, MessageState
+from portal.notifications.outbox import EXPIRED
 from portal.notifications.queue_status import QUEUE_LOCK, clear_pause, pause_queue
 from portal.notifications.smtp import SmtpMailer, create_smtp_mailer
 
@@ -52,6 +54,7 @@ __all__ = [
     "InboxMailer",
     "Mailer",
     "SmtpMailer",
+    "can_deliver",
     "configure_mailer",
     "create_mailer",
     "deliver_due",
@@ -63,6 +66,8 @@ log = logging.getLogger(__name__)
 
 RETRY_PERIOD: Final = timedelta(days=5)
 """How long a message is retried after it was queued (RFC 5321 §4.5.4.1)."""
+_CHECK_EXPIRY_AFTER: Final = timedelta(hours=1)
+"""A message that has waited this long is checked with `Mailer.has_expired` before a server gets it."""
 MAX_SEND_ATTEMPTS: Final = 300
 """A backstop in case the clock is wrong: more attempts than fit into `RETRY_PERIOD`."""
 MIN_BATCH_SIZE: Final = 20
@@ -119,6 +124,7 @@ def create_mailer(settings: Settings, reader: Callable[[str], RecipientPreferenc
         files=files,
         rate=settings.mail_rate,
         inbox=settings.outbox_dir,
+        daily_limit=settings.mail_daily_limit,
     )
     return replace(instance, reader=reader) if reader else instance
 
@@ -141,7 +147,7 @@ def _record_outcome(
 ) -> Message | None:
     """Record the outcome of an attempt. With *more*, lease the next message in the same commit."""
     is_outage = isinstance(trouble, OSError)
-    if is_outage or due.paused_since or mail.rate:
+    if is_outage or due.paused_since or mail.rate or mail.daily_limit:
         db.acquire_advisory_lock(session, QUEUE_LOCK)  # Before any row lock, to avoid deadlocks.
     if due.paused_since and not is_outage:
         clear_pause(session)
@@ -166,7 +172,9 @@ def _record_failure(session: Session, act: Actor, due: Message, trouble: Excepti
         row.attempts -= 1  # An outage is not the message's fault.
         session.flush()
         pause_queue(session, act, row)
-        _fail_overdue_messages(session, act, row)
+        # The time that messages spent waiting for a server to be entered is not part of an outage.
+        if due.paused_since and act.at - due.paused_since >= RETRY_PERIOD:
+            _fail_overdue_messages(session, act, row)
     elif isinstance(trouble, PermanentMailError) or is_exhausted:
         row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.failed, msg("The email"))
         row.secret = None
@@ -184,6 +192,11 @@ def _fail_overdue_messages(session: Session, act: Actor, probe: Message) -> None
     session.execute(overdue.values(state=MessageState.failed, secret=None, last_error=probe.last_error))
 
 
+def can_deliver(act: Actor) -> bool:
+    """Return whether a message is due and there is somewhere to send it. Runs its own read transactions."""
+    return db.read(has_due_message, act) and not mailer.refresh_mailer().awaits_server
+
+
 def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) -> int:
     """Send a batch of due messages on one connection and return how many were sent.
 
@@ -195,9 +208,9 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
     def now() -> datetime:
         return max(clock(), at).astimezone(UTC) if clock else at
 
-    if not db.read(has_due_message, system_actor(now())):
+    if not can_deliver(system_actor(now())):
         return 0
-    mail = mailer.refresh_mailer()
+    mail = mailer.get_mailer()
     mail = replace(mail, branding=cache(mail.branding))  # Read it once per batch.
     started, tried, sent = time.monotonic(), 0, 0
     with (
@@ -227,6 +240,9 @@ def _is_caused_by_message(error: Exception | None, due: Message, *, others_sent:
 
 
 def _compose(due: Message, at: datetime, mail: Mailer) -> EmailMessage:
+    is_late = at - due.created_at >= _CHECK_EXPIRY_AFTER and not isinstance(mail.backend, InboxMailer)
+    if is_late and mail.has_expired and mail.has_expired(FailedEmail(due.key, due.template, due.context), at):
+        raise PermanentMailError(EXPIRED)
     try:
         return compose_email(due, at, mail)
     except OSError as error:  # Not an outage of the mail server.

@@ -43,6 +43,8 @@ def send_test_email(settings: Settings, to: str, language: str) -> None:
 def _describe_failure(error: Exception) -> LazyMessage:
     reason = redact_server_text(str(error))
     match error.failure if isinstance(error, MailServerError) else MailFailure.message:
+        case MailFailure.placeholder:
+            return msg("Emails need a real sender. Set RENSHO_MAIL_FROM to the association’s email address.")
         case MailFailure.blocked:
             return msg("Use a public email server, or set RENSHO_PRIVATE_SERVERS=yes for a local relay.")
         case MailFailure.connection:

@@ -61,11 +61,14 @@ def redact_server_text(text: str) -> str:
 
 
 def split_mailbox(data: bytes) -> Iterator[bytes]:
-    """Yield the messages in *data*, which is either a single message or an mbox."""
+    """Yield the messages in *data*, which is either a single message or an mbox.
+
+    Of a large mbox, only the last `MAX_MESSAGES` are read: earlier imports have seen the others.
+    """
     if not data.startswith(b"From "):
         yield data[:MAX_MESSAGE_BYTES]
         return
-    starts = list(_FROM.finditer(data))[:MAX_MESSAGES]
+    starts = list(_FROM.finditer(data))[-MAX_MESSAGES:]
     for number, start in enumerate(starts):
         end = starts[number + 1].start() if number + 1 < len(starts) else len(data)
         yield data[start.end() : min(end, start.end() + MAX_MESSAGE_BYTES)]

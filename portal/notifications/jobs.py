@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
-from functools import partial
 
-from portal import db
 from portal.jobs.registry import JobRegistry, Lane
 from portal.notifications import delivery
 
@@ -16,5 +14,5 @@ def register_jobs(jobs: JobRegistry) -> None:
         "notifications.deliver",
         every=timedelta(seconds=1),
         run=lambda act: delivery.deliver_due(act.at, clock=lambda: datetime.now(UTC)) > 0,
-        due=partial(db.read, delivery.has_due_message),
+        due=delivery.can_deliver,
     )

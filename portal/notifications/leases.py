@@ -1,4 +1,4 @@
-"""Choose the next message to send, subject to priority, expiry, the rate limit and any pause."""
+"""Choose the next message to send, subject to priority, expiry, the sending limits and any pause."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.notifications import mailer
+from portal.notifications.daily_limit import postpone_over_limit
 from portal.notifications.models import URGENT, Message, MessageState
 from portal.notifications.outbox import EXPIRED, SECRET_LIFETIMES
 from portal.notifications.queue_status import QUEUE_LOCK, Pause, clear_pause, get_pause
@@ -68,11 +69,14 @@ def _lease_statement(at: datetime, until: datetime) -> sa.Executable:
 
 
 def lease_next(session: Session, act: Actor) -> Message | None:
-    """Lease the next message of a batch for one attempt, unless the rate limit has been reached."""
-    if mailer.get_mailer().rate:
+    """Lease the next message of a batch for one attempt, unless a sending limit has been reached."""
+    mail = mailer.get_mailer()
+    if mail.rate or mail.daily_limit:
         db.acquire_advisory_lock(session, QUEUE_LOCK)
         if _is_rate_exceeded(session, act.at):
             return None
+    if mail.daily_limit:
+        postpone_over_limit(session, act.at, mail.daily_limit)
     return db.first_or_none(_lease_statement(session, act.at, act.at + LEASE))
 
 

@@ -8,10 +8,11 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from email.message import EmailMessage
 from enum import StrEnum
 from pathlib import Path
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from cryptography.fernet import InvalidToken
 
@@ -20,6 +21,9 @@ from portal.core.encryption import Secrets, create_cipher
 from portal.core.i18n.messages import get_localized_text
 from portal.lib.storage.store import FileStore
 from portal.notifications.headers import to_ascii_address, to_ascii_domain, to_single_line
+
+if TYPE_CHECKING:
+    from portal.notifications.failures.resend import FailedEmail
 
 
 class MailBackend(Protocol):
@@ -43,6 +47,7 @@ class TemporaryMailError(Exception):
 class MailFailure(StrEnum):
     """The step at which the mail server turned out to be unusable."""
 
+    placeholder = "placeholder"
     blocked = "blocked"
     connection = "connection"
     tls = "tls"
@@ -128,6 +133,12 @@ class Mailer:
     """Returns a copy with the server that is saved in the browser. See `refresh_mailer`."""
     inbox: Path | None = None
     """The folder of the emails that were saved as files while there was no mail server."""
+    daily_limit: int = 0
+    """The number of messages that the server accepts in 24 hours; 0 means no known limit."""
+    awaits_server: bool = False
+    """Whether all messages stay queued, because an installation in real use has no mail server yet."""
+    has_expired: Callable[[FailedEmail, datetime], bool] | None = None
+    """Returns whether a delayed message's link, or what it asks for, is no longer valid at a given time."""
 
     @property
     def sender_name(self) -> str:

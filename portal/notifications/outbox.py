@@ -28,6 +28,8 @@ WITHDRAWN = "withdrawn before it was sent"
 """Stored as the error of a withdrawn message. The email log translates it."""
 EXPIRED: Final = "expired before it was sent"
 """Stored as the error of a message whose code or link expired in the queue. The email log translates it."""
+OVER_DAILY_LIMIT: Final = "waiting for the daily limit"
+"""Stored as the error of a queued message that the provider's daily limit holds back."""
 RESTORED: Final = "cancelled after a restore"
 """Stored as the error of a message that was queued in a backup, and may have been sent after it was made."""
 MESSAGES_PER_PAGE = 100

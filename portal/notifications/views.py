@@ -16,6 +16,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.jobs import queue
 from portal.notifications import failed_jobs, outbox
+from portal.notifications.email_states import TEST_INBOX, get_email_state
 from portal.notifications.failures import resend, warning
 from portal.notifications.inbox import InboxMessage, read_inbox_message
 from portal.notifications.models import MessageState
@@ -163,10 +164,12 @@ def index() -> ResponseReturnValue:
         "notifications/index.html",
         messages=messages,
         kinds=KIND_LABELS,
-        states=STATE_LABELS,
+        states={**STATE_LABELS, TEST_INBOX: (msg("In test inbox"), "plain")},
+        get_email_state=get_email_state,
         errors={
             outbox.WITHDRAWN: msg("Cancelled before sending"),
             outbox.EXPIRED: msg("Expired before sending"),
+            outbox.OVER_DAILY_LIMIT: msg("Waiting for the daily limit"),
             outbox.RESTORED: msg("Cancelled after a restore from backup"),
         },
         table=table.of(tables.TablePage(messages, page, pages, count)),
@@ -227,9 +230,9 @@ def get_mail_warning() -> warning.MailWarning | None:
 
 @bp.app_template_global()
 def lacks_mail_server() -> bool:
-    """Return True if an installation in real use only writes its emails to files."""
+    """Return True if an installation in real use holds its emails until a server is entered."""
     settings: Settings = current_app.extensions["rensho-settings"]
-    if settings.local or settings.demo or settings.rehearsal or settings.mail != "inbox":
+    if not settings.lacks_mail_server:
         return False
     return not (settings.accepts_stored_mail and get_hooks().has_stored_mail_server())
 

@@ -24,6 +24,8 @@ from portal.letters.preflight.planned import build_planned_snapshot
 from portal.letters.record import editions, images
 from portal.letters.record import schema as records
 from portal.members import service as members
+from portal.notifications.daily_limit import count_sendable_today
+from portal.notifications.mailer import Mailer
 from portal.sending.matching import Match, build_member_row, match_signers
 from portal.sending.signers import Signer
 from portal.signoffs import consents, tally
@@ -166,6 +168,7 @@ def check_review(
     rule: Rule,
     terms: RoundTerms,
     seal: readiness.SealFacts | None = None,
+    mail: Mailer | None = None,
 ) -> tuple[readiness.CheckResult, ...]:
     """Return the warnings and obstacles that sending would meet. Raises `ValidationError` for a bad rule."""
     require_permission(act, Permission.round_open)
@@ -194,6 +197,7 @@ def check_review(
         *preflight.check_planned_letter(session, act, review.plan(bound)),
         *_check_accounts(session, review),
         *_check_locations(session, review),
+        *(_check_email(session, act, review, mail) if mail else ()),
     )
     return tuple(result for result in results if result.standing is not readiness.Severity.good)
 
@@ -203,6 +207,26 @@ def _check_accounts(session: Session, review: Review) -> Iterator[readiness.Chec
     for rule in list_account_rules(session, frame.get_assurance(review.frame)) if review.matches else ():
         message = msg("%(rule)s Signers who have no account will be invited to create one.", rule=rule)
         yield readiness.CheckResult("accounts", readiness.Severity.mind, message)
+
+
+def _check_email(
+    session: Session, act: Actor, review: Review, mail: Mailer
+) -> Iterator[readiness.CheckResult]:
+    """Warn if the requests would wait for a mail server, or for its daily limit."""
+    needed = len(review.unasked) + len(review.others)
+    if mail.awaits_server:
+        message = msg("No email server is set up, so the requests will stay queued until there is one.")
+        yield readiness.CheckResult("email", readiness.Severity.mind, message)
+    elif mail.daily_limit and needed > (room := count_sendable_today(session, act.at, mail.daily_limit)):
+        message = msg(
+            "The email server’s daily limit of %(limit)s leaves room for %(room)s of the %(needed)s "
+            "requests, because a quarter is kept for verification codes. The rest will be sent as the limit "
+            "allows, so allow extra days before the deadline.",
+            limit=mail.daily_limit,
+            room=room,
+            needed=needed,
+        )
+        yield readiness.CheckResult("email", readiness.Severity.mind, message)
 
 
 def _check_locations(session: Session, review: Review) -> Iterator[readiness.CheckResult]:

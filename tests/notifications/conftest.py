@@ -35,6 +35,7 @@ def configure(tmp_path, sqlite_database):
     backends = []
 
     def configure_from(url, **variables):
+        variables = {"FROM": "portal@alliance.example", **variables}
         env = {f"RENSHO_MAIL_{name}": value for name, value in variables.items()}
         env |= {"RENSHO_DATA": str(tmp_path), "RENSHO_SECRET_KEY": SECRET, "RENSHO_MAIL": url}
         settings = from_environment({**env, "RENSHO_BASE_URL": "https://portal.alliance.example"})

@@ -259,3 +259,8 @@ def test_bounces_command_marks_message_as_bounced(database, tmp_path, monkeypatc
     assert result.exit_code == 0, result.output
     assert "1" in result.output
     assert list_message_rows()[0].state is MessageState.bounced
+
+
+def test_newest_messages_of_an_overfull_mailbox_are_read():
+    mailbox = b"From a\nold\n\n" * dsn.MAX_MESSAGES + b"From a\nnew"
+    assert list(dsn.split_mailbox(mailbox))[-1] == b"new"

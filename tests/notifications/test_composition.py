@@ -257,3 +257,25 @@ def test_text_that_looks_encoded_stays_text_in_the_headers(compose, store, text)
     assert str(make_header(decode_header(sender))) == f"{text} <portal@alliance.example>"
     assert [part.get_filename() for part in message.iter_attachments()] == [f"{text}.pdf".replace("=?", "=_")]
     assert "Bcc" not in message
+
+
+@pytest.mark.parametrize(
+    "name", ["Fictional Guild", 'The "A\\B" Guild, <Inc.>', "Guild, of Makers " * 9 + "Ltd"]
+)
+def test_english_email_is_not_needlessly_encoded(compose, name):
+    message = compose(branding=Branding({"en": name}))
+    sender = dict(message.raw_items())["From"]
+    assert "=?" not in sender
+    assert max(map(len, sender.splitlines())) <= 72
+    assert [address.display_name for address in message["From"].addresses] == [name]
+    assert message.get_body(("html",))["Content-Transfer-Encoding"] == "quoted-printable"
+
+
+@pytest.mark.parametrize(
+    ("size", "shown"), [((800, 100), (200, 25)), ((96, 96), (48, 48)), ((30, 20), (30, 20))]
+)
+def test_logo_has_width_and_height_attributes(compose, store, size, shown):
+    logo = io.BytesIO()
+    Image.new("RGB", size).save(logo, "PNG")
+    message = compose(branding=replace(BRANDING, logo=store.put(logo.getvalue())))
+    assert 'width="{}" height="{}"'.format(*shown) in get_body(message, "html")

@@ -7,11 +7,14 @@ from datetime import timedelta
 import pytest
 
 from portal import db
+from portal.config.mail import DEFAULT_SENDER
 from portal.core.actor import system_actor
 from portal.identity.accounts import EMAIL_LINK_LIFETIME
 from portal.identity.login.password_reset import RESET_LINK_LIFETIME
 from portal.notifications import leases, mailer, outbox
 from portal.notifications.delivery import deliver_due
+from portal.notifications.diagnostics import check_mail_server
+from portal.notifications.failures.warning import get_mail_warning
 from portal.notifications.queue_status import MAX_PAUSE, get_queue_status, resume_queue
 from portal.signoffs.requests.codes import CODE_LIFETIME
 from tests.notifications.relay import HANG_UP
@@ -55,6 +58,9 @@ def add_code():
         ("RCPT", "554 5.7.1 <m0@mizuki.example>: Relay access denied"),
         ("DATA", "550 5.4.5 Daily user sending quota exceeded."),
         (".", "554 5.2.0 STOREDRV.Submission.Exception:SubmissionQuotaExceededException"),
+        (".", "550 5.7.1 Email quota exceeded."),
+        ("RCPT", "550 5.7.0 Mail Sending denied."),
+        ("DATA", "550 5.7.1 Invalid credentials for relay [192.0.2.1]."),
         (".", "454 Throttling failure: Daily message quota exceeded."),
     ],
 )
@@ -166,3 +172,23 @@ def test_sending_rate_limit_is_shared_across_workers(database, inbox):
     with ThreadPoolExecutor(3) as pool:
         sent = [sum(pool.map(deliver_due, [after(seconds=second)] * 3)) for second in (0, 1, 2, 59, 60)]
     assert sent == [1, 1, 0, 0, 1]
+
+
+def test_daily_limit_postpones_ordinary_emails_and_keeps_room_for_codes(configure, relay):
+    configure(relay.url, DAILY_LIMIT="4")
+    add_many(5)
+    assert deliver_due(AT) == 3
+    assert db.read(get_mail_warning, system_actor(AT)).is_over_daily_limit
+    add_code()
+    assert (deliver_due(after(minutes=1)), deliver_due(after(hours=23))) == (1, 0)
+    assert deliver_due(after(hours=25)) == 2
+    assert len(relay.recipients) == len(set(relay.recipients)) == 6
+    assert not db.read(get_mail_warning, system_actor(AT)).is_over_daily_limit
+
+
+def test_placeholder_sender_pauses_the_queue_and_fails_the_check(configure, relay):
+    settings = configure(relay.url, FROM=DEFAULT_SENDER)
+    add_many(1)
+    assert (deliver_due(AT), relay.connections, status().queued) == (0, 0, 1)
+    assert "RENSHO_MAIL_FROM" in status().reason
+    assert "real sender" in str(check_mail_server(settings))

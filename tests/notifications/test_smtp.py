@@ -25,7 +25,7 @@ from tests.notifications.relay import HANG_UP, write_certificate
 from tests.notifications.test_delivery import AT, enqueue_mail, list_message_rows
 from tests.notifications.test_queue import add_code, add_many, after
 
-SENDER = "portal@association.example"
+SENDER = "portal@alliance.example"
 CLIENT = {"OAUTH_CLIENT_ID": "app", "OAUTH_CLIENT_SECRET": "hunter2"}
 
 
@@ -254,3 +254,8 @@ def test_microsoft_365_gets_its_documented_rate_by_default():
     env = {"RENSHO_MAIL": "smtp://smtp.office365.com"}
     assert read_mail_settings(env)["mail_rate"] == 30
     assert read_mail_settings({**env, "RENSHO_MAIL_RATE": "0"})["mail_rate"] == 0
+
+
+def test_google_gets_its_daily_limit_and_the_user_name_as_the_default_sender():
+    settings = read_mail_settings({"RENSHO_MAIL": "smtp://office%40alliance.example@smtp.gmail.com"})
+    assert (settings["mail_daily_limit"], settings["mail_from"]) == (2_000, "office@alliance.example")

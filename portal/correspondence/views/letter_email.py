@@ -47,6 +47,8 @@ def send(issue_id: str) -> ResponseReturnValue:
     message = (
         msg("The letter is being sent.")
         if draft.has_mail_server
+        else msg("The email will be sent once an email server is set up.")
+        if house.settings.lacks_mail_server
         else msg("The email will appear in the test inbox.")
     )
     return flash_and_redirect(message, "signoffs.show", round_id=draft.issue.round_id)

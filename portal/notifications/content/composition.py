@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import io
 import logging
+import re
 from collections.abc import Sequence
 from datetime import datetime
 from email.header import Header
@@ -12,6 +14,8 @@ from email.utils import format_datetime
 from functools import lru_cache
 from itertools import chain
 from typing import Final
+
+from PIL import Image
 
 from portal.core.errors import NotFound
 from portal.lib.pdf.image_resize import resize_to_png
@@ -106,7 +110,11 @@ def _set_sender(message: EmailMessage, name: str, address: str) -> None:
 
 @lru_cache(maxsize=16)
 def _encode_sender_name(name: str) -> str:
-    """Encode the entire name. When the standard library folds one, it can leave a comma or "<" unquoted."""
+    """Quote or encode the entire name. The standard library's folding can leave a comma or "<" unquoted."""
+    if name.isascii() and name.isprintable() and "=?" not in name:
+        quoted = '"{}"'.format(re.sub(r'["\\]', r"\\\g<0>", name))
+        # A long name is folded before a space, which unfolding restores.
+        return re.sub(r"(?=.{70})(.{1,69}[^ ])(?= [^ ])", "\\1\n", quoted)
     return Header(headers.to_single_line(name), "utf-8", maxlinelen=76, header_name="From").encode()
 
 
@@ -114,11 +122,20 @@ def _set_body(message: EmailMessage, rendered: RenderedEmail, logo: bytes | None
     text = rendered.as_text()
     message.set_content(text, cte="base64" if not text.isascii() else None)
     html = EmailMessage(policy=message.policy)
-    html.set_content(rendered.as_html(with_logo=logo is not None), subtype="html", cte="base64")
+    markup = rendered.as_html(with_logo=bool(logo), logo_size=_get_display_size(logo) if logo else None)
+    # Spam filters penalize base64 for text that does not need it.
+    html.set_content(markup, subtype="html", cte="quoted-printable" if text.isascii() else "base64")
     if logo is not None:
         html.add_related(logo, "image", "png", cid=f"<{LOGO_CONTENT_ID}>", disposition="inline")
     message.make_alternative()
     message.attach(html)
+
+
+def _get_display_size(logo: bytes) -> tuple[int, int]:
+    """Return the logo's width and height on the screen, for mail clients that ignore sizes in styles."""
+    width, height = Image.open(io.BytesIO(logo)).size
+    scale = min(1, _LOGO_SIZE[0] / 2 / width, _LOGO_SIZE[1] / 2 / height)
+    return max(round(width * scale), 1), max(round(height * scale), 1)
 
 
 def _load_attachments(

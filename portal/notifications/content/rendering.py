@@ -59,9 +59,10 @@ class RenderedEmail:
             parts.append("\n".join(("-" * 30, *self.signature)))
         return "\n\n".join(parts) + "\n"
 
-    def as_html(self, *, with_logo: bool = False) -> str:
-        """Return the HTML body. With *with_logo*, it shows the embedded image `LOGO_CONTENT_ID`."""
-        return _get_layout().render(mail=self, logo=f"cid:{LOGO_CONTENT_ID}" if with_logo else None)
+    def as_html(self, *, with_logo: bool = False, logo_size: tuple[int, int] | None = None) -> str:
+        """Return the HTML body. With *with_logo*, it shows the image `LOGO_CONTENT_ID` at *logo_size*."""
+        logo = f"cid:{LOGO_CONTENT_ID}" if with_logo else None
+        return _get_layout().render(mail=self, logo=logo, logo_size=logo_size)
 
 
 @dataclass

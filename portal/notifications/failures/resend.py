@@ -31,7 +31,7 @@ _BAD_RECIPIENT: Final = re.compile(r"5\d\d[ -]5\.(?:1\.(?:[12346]|10)|2\.1)\b")
 
 @dataclass(frozen=True)
 class FailedEmail:
-    """A failed email, as the feature that queued it sees it."""
+    """A failed or delayed email, as the feature that queued it sees it."""
 
     key: str
     template: str

@@ -14,6 +14,7 @@ from portal.core.permissions import Permission
 from portal.notifications import queue_status
 from portal.notifications.failures import resend
 from portal.notifications.models import Message, MessageState
+from portal.notifications.outbox import OVER_DAILY_LIMIT
 
 
 @dataclass(frozen=True)
@@ -24,6 +25,7 @@ class MailWarning:
     reason: str | None
     waiting: int
     failed: int
+    is_over_daily_limit: bool = False
 
 
 def get_mail_warning(session: Session, act: Actor) -> MailWarning:
@@ -50,6 +52,9 @@ def _select_warning(cutoff: datetime) -> sa.Executable:
         sa.select(last_tried.last_error).where(*is_paused).limit(1).scalar_subquery().label("reason"),
         count.where(Message.state == MessageState.queued).scalar_subquery().label("waiting"),
         count.where(resend.is_unhandled_failure(cutoff)).scalar_subquery().label("failed"),
+        sa.exists()
+        .where(Message.state == MessageState.queued, Message.last_error == OVER_DAILY_LIMIT)
+        .label("is_over_daily_limit"),
     )
 
 

@@ -16,6 +16,7 @@ _SERVER_TEXT: Final = re.compile(
     | SubmissionQuotaExceeded | SendAsDenied | OutboundSpam
     | STOREDRV\.Submission.*(Quota|mailbox\ full) | mailbox\ full.*STOREDRV\.Submission
     | sending\ (quota|limit|rate|paused|suspended) | (daily|hourly)\ [\w ]*(quota|limit) | too\ many\ messages
+    | email\ quota\ exceeded | mail\ (sending|relay)\ denied | invalid\ credentials\ for\ relay  # Google
     | address\ is\ not\ verified                # Amazon SES
     | sender\ address\ rejected | client\ host\ rejected  # Postfix delays these until RCPT TO
     | relay(ing)?\ (access\ )?(denied|not\ permitted) | unable\ to\ relay | authentication\ required

@@ -16,7 +16,7 @@ from typing import Final
 from urllib.parse import unquote, urlsplit
 
 from portal.config import LOOPBACK, Settings
-from portal.config.mail import split_sender
+from portal.config.mail import DEFAULT_SENDER, split_sender
 from portal.lib.http_client import PUBLIC_ONLY, AddressNotAllowedError, EgressPolicy
 from portal.notifications.headers import to_ascii_domain
 from portal.notifications.mailer import MailFailure, MailServerError
@@ -51,6 +51,8 @@ class SmtpMailer:
     """The name sent with EHLO; by default, this machine's."""
     policy: EgressPolicy | None = None
     """The IP addresses that the server may have; None allows all."""
+    lacks_sender: bool = False
+    """Whether the sender is still the placeholder. Emails from it would be accepted and then discarded."""
     _idle: dict[SmtpConnection, Timer] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     def send(self, name: str, message: EmailMessage) -> None:
@@ -106,6 +108,9 @@ class SmtpMailer:
 
     def connect(self) -> SmtpConnection:
         """Connect, start TLS and sign in. Raises `MailServerError`."""
+        if self.lacks_sender:
+            reason = f"{DEFAULT_SENDER} is a placeholder; set RENSHO_MAIL_FROM to your own email address"
+            raise MailServerError(reason, MailFailure.placeholder)
         url = urlsplit(self.url)
         implicit_tls = url.scheme == "smtps"
         with _server_errors(MailFailure.connection):
@@ -235,6 +240,8 @@ def _get_client_name(base_url: str) -> str:
 
 def create_smtp_mailer(settings: Settings) -> SmtpMailer:
     """Build the SMTP backend for *settings*. The user name defaults to the sender's email address."""
+    sender = split_sender(settings.mail_from)[1]
+    is_local_trial = settings.local and urlsplit(settings.mail).hostname in LOOPBACK
     oauth = None
     if settings.mail_oauth_client_id:
         oauth = OAuthClient(
@@ -245,12 +252,13 @@ def create_smtp_mailer(settings: Settings) -> SmtpMailer:
         )
     return SmtpMailer(
         settings.mail,
-        username=split_sender(settings.mail_from)[1] if oauth or settings.mail_password else "",
+        username=sender if oauth or settings.mail_password else "",
         password=settings.mail_password,
         oauth=oauth,
         insecure=settings.mail_insecure,
         client_name=_get_client_name(settings.base_url),
         policy=_get_policy(settings),
+        lacks_sender=sender == DEFAULT_SENDER and not is_local_trial,
     )
 
 

@@ -49,7 +49,7 @@ def run_quick_checks(installation: Installation, act: Actor, *, show_errors: boo
     yield from _check_seal_expiry(installation, act)
     yield from _check_jobs(act, show_errors=show_errors)
     yield from _check_mail_queue(installation, act)
-    if db.read(_has_overdue_work, act):
+    if db.read(_has_overdue_work, act, is_mail_held=installation.settings.lacks_mail_server):
         yield Finding(Level.warning, msg("Background tasks are overdue. Check that the worker is running."))
     yield from check_backups(installation.settings, act)
 
@@ -117,14 +117,14 @@ def _check_mail_queue(installation: Installation, act: Actor) -> Iterator[Findin
         yield Finding(Level.error, msg("Sending emails is paused. %(reason)s", reason=status.reason or ""))
 
 
-def _has_overdue_work(session: Session, act: Actor) -> bool:
+def _has_overdue_work(session: Session, act: Actor, *, is_mail_held: bool) -> bool:
     """Return True if a job, an email or an unsigned log entry has waited for `MAX_WORKER_DELAY`."""
     earlier = replace(act, at=act.at - MAX_WORKER_DELAY)
     if queue.get_job_backlog(session, earlier).waiting:
         return True
     # A rate limit can hold back a large batch for longer.
     long_ago = replace(act, at=act.at - 4 * MAX_WORKER_DELAY)
-    if delivery.has_due_message(session, long_ago):
+    if not is_mail_held and delivery.has_due_message(session, long_ago):
         return True
     checkpoint, newest = log.get_latest_checkpoint(session), log.list_public_entries(session, act, limit=1)
     is_signed = checkpoint is not None and checkpoint.size >= log.get_log_size(session)

@@ -24,7 +24,7 @@ PERMISSION: Final = Permission.association_govern
 BINDING: Final = "settings"
 """Step-up binding label. It is combined with the `Section`."""
 
-_NOT_CREDENTIALS: Final = frozenset({"RENSHO_MAIL_FROM", "RENSHO_MAIL_RATE"})
+_NOT_CREDENTIALS: Final = frozenset({"RENSHO_MAIL_FROM", "RENSHO_MAIL_RATE", "RENSHO_MAIL_DAILY_LIMIT"})
 """The variables that have no effect on where, or how securely, a secret is sent."""
 
 

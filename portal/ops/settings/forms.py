@@ -107,6 +107,7 @@ class MailForm(ServerForm):
     )
     sender = _text_field(_l("Sender"), DataRequired())
     rate = IntegerField(_l("Maximum emails per minute"), [Optional(), NumberRange(1, 100_000)])
+    daily_limit = IntegerField(_l("Maximum emails per day"), [Optional(), NumberRange(1, 999_999)])
     user = _text_field(_l("Username"))
     method = RadioField(
         _l("Authentication"),
@@ -154,6 +155,7 @@ class MailForm(ServerForm):
             "encryption": url.scheme,
             "sender": values["RENSHO_MAIL_FROM"],
             "rate": int(values["RENSHO_MAIL_RATE"]) if values["RENSHO_MAIL_RATE"] else None,
+            "daily_limit": int(values.get("RENSHO_MAIL_DAILY_LIMIT") or 0) or None,
             "user": unquote(url.username or ""),
             "method": "microsoft" if tenant else "google" if client_id else "password",
             "tenant": tenant,
@@ -167,6 +169,7 @@ class MailForm(ServerForm):
             "RENSHO_MAIL": f"{self.encryption.data}://{user}{host.lower()}:{self.port.data}",
             "RENSHO_MAIL_FROM": self.sender.data,
             "RENSHO_MAIL_RATE": str(self.rate.data or ""),
+            "RENSHO_MAIL_DAILY_LIMIT": str(self.daily_limit.data or ""),
         }
         if self.method.data == "password":
             return values | (self._get_secrets("RENSHO_MAIL_PASSWORD") if user else {})

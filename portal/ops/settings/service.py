@@ -89,16 +89,25 @@ def get_effective_installation(installation: Installation) -> Installation:
 
 
 def get_effective_mailer(installation: Installation, mailer: Mailer) -> Mailer:
-    """Return *mailer* with the stored server and sender, if there are any."""
+    """Return *mailer* with the stored server and sender, if there are any.
+
+    An installation in real use that has no server holds its emails instead of writing them to the test inbox.
+    """
     settings = installation.settings
     stored = _load_sections().get(Section.mail) if settings.accepts_stored_mail else None
     if stored is None:
-        return mailer
+        return replace(mailer, awaits_server=settings.lacks_mail_server)
     try:
         configured = _create_mailer(_apply_section(settings, Section.mail, stored))
     except InvalidSettingError:
         return replace(mailer, backend=UnavailableBackend(str(_UNREADABLE[Section.mail])))
-    return replace(mailer, backend=configured.backend, sender=configured.sender, rate=configured.rate)
+    return replace(
+        mailer,
+        backend=configured.backend,
+        sender=configured.sender,
+        rate=configured.rate,
+        daily_limit=configured.daily_limit,
+    )
 
 
 @lru_cache(maxsize=1)

@@ -19,6 +19,7 @@ from portal.drafting import service as drafting
 from portal.drafting.imports.service import list_import_notices
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.letters.views.base import current_installation
+from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
 from portal.sending.terms import Terms, circulate_on_terms, find_terms, send_on_terms
@@ -231,7 +232,13 @@ def _render_review(
     seal, sentence = get_hooks().describe_seal(act.at), None
     try:
         checks = db.read(
-            service.check_review, act, review=current, rule=editor.rule or "1", terms=terms, seal=seal
+            service.check_review,
+            act,
+            review=current,
+            rule=editor.rule or "1",
+            terms=terms,
+            seal=seal,
+            mail=refresh_mailer(),
         )
     except ValidationError as error:  # The rule names a company that is no longer listed.
         checks, problems = (), problems or error.problems

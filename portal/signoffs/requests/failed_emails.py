@@ -17,7 +17,7 @@ from portal.signoffs import tally
 from portal.signoffs.models import Round
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
-from portal.signoffs.requests.stage import awaits_answer, get_letter_id, lock_stage
+from portal.signoffs.requests.stage import awaits_answer, get_letter_id, get_request_stage, lock_stage
 
 _OPEN_ROUND_TEMPLATES: Final = frozenset(
     {"signoffs/opened", "signoffs/extended", "signoffs/reminder", "signoffs/prepared"}
@@ -35,6 +35,16 @@ def is_round_email_relevant(session: Session, act: Actor, email: FailedEmail) ->
         return True
     row = session.get(Round, email.context["round_id"])
     return row is not None and tally.build_round_view(session, row).takes_acts(act.at)
+
+
+def has_round_email_expired(session: Session, act: Actor, email: FailedEmail) -> bool:
+    """Return True if a delayed email's link is no longer valid, or it asks for an answer too late."""
+    link = session.get(SignatureLink, email.key[-32:]) if email.template == "signoffs/request" else None
+    if link is None:
+        return not is_round_email_relevant(session, act, email)
+    row = session.get_one(SignatureRequest, link.request_id)
+    is_wanted = email.context.get("link_only") or get_request_stage(session, row).is_open(act.at)
+    return not (is_wanted and links.is_valid(session, act, row))
 
 
 def reissue_request_email(session: Session, act: Actor, email: FailedEmail) -> bool:

@@ -113,6 +113,21 @@ def test_the_email_page_warns_that_emails_without_a_server_are_not_sent_later(br
     assert "will not be sent later" in browser.get("/settings/email")
 
 
+def test_email_page_warns_about_the_sent_folder_and_saves_the_daily_limit(browser):
+    browser.post("/settings/email", **MAIL, daily_limit="500")
+    page = browser.get("/settings/email")
+    assert "Sent folder" in page
+    assert 'value="500"' in page
+    assert mailer.refresh_mailer().daily_limit == 500
+
+
+def test_email_log_does_not_call_an_email_in_the_test_inbox_sent(browser, smtp):
+    queue_email()
+    deliver()
+    browser.post("/settings/email", **{**MAIL, "port": smtp.port})
+    assert "In test inbox" in browser.get("/messages")
+
+
 def test_saving_email_settings_resumes_a_paused_queue_with_the_new_server(browser, smtp):
     browser.post("/settings/email", **{**MAIL, "port": free_port()})
     queue_email()

@@ -1,0 +1,80 @@
+"""An installation in real use holds its emails until a server is entered, and Review warns of delays."""
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from portal import db
+from portal.core.actor import system_actor
+from portal.notifications import mailer, outbox
+from portal.notifications.delivery import can_deliver, deliver_due
+from portal.ops.settings import store
+from portal.sending import service as sending
+from portal.signoffs.rounds.preview import RoundTerms
+from tests.identity.pages import small_app
+from tests.sending.test_mail_outage import relay
+from tests.support.servers import free_port
+
+__all__ = ["relay"]
+
+BASE_URL = "https://letters.ha.example"
+
+
+@pytest.fixture
+def app(tmp_path, database):
+    return small_app(tmp_path / "data", base_url=BASE_URL, private_servers=True)
+
+
+def enter_server(app, port, **values):
+    values |= {"RENSHO_MAIL": f"smtp://127.0.0.1:{port}", "RENSHO_MAIL_FROM": "letters@ha.example"}
+    secrets = app.extensions["rensho-settings"].secrets
+    db.run(
+        lambda session, _act: store.write_section(session, store.Section.mail, values, secrets),
+        system_actor(datetime.now(UTC)),
+    )
+
+
+def run_worker(at):
+    while can_deliver(system_actor(at)):
+        deliver_due(at)
+
+
+@pytest.mark.both_databases
+def test_every_signer_gets_one_request_after_a_server_is_entered(app, office, relay):
+    office.send()
+    assert deliver_due(office.staff.at) == 0
+    assert set(office.column("SELECT state FROM message")) == {"queued"}
+    assert not app.extensions["rensho-settings"].outbox_dir.exists()
+
+    later = office.staff.at + timedelta(days=6)
+    enter_server(app, free_port())  # A mistake at the first try loses nothing.
+    run_worker(later)
+    enter_server(app, relay.port)
+    run_worker(later + timedelta(minutes=1))
+    assert sorted(relay.recipients) == ["jane@acme.example", "yamada@aozora.example"]
+    assert set(office.column("SELECT state FROM message")) == {"sent"}
+
+
+def test_expired_requests_invitations_and_codes_are_not_sent(app, office, relay):
+    office.send()
+    expiry = {"expires_at": (office.staff.at + timedelta(days=1)).isoformat()}
+    for template in ("invitation", "signoffs/code"):
+        fields = {"key": template, "to": "kim@acme.example", "language": "en", "template": template}
+        db.run(outbox.enqueue_message, office.staff, **fields, context=expiry)
+    enter_server(app, relay.port)
+    run_worker(office.staff.at + timedelta(days=8))
+    assert relay.recipients == []
+    assert office.column("SELECT last_error FROM message") == [outbox.EXPIRED] * 4
+
+
+def test_review_warns_when_requests_would_wait(app, office):
+    def warn():
+        terms = RoundTerms(office.staff.at + timedelta(days=7))
+        arguments = {"review": office.review(), "rule": "1", "terms": terms, "mail": mailer.refresh_mailer()}
+        return str([str(check) for check in db.read(sending.check_review, office.staff, **arguments)])
+
+    assert "stay queued" in warn()
+    enter_server(app, 25, RENSHO_MAIL_DAILY_LIMIT="1")
+    assert "daily limit" in warn()
+    enter_server(app, 25, RENSHO_MAIL_DAILY_LIMIT="2")
+    assert "email server" not in warn()
