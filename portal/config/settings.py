@@ -89,8 +89,6 @@ class Settings:
     mail_password: str = field(default="", repr=False)
     mail_rate: int = 0
     """The maximum number of emails per minute across all workers; 0 means no limit."""
-    mail_daily_limit: int = 0
-    """The number of emails that the provider accepts in 24 hours; 0 means no known limit."""
     mail_insecure: bool = False
     """Whether a relay on another host may be used without TLS or a trusted certificate."""
     mail_oauth_client_id: str = ""
@@ -108,6 +106,8 @@ class Settings:
     """Whether mail servers and time-stamp authorities entered in the browser may have private addresses."""
     variable_names: frozenset[str] = frozenset()
     """The names of the ``RENSHO_`` variables that are set and not empty."""
+    mail_daily_limit: int = 0
+    """The number of emails that the provider accepts in 24 hours; 0 means no known limit."""
 
     @property
     def secrets(self) -> tuple[str, ...]:
