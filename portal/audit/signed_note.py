@@ -45,6 +45,10 @@ class NoteError(ValueError):
         self.sentence = sentence
 
 
+class UnknownKeyError(NoteError):
+    """A well-formed note has no signature from any of the given keys."""
+
+
 # --- Keys ---
 
 
@@ -135,7 +139,7 @@ def verify_note(note: str, verifiers: Sequence[Verifier]) -> str:
                     raise NoteError(msg("The signature from %(name)s is invalid.", name=name))
                 accepted = True
     if not accepted:
-        raise NoteError(msg("The note is not signed with a known key."))
+        raise UnknownKeyError(msg("The note is not signed with a known key."))
     return text
 
 

@@ -61,7 +61,7 @@ def verify(
         for line in result.lines(language):
             click.echo(line)
     if not result.verdict.finished:
-        if not generous:
+        if result.verdict.was_interrupted and not generous:
             click.echo(
                 msg("To allow more time and memory for verification, add --generous.").render(language),
                 err=True,
@@ -77,7 +77,7 @@ def verify_receipt(file: Path, key: Path | None) -> None:
     """Check that a receipt is in the log.
 
     FILE is the receipt's PDF, or its JSON with proof. The exit status is 0 only if the log holds this answer.
-    It is 3 if the file could not be checked for lack of memory.
+    It is 3 if the file could not be checked, for example for lack of memory.
 
     Needs no database. Without --key, this installation's current log key is used. A rotated key may be
     compromised, so a receipt signed with one needs --key. A key retired by a recovery is accepted.
@@ -86,15 +86,15 @@ def verify_receipt(file: Path, key: Path | None) -> None:
 
     require_readable(file, key)
     try:
-        holds = _report_receipt(file, key)
+        status = _report_receipt(file, key)
     except MemoryError:
         click.echo(Verdict(VerificationStatus.not_checked, ()).sentence.render(get_terminal_language()))
         sys.exit(EXIT_NOT_CHECKED)
-    sys.exit(0 if holds else 1)
+    sys.exit(status)
 
 
-def _report_receipt(file: Path, key: Path | None) -> bool:
-    """Verify a receipt, print the result and return True if it is valid."""
+def _report_receipt(file: Path, key: Path | None) -> int:
+    """Verify a receipt, print the result and return the exit status."""
     from portal.signoffs.receipts import pdf_verification, verification
 
     data = file.read_bytes()
@@ -108,7 +108,9 @@ def _report_receipt(file: Path, key: Path | None) -> bool:
     )
     for line in result.lines(get_terminal_language()):
         click.echo(line)
-    return result.holds
+    if not result.finished:
+        return EXIT_NOT_CHECKED
+    return 0 if result.holds else 1
 
 
 def _choose_receipt_key(document: dict[str, Any]) -> str:

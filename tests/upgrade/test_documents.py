@@ -4,6 +4,7 @@ import gettext
 import json
 import lzma
 import zipfile
+import zlib
 from datetime import UTC, datetime
 
 import pytest
@@ -19,6 +20,7 @@ from portal.letters.verification.pdf_reader import SealedPdf
 from portal.signoffs.receipts import pdf
 from portal.signoffs.receipts.pdf import PROOF_ATTACHMENT_NAME, ReceiptLayout, render_receipt_pdf
 from portal.signoffs.receipts.pdf_verification import verify_receipt_pdf
+from tests.cli import runner
 from tests.upgrade.conftest import BASELINES, run_command
 
 RECEIPT_KINDS = {
@@ -79,6 +81,23 @@ def test_baseline_is_small_and_has_no_local_paths(baseline):
 )
 def test_stored_receipt_verifies_after_translations_change(baseline, kind, language):
     assert verify_receipt_pdf(*read_receipt(baseline, f"{kind}.{language}.pdf")).holds
+
+
+@pytest.mark.parametrize("baseline", ["8d64eb5a"], indirect=True)
+def test_receipt_is_not_checked_if_this_installation_compresses_differently(baseline, tmp_path, monkeypatch):
+    data, proof, vkey = read_receipt(baseline, "abstain.en.pdf")
+    assert verify_receipt_pdf(data + b"\n", proof, vkey).finished
+    compress = zlib.compress
+    monkeypatch.setattr(zlib, "compress", lambda data, *_: compress(data, 1))
+    key, file = (
+        baseline.snapshot / "downloads" / "log.vkey",
+        baseline.snapshot / "receipts" / "abstain.en.pdf",
+    )
+    result = runner.run_command(tmp_path, "verify-receipt", "--key", key, file)
+    assert (result.returncode, result.stdout.count("  ok ")) == (3, 4)
+    assert "could not be checked" in result.stdout
+    forged = verify_receipt_pdf(data, {**proof, "text": {}}, vkey)
+    assert (forged.holds, forged.finished) == (False, True)
 
 
 def test_receipt_verifies_without_its_ui_language(baseline, monkeypatch):

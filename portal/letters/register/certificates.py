@@ -1,4 +1,4 @@
-"""Publish the seal's certificates, including earlier ones with which issued letters were sealed."""
+"""Publish the seal's certificates and the log's keys, including the earlier ones that issued letters name."""
 
 from __future__ import annotations
 
@@ -10,7 +10,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Actor
+from portal.audit.recovery import list_recoveries
+from portal.core.actor import Actor, system_actor
 from portal.core.errors import NotFound
 from portal.letters.installation import Installation
 from portal.letters.models import Edition
@@ -37,6 +38,21 @@ def build_seal_pem(act: Actor, *, installation: Installation, fingerprint: str =
         f"Earlier certificate: {url}?fingerprint={other}\n" for other in files if other != sealer.fingerprint
     )
     return "".join(links) + sealer.pem()
+
+
+def get_log_vkey(act: Actor, *, installation: Installation, key_id: str = "") -> str:
+    """Return the log's verifier key with this hexadecimal ID, by default the current one.
+
+    Raise `NotFound` unless it is the current key or one that a rotation or a recovery retired.
+    """
+    vkeys = [verifier.vkey for verifier in installation.log_key.verifiers]
+    if key_id and installation.log_key.series:
+        recoveries = db.read(list_recoveries, system_actor(act.at))
+        vkeys += [vkey for recovery in recoveries for log in recovery.former for vkey in log.vkeys]
+    for vkey in vkeys:
+        if key_id in {"", vkey.split("+")[1]}:
+            return vkey
+    raise NotFound
 
 
 @db.cached_query

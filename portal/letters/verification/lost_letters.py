@@ -11,6 +11,7 @@ from portal.audit.recovery import Recovery
 from portal.audit.signed_note import NoteError, TlogProof, Verifier, is_signed_by
 from portal.core.i18n.messages import msg
 from portal.letters.verification.verdict import (
+    Obstacle,
     StepName,
     StepOutcome,
     Verdict,
@@ -66,12 +67,15 @@ def reassess_unregistered(
         if not verdict.finished:
             return verdict
     file_steps = [step for step in verdict.steps if step.name is not StepName.register]
-    if all(step.outcome is StepOutcome.passed for step in file_steps if step.name is not StepName.log):
+    is_uncompared = verdict.facts.get("obstacle") == Obstacle.rendering
+    excused = (StepName.log, StepName.record) if is_uncompared else (StepName.log,)
+    if all(step.outcome is StepOutcome.passed for step in file_steps if step.name not in excused):
         if StepName.log in verdict.failed:
             return replace(verdict, finding=VerificationStatus.unknown)
         reason = msg("The register is incomplete for the date of this letter.")
         register = VerificationStep(StepName.register, StepOutcome.not_possible, reason)
-        return Verdict(VerificationStatus.record_lost, (register, *file_steps), verdict.facts)
+        finding = VerificationStatus.not_checked if is_uncompared else VerificationStatus.record_lost
+        return Verdict(finding, (register, *file_steps), verdict.facts)
     if StepName.signature in verdict.failed and StepName.coverage not in verdict.failed:
         # A certificate that was installed in the gap is lost too, so this does not show a forgery.
         return replace(verdict, finding=VerificationStatus.unknown)

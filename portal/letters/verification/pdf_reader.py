@@ -41,6 +41,9 @@ _COMPRESSION_DEPENDENT: Final = re.compile(rb"/Length \d+|\d{10} (?=\d{5} n)|sta
 logging.getLogger("pyhanko").setLevel(logging.CRITICAL)  # Untrusted files must not flood the logs.
 
 
+PAGES_DIFFER = msg("The pages do not match the embedded record.")
+
+
 class UnreadablePdfError(Exception):
     """The file is not a PDF, or is too damaged to parse."""
 
@@ -154,12 +157,12 @@ class SealedPdf:
         first = self._reader.get_historical_resolver(0)
         tables = self._reader.xrefs
         letter = self.data[: min(_get_object_offsets(tables, revision=1))]
-        if letter != rendered and not (
+        is_same = letter == rendered or (
             _have_same_objects(expected, first)
             and _strip_streams(rendered, expected.xrefs, expected) == _strip_streams(letter, tables, first)
-        ):
-            return msg("The pages do not match the embedded record.")
-        return self._update_problem(first)
+        )
+        # The update comes first, because its faults do not depend on how this installation renders.
+        return self._update_problem(first) or (None if is_same else PAGES_DIFFER)
 
     def _update_problem(self, first: Any) -> LazyMessage | None:
         """Check that the seal's update only adds objects and links them from the catalogue and one page."""
@@ -260,6 +263,13 @@ def _iter_name_tree(tree: Any) -> Iterator[Any]:
         names, kids = _get_resolved(node, "/Names", []), _get_resolved(node, "/Kids", [])
         yield from (names[index] for index in range(1, len(names), 2))
         pending += [kids[index] for index in range(len(kids))]
+
+
+def serialize_uncompressed(pdf: bytes) -> bytes:
+    """Return all that `SealedPdf.differs_from` compares of an unsealed PDF, whichever zlib compressed it."""
+    reader = PdfFileReader(io.BytesIO(pdf), strict=True)
+    objects = map(reader.get_object, _get_object_offsets(reader.xrefs, revision=0).values())
+    return b"".join((_strip_streams(pdf, reader.xrefs, reader), *map(_serialize_object, objects)))
 
 
 def _have_same_objects(expected: Any, actual: Any) -> bool:

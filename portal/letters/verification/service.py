@@ -255,7 +255,9 @@ def check_file(
     )
     default = VerificationLimits(VERIFY_CPU_SECONDS if entry else UNREGISTERED_CPU_SECONDS)
     verdict = verify(**asdict(limits or default))
-    if entry and not limits and not verdict.finished:  # A registered file is our own, so it is safe to read.
+    if (
+        entry and not limits and verdict.was_interrupted
+    ):  # A registered file is our own, so it is safe to read.
         verdict = verify(**asdict(GENEROUS_LIMITS))
     verdict = lost_letters.reassess_unregistered(
         verdict,

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from portal.audit import merkle
 from portal.audit.keys import get_base_origin
-from portal.audit.signed_note import NoteError, TlogProof, Verifier
+from portal.audit.signed_note import NoteError, TlogProof, UnknownKeyError, Verifier
 from portal.core.digest import canonical_json, digest_bytes
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.record import images
@@ -31,7 +31,7 @@ from portal.letters.verification.signature import (
     find_signatures,
     verify_signature,
 )
-from portal.letters.verification.verdict import StepName, StepOutcome, VerificationStep
+from portal.letters.verification.verdict import Obstacle, StepName, StepOutcome, VerificationStep
 from portal.lib.pdf.images import PdfImage
 
 if TYPE_CHECKING:  # It loads pyHanko, which a web process leaves to the sandbox.
@@ -58,6 +58,7 @@ MAX_FACTS: Final = 1_000_000
 ISSUED_ENTRY_KIND: Final = "letters:letter:issued"
 ARCHIVED_ENTRY_KIND: Final = "letters:letter:archived"
 """Log entry kinds for letters and for their archival copies (`portal.letters.seal.long_term`)."""
+_CANNOT_RENDER: Final = msg("The letter cannot be regenerated from the embedded record.")
 
 LetterRenderer = Callable[[Mapping[str, Any], bytes, Iterable[PdfImage]], bytes]
 """A function that renders the unsealed PDF from a projection, its schedule and its images."""
@@ -118,11 +119,10 @@ def run_file_steps(
         copy=data if len(letter) < len(data) else b"",
     )
     _load_embedded_files(context)
-    steps = [
-        _check_signature(context),
-        _check_coverage(context),
-        _check_docmdp(context),
-        _check_record(context),
+    steps = [_check_signature(context), _check_coverage(context), _check_docmdp(context)]
+    is_seal_broken = any(step.outcome is StepOutcome.failed for step in steps)
+    steps += [
+        _check_record(context, is_seal_broken=is_seal_broken),
         _check_log_proof(context, log_vkey, proof_text),
     ]
     signed = pinned is not None and any(
@@ -287,8 +287,14 @@ def _check_docmdp(case: _VerificationContext) -> VerificationStep:
     return _passed_step(name, msg("The seal prohibits any change to the document."))
 
 
-def _check_record(case: _VerificationContext) -> VerificationStep:
-    from portal.letters.verification.pdf_reader import UnreadablePdfError
+def _check_record(case: _VerificationContext, *, is_seal_broken: bool) -> VerificationStep:
+    """Compare the file with a new rendering of its record.
+
+    If they differ, a specimen shows whether the file or this installation is at fault. It is not rendered for
+    a file with a broken seal, which is rejected either way.
+    """
+    from portal.letters.verification.pdf_reader import PAGES_DIFFER, UnreadablePdfError
+    from portal.letters.verification.specimens import SPECIMENS
 
     name = StepName.record
     if case.pdf is None:
@@ -310,7 +316,17 @@ def _check_record(case: _VerificationContext) -> VerificationStep:
     except Exception as error:
         if is_environment_error(error):
             raise
-        problem = msg("The letter cannot be regenerated from the embedded record.")
+        problem = _CANNOT_RENDER
+    if (
+        problem in (PAGES_DIFFER, _CANNOT_RENDER)
+        and not is_seal_broken
+        and SPECIMENS.is_changed(case.projection.get("layout"))
+    ):
+        case.facts["obstacle"] = Obstacle.rendering
+        return _impossible_step(
+            name,
+            msg("The pages were not compared, because a built-in sample letter also renders differently."),
+        )
     if problem is not None:
         return _failed_step(name, problem)
     return _passed_step(
@@ -352,6 +368,15 @@ def _check_log_proof(
         if proof.extra is None:
             return _failed_step(name, msg("The proof does not include the log entry."))
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra), verifier)
+    except UnknownKeyError:
+        case.facts["obstacle"] = Obstacle.log_key
+        return _failed_step(
+            name,
+            msg(
+                "The proof is not signed with a known key. "
+                "It is from another log, or the log’s key has changed."
+            ),
+        )
     except NoteError as error:
         return _failed_step(name, error.sentence)
     case.facts |= {"log_origin": verifier.name, "log_index": proof.index, "log_size": checkpoint.size}

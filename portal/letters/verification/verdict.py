@@ -11,6 +11,7 @@ from enum import StrEnum
 from typing import Any, Final
 
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.pdf.specimens import RENDERING_CHANGED_MESSAGE
 
 
 class StepName(StrEnum):
@@ -45,6 +46,15 @@ class VerificationStatus(StrEnum):
     """The seal is valid, but the letter dates from a period that the register lost in a recovery."""
     not_checked = "not_checked"
     """The check did not finish. This is no evidence for or against the file."""
+
+
+class Obstacle(StrEnum):
+    """A reason, outside the file, why a step could not confirm it."""
+
+    rendering = "rendering"
+    """This installation does not reproduce the specimen of the letter's layout."""
+    log_key = "log_key"
+    """The proof was not signed with the given log key."""
 
 
 @dataclass(frozen=True)
@@ -108,8 +118,9 @@ class Verdict:
     ``date``, ``rehearsal``, ``draft`` (drafts only), ``association``, ``addressee``, ``total``, ``named``,
     ``works``, ``signer``, ``fingerprint``, ``signed_at``, ``timestamp``, ``log_origin``, ``log_index``,
     ``log_size``, ``reason`` (for the withdrawal) and ``supporters`` (their number, which ``total`` excludes).
-    For an *altered*, *unknown* or *draft* file, the facts from its record are under ``claimed`` instead.
-    Anyone could have written them, so never present them as true.
+    ``obstacle`` is an `Obstacle`, if a step met one. For an *altered*, *unknown*, *draft* or *not checked*
+    file, the facts from its record are under ``claimed`` instead. Anyone could have written them, so never
+    present them as true.
     """
 
     finding: VerificationStatus
@@ -126,6 +137,20 @@ class Verdict:
         return self.finding is not VerificationStatus.not_checked
 
     @property
+    def was_interrupted(self) -> bool:
+        """True if the steps did not run to their end, so that another attempt may give a verdict."""
+        return not self.finished and "obstacle" not in self.facts
+
+    @property
+    def has_only_wrong_log_key(self) -> bool:
+        """True if the file passes its own steps, but the proof and the log key do not belong together."""
+        return (
+            self.facts.get("obstacle") == Obstacle.log_key
+            and self.failed == (StepName.log,)
+            and "signer" in self.facts
+        )
+
+    @property
     def sentence(self) -> LazyMessage:
         """The message that describes the status."""
         if self.genuine and self.facts.get("rehearsal"):
@@ -137,6 +162,13 @@ class Verdict:
             return msg(
                 "The former transparency log shows that the association issued this letter. The records "
                 "for its date were lost, so the register cannot confirm that it is still in effect."
+            )
+        if not self.finished and not self.was_interrupted:
+            return RENDERING_CHANGED_MESSAGE
+        if self.has_only_wrong_log_key:
+            return msg(
+                "This file has the association’s seal, but its proof is from another log or key, so there is "
+                "no evidence that it was issued. Ask the association for this letter’s log verification key."
             )
         return _STATUS_MESSAGES[self.finding]
 

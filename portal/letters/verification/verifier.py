@@ -14,7 +14,8 @@ log key and the proof.
 
 A file is genuine only if the register or the log confirms that these exact bytes were issued. A valid
 signature is not enough: without a proof the verdict is *unknown*, and the steps explain why. If the
-steps cannot finish, the verdict is *not checked* and reports nothing about the file.
+steps cannot finish, the verdict is *not checked* and reports nothing about the file. It is also *not
+checked* if no step fails but this installation cannot render the letter's layout as it was released.
 """
 
 from __future__ import annotations
@@ -41,6 +42,7 @@ from portal.letters.verification.steps import (
     run_file_steps,
 )
 from portal.letters.verification.verdict import (
+    Obstacle,
     StepName,
     StepOutcome,
     Verdict,
@@ -262,7 +264,8 @@ def _build_verdict(
         first = _build_register_step(entry)
     all_steps = (first, *steps)
     facts = {**facts, "sha256": digest}
-    if entry is not None and not _any_failed(all_steps):
+    is_uncompared = facts.get("obstacle") == Obstacle.rendering and not _any_failed(all_steps)
+    if entry is not None and not _any_failed(all_steps) and not is_uncompared:
         return Verdict(
             _get_registered_status(entry),
             all_steps,
@@ -273,6 +276,10 @@ def _build_verdict(
     # The record of an unverified file may be forged, so report its contents only as claims.
     claimed = {key: facts.pop(key) for key in RECORD_FACTS if key in facts}
     finding = VerificationStatus.altered if is_ours and _any_failed(all_steps) else VerificationStatus.unknown
+    if is_uncompared:
+        finding = VerificationStatus.not_checked
+    elif Verdict(finding, all_steps, facts).has_only_wrong_log_key:
+        finding = VerificationStatus.unknown
     if claimed.get("draft"):  # A file that claims to be a draft is not a letter, regardless of its author.
         finding = VerificationStatus.draft
     return Verdict(finding, all_steps, {**facts, "claimed": claimed})

@@ -417,5 +417,8 @@ def seal_pem() -> ResponseReturnValue:
 
 @public(bp, "/verify/log.vkey")
 def log_vkey() -> ResponseReturnValue:
-    """Return the log's verifier key, for offline verification."""
-    return Response(current_installation().log_key.vkey + "\n", mimetype="text/plain")
+    """Return the log's verifier key for offline verification, or an earlier one by its ``id``."""
+    vkey = certificates.get_log_vkey(
+        current_actor(), installation=current_installation(), key_id=request.args.get("id", "")
+    )
+    return Response(vkey + "\n", mimetype="text/plain")

@@ -6,6 +6,7 @@ bytes, so a released layout must never change. To change a receipt's wording, de
 - Add a module with copies of the parts that change, as ``layout_v2.py`` does. Keep the attachment's name.
 - Add the new layout to `LAYOUTS`. New receipts use the first of `list_layout_numbers`; verification tries
   them all, so the PDF does not need to state its layout.
+- Add it to ``specimens.json`` and run ``python -m tools.specimens``.
 - Add a baseline to ``tests/upgrade`` when it is released.
 """
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
-from typing import Any
+from pathlib import Path
+from typing import Any, Final
 
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import LANGUAGES, msg
+from portal.lib.pdf.specimens import Specimens
 from portal.signoffs.receipts import layout_v1
 from portal.signoffs.receipts.pdf import LAYOUTS, list_layout_numbers
 from portal.signoffs.receipts.verification import ReceiptCheck, ReceiptVerification, verify_proof_document
@@ -17,7 +19,8 @@ def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> R
     """Verify the PDF *data* and the proof *document* embedded in it.
 
     The PDF is rendered again from the proof and compared byte for byte, which detects any change or addition.
-    Every released layout is tried in each of its languages.
+    Every released layout is tried in each of its languages. If none matches, their specimens show whether
+    the file or this installation is at fault.
     """
     result = verify_proof_document(document, vkey)
     same = result.holds and data in _render_candidates(document)
@@ -29,9 +32,21 @@ def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> R
             "and verify it separately."
         )
     )
-    return replace(
-        result, steps=(*result.steps, ReceiptCheck("pages", msg("PDF pages"), holds=same, seen=detail))
-    )
+    check = ReceiptCheck("pages", msg("PDF pages"), holds=same, seen=detail)
+    if result.holds and not same and any(map(SPECIMENS.is_changed, list_layout_numbers(document))):
+        reason = msg(
+            "The pages were not compared, because a built-in sample receipt also renders differently. "
+            "Extract the embedded file and verify it separately."
+        )
+        check = replace(check, seen=reason, is_possible=False)
+    return replace(result, steps=(*result.steps, check))
+
+
+def _render_specimen(number: int, proof: Mapping[str, Any]) -> bytes:
+    return b"".join(LAYOUTS[number].render(proof, language) for language in LAYOUTS[number].languages)
+
+
+SPECIMENS: Final = Specimens(Path(__file__).with_name("specimens.json"), _render_specimen)
 
 
 def _render_candidates(document: Mapping[str, Any]) -> Iterator[bytes | None]:

@@ -13,6 +13,7 @@ from portal.audit import commitment, merkle
 from portal.audit.signed_note import NoteError, TlogProof, Verifier
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.lib.pdf.specimens import RENDERING_CHANGED_MESSAGE
 from portal.signoffs.receipts.document import PROOF_FORMAT, SIGNOFF_LOG_KIND, verify_receipt
 from portal.signoffs.receipts.labels import describe_voiding, summarize_receipt
 
@@ -32,6 +33,8 @@ class ReceiptCheck:
     title: LazyMessage
     holds: bool
     seen: LazyMessage
+    is_possible: bool = True
+    """False if this installation could not make the check. It then does not hold, but has not failed."""
 
 
 @dataclass(frozen=True)
@@ -46,9 +49,15 @@ class ReceiptVerification:
         """Whether every check passed, which proves that the log contains exactly this answer."""
         return all(step.holds for step in self.steps)
 
+    @property
+    def finished(self) -> bool:
+        """False if no check failed but one could not be made."""
+        return self.holds or any(step.is_possible and not step.holds for step in self.steps)
+
     def lines(self, language: str) -> Iterator[str]:
         """Yield terminal output: the verdict, a summary of the answer if verified, and each check."""
-        yield (VERIFIED_MESSAGE if self.holds else NOT_VERIFIED_MESSAGE).render(language)
+        rejection = NOT_VERIFIED_MESSAGE if self.finished else RENDERING_CHANGED_MESSAGE
+        yield (VERIFIED_MESSAGE if self.holds else rejection).render(language)
         if self.holds:
             rows = summarize_receipt(self.document["receipt"], language)
             if "voiding" in self.document:
@@ -56,7 +65,7 @@ class ReceiptVerification:
             for name, value in rows:
                 yield f"  {name.render(language)}: {value}"
         for step in self.steps:
-            mark = "ok " if step.holds else "NO "
+            mark = "ok " if step.holds else "NO " if step.is_possible else " - "
             yield f"  {mark} {step.title.render(language)}: {step.seen.render(language)}"
 
 

@@ -35,6 +35,17 @@ from tests.support.tiers import SOAK
 
 GROUPS = (appended, shadow, signatures, structure, contents)
 DOCS = ROOT / "docs" / "verifying.md"
+DOCUMENTED_AS = {
+    "a letter that was never issued": "Sealed but never issued",
+    "the wrong edition": "Names from the other edition",
+    "sealed a second time": "Sealed a second time",
+    "another time stamp": "Time stamp replaced",
+    "the proof of another letter": "Sent with another letter's proof",
+    "a log of ones own": "Proof from a forger's log",
+    "made with both keys": "Forged with both keys",
+    "a letter that was withdrawn": "Withdrawn letter",
+    "a letter that was replaced": "Superseded letter",
+}
 CHANGES = 5_000 if SOAK else 100
 """Random changes of one byte, over all letters."""
 
@@ -170,14 +181,14 @@ def test_random_byte_change_is_detected_by_both_the_seal_and_the_log():
 
 @cache
 def read_documented_forgeries():
-    """Return the table in docs/verifying.md as a mapping from forgery kind to what detects it."""
+    """Return the table in docs/verifying.md as a mapping from each case to what detects it."""
     part = DOCS.read_text(encoding="utf-8").partition("## What only the log or the register can detect")[2]
     return dict(re.findall(r"^\| ([^|]+?) \| (log|register) \|", part.partition("\n## ")[0], re.MULTILINE))
 
 
 def test_docs_list_every_forgery_that_only_the_log_or_register_detects():
     assert read_documented_forgeries() == {
-        kind.name: kind.detected_by.value
+        DOCUMENTED_AS[kind.name]: kind.detected_by.value
         for kind in KINDS.values()
         if kind.detected_by is not DetectedBy.file
     }

@@ -12,6 +12,7 @@ from portal.letters import service
 from portal.letters.bundles import tasks
 from portal.letters.installation import open_installation
 from portal.letters.issuance import service as issuance
+from portal.letters.register.certificates import get_log_vkey
 from portal.letters.verification import service as verification
 from portal.letters.verification.verifier import StepOutcome, verify_bytes
 from tests.letters.seal_examples import get_test_sealer
@@ -69,6 +70,8 @@ def test_old_letter_verifies_online_and_offline_after_key_rotation(scenario, tmp
     files = db.read(lambda s, _a: tasks._collect_verification_files(s, issue, new), scenario.staff)
     texts = {name.partition("/")[2]: read().decode() for name, read in files.items()}
     assert texts["log.vkey"].strip() == old.log_key.vkey
+    key_id = old.log_key.verifier.key_id.hex()
+    assert get_log_vkey(scenario.staff, installation=new, key_id=key_id) == old.log_key.vkey
     verify_checkpoint(texts["checkpoint.txt"], Verifier.parse(texts["log.now.vkey"].strip()))
     offline = verify_bytes(
         path.read_bytes(),

@@ -1,9 +1,11 @@
 """Recovery from a backup that is older than the log, and continued use afterwards."""
 
 import json
+import re
 import shutil
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
+from io import BytesIO
 from pathlib import Path
 
 import pytest
@@ -34,6 +36,7 @@ from portal.signoffs.requests import links
 from portal.signoffs.rounds import closing
 from tests.conftest import _postgres
 from tests.letters.authorities import FakeAuthorities
+from tests.letters.verification.test_specimens import bypass_sandbox, change_qr_padding
 from tests.letters.world import _build_settings
 from tests.notifications.test_delivery import enqueue_mail
 from tests.ops.backup.conftest import carry_and_issue, stamp_head_revision
@@ -409,6 +412,41 @@ def test_log_entries_written_during_a_backup_are_provable_after_recovery(
     )
     assert verify_logged(receipt, installation.log_key.vkey)
     assert_log_is_intact(result.installation)
+
+
+@pytest.mark.integration
+@sqlite_only
+def test_earlier_letters_page_offers_the_former_log_key(
+    database, scenario, installation, create_empty_installation, tmp_path
+):
+    carry_and_issue(scenario, installation)
+    letter = download(scenario, installation, scenario.letter_id)
+    new = recover(
+        back_up(database, installation, tmp_path / "night.zip"), create_empty_installation("sqlite")
+    ).installation
+    client = open_client(new)
+    client.application.config["WTF_CSRF_ENABLED"] = False
+    page = client.post(BASE_URL + "/verify", data={"file": (BytesIO(letter.pdf), "letter.pdf")}).text
+    (link,) = re.findall(r'href="(/verify/log.vkey[^"]*)"', page)
+    assert client.get(BASE_URL + link).text.strip() == installation.log_key.vkey
+    assert client.get(BASE_URL + "/verify/log.vkey").text.strip() == new.log_key.vkey
+    assert client.get(BASE_URL + "/verify/log.vkey?id=00000000").status_code == 404
+    db.get_database().dispose()
+
+
+@pytest.mark.integration
+@sqlite_only
+def test_lost_letter_is_not_checked_if_this_installation_renders_differently(
+    database, scenario, installation, create_empty_installation, tmp_path, monkeypatch
+):
+    backup = back_up(database, installation, tmp_path / "night.zip")
+    carry_and_issue(scenario, installation)
+    lost = download(scenario, installation, scenario.letter_id)
+    new = recover(backup, create_empty_installation("sqlite")).installation
+    change_qr_padding(monkeypatch)
+    bypass_sandbox(monkeypatch)
+    assert verification.check_upload(lost.pdf, house=new).verdict.finding == "not_checked"
+    assert verification.check_upload(lost.pdf + b"\n", house=new).verdict.finding == "altered"
 
 
 @pytest.mark.integration

@@ -1,0 +1,178 @@
+"""An installation that renders differently reports "could not be checked" instead of blaming the document."""
+
+import json
+import re
+import subprocess
+import sys
+import tomllib
+import zlib
+from dataclasses import replace
+from functools import cache, partial
+from importlib.metadata import packages_distributions
+from io import BytesIO
+
+import pytest
+import segno.encoder
+
+from portal.audit.signed_note import Signer
+from portal.config import ROOT
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.record.schema import LAYOUT, OLDEST_LAYOUT, EditionKind, build_full_record
+from portal.letters.seal.signer import seal_pdf
+from portal.letters.verification import service
+from portal.letters.verification.specimens import SPECIMENS as LETTERS
+from portal.letters.verification.verifier import verify_bytes
+from portal.lib.pdf.text.font_files import load_font_catalogue
+from portal.signoffs.receipts.pdf import LAYOUTS
+from portal.signoffs.receipts.pdf_verification import SPECIMENS as RECEIPTS
+from tests.cli.runner import run_command
+from tests.letters.forgeries.genuine import (
+    make_issue_entry,
+    make_log_proofs,
+    make_seal_facts,
+    make_sealed_edition,
+)
+from tests.letters.record_examples import SALT, SIGNATORIES, make_letter_content
+from tests.letters.seal_examples import AT, LOG, get_test_sealer
+from tests.letters.verification.test_verifier import register_of, verify
+from tests.upgrade.client import Browser
+
+LETTER_LAYOUTS = range(OLDEST_LAYOUT, LAYOUT + 1)
+IMPORTED_WITHOUT_EFFECT = {
+    "babel": "layouts read no locale data (tests/upgrade)",
+    "cryptography": "checks the log's signature on a receipt",
+    "cffi": "imported by cryptography",
+    "pytz": "imported by Babel",
+    "pillow": "imported by ReportLab; images are embedded without decoding",
+    "platformdirs": "locates the data folder",
+    "rapidfuzz": "compares revisions for the redline, whose module receipts share",
+    "setuptools": "loaded at start-up by a .pth file",
+}
+
+
+@cache
+def issue_letter(layout):
+    """Return a sealed edition in this layout and its proof."""
+    content = make_letter_content(
+        len(SIGNATORIES),
+        languages=("en",),
+        prevails="en",
+        log={"origin": LOG.name, "vkey": LOG.verifier.vkey},
+        seal=make_seal_facts(timestamped=False),
+        options={"layout": layout},
+    )
+    record = build_full_record(content, SIGNATORIES, (), salt=SALT)
+    edition = make_sealed_edition(record, (), EditionKind.public)
+    return edition, make_log_proofs([make_issue_entry({EditionKind.public: edition})])[0]
+
+
+def change_qr_padding(monkeypatch):
+    """Apply the padding fix that has been proposed for segno."""
+    monkeypatch.setattr(
+        segno.encoder, "write_padding_bits", lambda buff, _version, length: buff.extend([0] * (-length % 8))
+    )
+
+
+def bypass_sandbox(monkeypatch):
+    """Run the steps in this process, where the test's changes apply."""
+
+    def verify_file(path, *, certificate_pem, log_vkey, proof_text, register, **_limits):
+        evidence = {"certificate_pem": certificate_pem, "log_vkey": log_vkey, "proof_text": proof_text}
+        return verify_bytes(path.read_bytes(), register=register, **evidence)
+
+    monkeypatch.setattr(service, "verify_in_subprocess", verify_file)
+
+
+@pytest.mark.parametrize(
+    ("specimens", "layouts"), [(LETTERS, LETTER_LAYOUTS), (RECEIPTS, LAYOUTS)], ids=["letters", "receipts"]
+)
+def test_every_layout_reproduces_its_specimen(specimens, layouts):
+    for number in layouts:
+        layout = specimens.read()["layouts"][str(number)]
+        advice = "undo the change" if layout["released"] else "run `python -m tools.specimens`"
+        assert specimens.compute_digest(number) == layout["digest"], f"Layout {number} changed: {advice}."
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("layout", LETTER_LAYOUTS)
+def test_genuine_letter_exits_with_3_if_the_qr_library_changes(layout, tmp_path, monkeypatch):
+    edition, proof = issue_letter(layout)
+    (tmp_path / "letter.pdf").write_bytes(edition.pdf)
+    command = ["verify", "--offline", "--json", tmp_path / "letter.pdf"]
+    for option, text in {"key": LOG.verifier.vkey, "cert": get_test_sealer().pem(), "proof": proof}.items():
+        (tmp_path / option).write_text(text, "utf-8")
+        command += [f"--{option}", tmp_path / option]
+    bypass_sandbox(monkeypatch)
+    assert run_command(tmp_path, *command).returncode == 0
+    change_qr_padding(monkeypatch)
+    result = run_command(tmp_path, *command)
+    answer = json.loads(result.stdout)
+    assert (result.returncode, answer["finding"], result.stderr) == (3, "not_checked", "")
+    assert "does not render documents as the released version does" in answer["sentence"]
+    passed = [step["name"] for step in answer["steps"] if step["outcome"] == "passed"]
+    assert passed == ["signature", "coverage", "docmdp", "log"]
+
+
+def test_changed_rendering_neither_confirms_a_letter_nor_excuses_a_forgery(app, monkeypatch):
+    edition, proof = issue_letter(LAYOUT)
+    _, other_proof = issue_letter(OLDEST_LAYOUT)
+    resealed = seal_pdf(edition.unsealed, get_test_sealer("another"), reason="Issued", at=AT)
+    change_qr_padding(monkeypatch)
+    check = partial(verify, render=render_letter_pdf)
+    for forged in (edition.pdf + b"\n", resealed):
+        assert check(forged, proof).finding == "altered"
+    assert check(edition.pdf, other_proof).finding == "altered"
+    verdict = check(edition.pdf, proof, register=register_of(edition.pdf, edition.projection))
+    assert verdict.finding == "not_checked"
+
+    monkeypatch.setattr(service, "check_upload", lambda *_, **__: service.VerificationResult(verdict, None))
+    page = Browser(app).open_page("/verify").submit_form(file=(BytesIO(edition.pdf), "letter.pdf")).text
+    assert "could not be checked" in page
+    assert "The signature covers the entire file." in page
+    assert "Try again" not in page
+
+
+@pytest.mark.parametrize("layout", [2, LAYOUT + 1, "5", True, None, [5]])
+def test_layout_without_a_specimen_excuses_nothing(layout, monkeypatch):
+    change_qr_padding(monkeypatch)
+    assert not LETTERS.is_changed(layout)
+
+
+def test_specimen_that_cannot_be_rendered_counts_as_changed():
+    assert replace(LETTERS, render=lambda *_: 1 / 0).is_changed(LAYOUT)
+
+
+def test_another_zlib_changes_the_receipt_specimen_but_not_the_letter_specimen(monkeypatch):
+    compress = zlib.compress
+    monkeypatch.setattr(zlib, "compress", lambda data, *_: compress(data, 1))
+    assert (LETTERS.is_changed(OLDEST_LAYOUT), RECEIPTS.is_changed(1)) == (False, True)
+
+
+def test_proof_from_another_log_is_reported_as_such():
+    edition, proof = issue_letter(LAYOUT)
+    check = partial(verify, vkey=Signer("new.example", b"\x01" * 32).verifier.vkey, render=render_letter_pdf)
+    verdict = check(edition.pdf, proof)
+    assert verdict.finding == "unknown"
+    assert "its proof is from another log" in verdict.sentence.render("en")
+    assert "not genuine" in check(edition.pdf + b"\n", proof).sentence.render("en")
+
+
+def normalize(name):
+    return name.lower().replace("_", "-")
+
+
+@pytest.mark.integration
+def test_specimens_use_every_font_and_import_only_pinned_packages():
+    command = [sys.executable, "-m", "tests.letters.verification.observe_rendering"]
+    seen = json.loads(subprocess.run(command, cwd=ROOT, capture_output=True, check=True).stdout)
+    assert set(seen["fonts"]) == set(load_font_catalogue())
+
+    owners = packages_distributions()
+    imported = {normalize(owner) for module in seen["modules"] for owner in owners.get(module, ())}
+    declared = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["dependencies"]
+    pinned = {normalize(line) for line in declared if "==" in line}
+    assert {"segno", "reportlab", "uharfbuzz"} <= imported
+    unpinned = imported - {re.split(r"[\[=]", line)[0] for line in pinned}
+    assert unpinned - {"rensho", *IMPORTED_WITHOUT_EFFECT} == set()
+    locked = (ROOT / "requirements.txt").read_text("utf-8").split()
+    assert {re.sub(r"\[.*\]", "", line) for line in pinned} <= set(locked)
