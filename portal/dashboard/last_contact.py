@@ -147,12 +147,8 @@ def _find_last_event(
     events = [
         (line.last, PROGRESS_LABELS[line.did][0], line.did.value),
         (commented_at, msg("Commented"), "commented"),
-        *((reminder.at, msg("Emailed a reminder"), "signoffs/reminder") for reminder in reminders),
-        *(
-            (one.emailed_at, msg("Emailed the request"), "signoffs/request")
-            for one in signers
-            if one.has_link
-        ),
+        *((reminder.at, msg("Reminder email"), "signoffs/reminder") for reminder in reminders),
+        *((one.emailed_at, msg("Request email"), "signoffs/request") for one in signers if one.has_link),
         *((mail.at, _describe_email(mail.template), mail.template) for mail in mails),
     ]
     return max(events, key=lambda event: event[0].timestamp() if event[0] else 0)
@@ -160,7 +156,7 @@ def _find_last_event(
 
 def _describe_email(template: str) -> LazyMessage:
     kind = KIND_LABELS.get(template)
-    return msg("Emailed: %(kind)s", kind=kind) if kind else msg("Email")
+    return msg("Email: %(kind)s", kind=kind) if kind else msg("Email")
 
 
 def _get_latest_messages(

@@ -118,6 +118,7 @@ def test_email_state_is_that_of_the_latest_link_and_never_sent_for_the_test_inbo
     office.send()
     status = Status(app, office)
     assert status.cell(ACME, "Email") == "Queued"
+    assert status.cell(ACME, "Last activity").startswith("Request email")
     set_email_state(YAMADA, "sent")
     delivery.deliver_due(office.staff.at + timedelta(minutes=1))
     assert [status.open().cell(name, "Email") for name in (ACME, AOZORA)] == ["In test inbox", "Sent"]
