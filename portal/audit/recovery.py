@@ -23,6 +23,7 @@ from portal.audit.commitment import LOG_RECOVERED
 from portal.audit.keys import LogKey
 from portal.audit.models import LogEntry
 from portal.audit.signed_note import Checkpoint, NoteError, Verifier, verify_checkpoint
+from portal.core.files import write_file_atomically
 
 CHECKING_PERIOD: Final = timedelta(days=5)
 """The time after a recovery in which no restored vote closes and no letter is published automatically."""
@@ -172,7 +173,7 @@ def replace_log_key(key: LogKey, former: Sequence[FormerLog]) -> LogKey:
         ("log.origin", origin, 0o644),
         ("log.seed", os.urandom(32).hex(), 0o600),
     ):
-        keys.write_file_atomically(folder / name, f"{text}\n".encode(), mode, replace=True)
+        write_file_atomically(folder / name, f"{text}\n".encode(), mode, replace=True)
     for name in (keys.PREVIOUS_SEED_FILE, keys.EARLIER_KEYS_FILE, key.memory.name):
         (folder / name).unlink(missing_ok=True)
     return keys.load_or_make_signer(folder / "log.seed", origin)

@@ -23,6 +23,7 @@ from portal.cli.base import get_settings, group, print_error, print_message, req
 from portal.config import PREVIOUS_SECRET_FILE
 from portal.core.actor import Actor, system_actor
 from portal.core.encryption import Secrets, create_cipher
+from portal.core.files import write_file_atomically
 from portal.core.i18n.messages import msg, msg_plural
 from portal.db import Base
 
@@ -88,8 +89,8 @@ def change_secret() -> None:
             )
         )
         sys.exit(1)
-    keys.write_file_atomically(previous_path, current_path.read_bytes(), 0o600, replace=True)
-    keys.write_file_atomically(current_path, os.urandom(32).hex().encode(), 0o600, replace=True)
+    write_file_atomically(previous_path, current_path.read_bytes(), 0o600, replace=True)
+    write_file_atomically(current_path, os.urandom(32).hex().encode(), 0o600, replace=True)
     print_message(msg("New secret key created. Start the portal, then run: rensho secret renew"))
 
 

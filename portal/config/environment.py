@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-import tempfile
 from collections.abc import Mapping
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -25,6 +23,7 @@ from portal.config.variables import (
     read_path,
     read_secret,
 )
+from portal.core.files import write_file_atomically
 from portal.core.paths import get_default_data_dir
 
 PREVIOUS_SECRET_FILE = "secret.before"  # noqa: S105 - a file name, not a secret
@@ -45,19 +44,9 @@ def _load_secret_key(env: Mapping[str, str], data_dir: Path) -> str:
         return secret
     path = data_dir / "keys" / "secret"
     if not path.exists():
-        _create_secret_file(path)
+        path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
+        write_file_atomically(path, os.urandom(32).hex().encode(), 0o600, replace=False)
     return _read_secret_file(path)
-
-
-def _create_secret_file(path: Path) -> None:
-    """Write a new key so that *path* is never seen incomplete. The first of several processes wins."""
-    path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
-    with tempfile.NamedTemporaryFile("w", dir=path.parent, prefix=f".{path.name}.") as file:  # Mode 0600.
-        file.write(os.urandom(32).hex())
-        file.flush()
-        os.fsync(file.fileno())
-        with suppress(FileExistsError):
-            os.link(file.name, path)
 
 
 def _read_secret_file(path: Path) -> str:

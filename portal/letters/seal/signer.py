@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import hashlib
 import io
-import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
@@ -28,7 +27,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import pkcs12
 from cryptography.x509.oid import NameOID
 
-from portal.audit.keys import write_file_atomically
+from portal.core.files import write_file_atomically
 from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal import asn1_preload
@@ -169,12 +168,9 @@ def make_self_made_ca(folder: Path, association_name: str, *, passphrase: str, a
     encrypted = pkcs12.serialize_key_and_certificates(
         b"seal", seal_key, seal, [root], serialization.BestAvailableEncryption(passphrase.encode())
     )
-    try:
-        handle = os.open(p12, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-    except FileExistsError:  # Another process created it first during startup.
+    write_file_atomically(p12, encrypted, 0o600, replace=False)
+    if p12.read_bytes() != encrypted:  # Another process created it first during startup.
         return p12
-    with os.fdopen(handle, "wb") as file:
-        file.write(encrypted)
     pem.write_bytes(
         b"".join(certificate.public_bytes(serialization.Encoding.PEM) for certificate in (seal, root))
     )

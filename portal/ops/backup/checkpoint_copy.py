@@ -15,10 +15,11 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log, merkle
-from portal.audit.keys import LogKey, write_file_atomically
+from portal.audit.keys import LogKey
 from portal.audit.signed_note import Checkpoint, NoteError, verify_checkpoint
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
+from portal.core.files import write_file_atomically
 from portal.core.i18n.messages import msg
 from portal.ops.backup.schedule import describe_failure
 from portal.ops.status import records
