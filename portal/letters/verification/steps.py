@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 from portal.audit import merkle
 from portal.audit.keys import get_base_origin
 from portal.audit.signed_note import NoteError, TlogProof, UnknownKeyError, Verifier
+from portal.core import layouts
 from portal.core.digest import canonical_json, digest_bytes
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.record import images
@@ -120,9 +121,8 @@ def run_file_steps(
     )
     _load_embedded_files(context)
     steps = [_check_signature(context), _check_coverage(context), _check_docmdp(context)]
-    is_seal_broken = any(step.outcome is StepOutcome.failed for step in steps)
     steps += [
-        _check_record(context, is_seal_broken=is_seal_broken),
+        _check_record(context, seal={step.outcome for step in steps}),
         _check_log_proof(context, log_vkey, proof_text),
     ]
     signed = pinned is not None and any(
@@ -287,11 +287,11 @@ def _check_docmdp(case: _VerificationContext) -> VerificationStep:
     return _passed_step(name, msg("The seal prohibits any change to the document."))
 
 
-def _check_record(case: _VerificationContext, *, is_seal_broken: bool) -> VerificationStep:
+def _check_record(case: _VerificationContext, *, seal: set[StepOutcome]) -> VerificationStep:
     """Compare the file with a new rendering of its record.
 
-    If they differ, a specimen shows whether the file or this installation is at fault. It is not rendered for
-    a file with a broken seal, which is rejected either way.
+    If they differ, a specimen shows whether the file or this installation is at fault. It is not rendered
+    if *seal*, the outcomes of the seal's steps, has a failure: that file is rejected either way.
     """
     from portal.letters.verification.pdf_reader import PAGES_DIFFER, UnreadablePdfError
     from portal.letters.verification.specimens import SPECIMENS
@@ -302,6 +302,12 @@ def _check_record(case: _VerificationContext, *, is_seal_broken: bool) -> Verifi
     if case.projection is None:
         return _failed_step(
             name, msg("The embedded record or schedule of works is missing, or other files are embedded.")
+        )
+    layout = case.projection.get("layout")
+    if seal == {StepOutcome.passed} and isinstance(layout, int) and layout > layouts.CURRENT:
+        case.facts["obstacle"] = Obstacle.rendering
+        return _impossible_step(
+            name, msg("The pages were not compared, because they need a newer version of Rensho.")
         )
     problem = _check_embedded_files(case, case.projection)
     if problem is not None:
@@ -319,8 +325,8 @@ def _check_record(case: _VerificationContext, *, is_seal_broken: bool) -> Verifi
         problem = _CANNOT_RENDER
     if (
         problem in (PAGES_DIFFER, _CANNOT_RENDER)
-        and not is_seal_broken
-        and SPECIMENS.is_changed(case.projection.get("layout"))
+        and StepOutcome.failed not in seal
+        and SPECIMENS.is_changed(layout)
     ):
         case.facts["obstacle"] = Obstacle.rendering
         return _impossible_step(

@@ -17,7 +17,7 @@ from portal.core.i18n.messages import msg
 
 RENDERING_CHANGED_MESSAGE: Final = msg(
     "This file could not be checked, because this installation of Rensho does not render documents as the "
-    "released version does. Its authenticity has not been determined."
+    "version that issued it did. Its authenticity has not been determined."
 )
 
 

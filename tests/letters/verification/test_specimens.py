@@ -16,11 +16,13 @@ import segno.encoder
 
 from portal.audit.signed_note import Signer
 from portal.config import ROOT
+from portal.core import layouts
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.record.schema import LAYOUT, OLDEST_LAYOUT, EditionKind, build_full_record
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification import service
 from portal.letters.verification.specimens import SPECIMENS as LETTERS
+from portal.letters.verification.verdict import StepName
 from portal.letters.verification.verifier import verify_bytes
 from portal.lib.pdf.text.font_files import load_font_catalogue
 from portal.signoffs.receipts.pdf import LAYOUTS
@@ -84,10 +86,10 @@ def bypass_sandbox(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("specimens", "layouts"), [(LETTERS, LETTER_LAYOUTS), (RECEIPTS, LAYOUTS)], ids=["letters", "receipts"]
+    ("specimens", "numbers"), [(LETTERS, LETTER_LAYOUTS), (RECEIPTS, LAYOUTS)], ids=["letters", "receipts"]
 )
-def test_every_layout_reproduces_its_specimen(specimens, layouts):
-    for number in layouts:
+def test_every_layout_reproduces_its_specimen(specimens, numbers):
+    for number in numbers:
         layout = specimens.read()["layouts"][str(number)]
         advice = "undo the change" if layout["released"] else "run `python -m tools.specimens`"
         assert specimens.compute_digest(number) == layout["digest"], f"Layout {number} changed: {advice}."
@@ -108,7 +110,7 @@ def test_genuine_letter_exits_with_3_if_the_qr_library_changes(layout, tmp_path,
     result = run_command(tmp_path, *command)
     answer = json.loads(result.stdout)
     assert (result.returncode, answer["finding"], result.stderr) == (3, "not_checked", "")
-    assert "does not render documents as the released version does" in answer["sentence"]
+    assert "does not render documents as the version that issued it did" in answer["sentence"]
     passed = [step["name"] for step in answer["steps"] if step["outcome"] == "passed"]
     assert passed == ["signature", "coverage", "docmdp", "log"]
 
@@ -130,6 +132,16 @@ def test_changed_rendering_neither_confirms_a_letter_nor_excuses_a_forgery(app, 
     assert "could not be checked" in page
     assert "The signature covers the entire file." in page
     assert "Try again" not in page
+
+
+def test_letter_in_a_newer_layout_is_not_checked_only_if_the_association_sealed_it(monkeypatch):
+    edition, proof = issue_letter(LAYOUT)
+    resealed = seal_pdf(edition.unsealed, get_test_sealer("another"), reason="Issued", at=AT)
+    monkeypatch.setattr(layouts, "CURRENT", LAYOUT - 1)
+    verdict = verify(edition.pdf, proof)
+    assert verdict.finding == "not_checked"
+    assert "newer version" in verdict.step(StepName.record).sentence.render("en")
+    assert verify(resealed, proof).finding == "altered"
 
 
 @pytest.mark.parametrize("layout", [2, LAYOUT + 1, "5", True, None, [5]])
