@@ -218,8 +218,9 @@ def send_to_recipient(
     """Email the recipient edition and its supplements.
 
     Each address gets a `queued` delivery. It becomes `dispatched` when the mail server accepts the email,
-    `failed` if the email is refused or bounces, or `test_inbox` if no mail server is set. Returns 409 if the
-    letter is not in force, is too large for email, or has already been emailed to one of the addresses.
+    `failed` if the email is refused or bounces, or `test_inbox` on a local installation with no mail server.
+    Returns 409 if the letter is not in force, is too large for email, or has already been emailed to one of
+    the addresses.
     """
     email = letter_email.LetterEmail(**body.model_dump())
     sent = letter_email.send_letter(session, act, issue_id=issue_id, email=email, house=house)
