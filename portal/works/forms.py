@@ -95,6 +95,7 @@ class WorkForm(Form):
     title_ja = StringField(_l("Japanese title"), validators=[Optional(), Length(max=500)])
     title_en = StringField(_l("English title"), validators=[Optional(), Length(max=500)])
     romanised = StringField(_l("Romanised title"), validators=[Optional(), Length(max=500)])
+    creators = TextAreaField(_l("Creators"), validators=[Optional(), Length(max=5000)])
     kind = SelectField(_l("Type"))
     published = StringField(_l("First published"), validators=[Optional(), Length(max=40)])
     territories = StringField(_l("Rights territories"), validators=[Optional(), Length(max=2000)])
@@ -162,6 +163,7 @@ class WorkForm(Form):
             "title_ja": row.title_ja,
             "title_en": row.title_en,
             "romanised": row.romanised,
+            "creators": "\n".join(escape_cell_entries(row.creators)),
             "kind": row.kind.value,
             "published": row.published,
             "territories": format_territories(row.territories),

@@ -63,13 +63,18 @@ MAX_TEXT: Final = 500
 MAX_URL: Final = 1_000
 MAX_MULTI_VALUE: Final = 5_000
 MAX_CO_OWNERS: Final = 50
+MAX_CREATORS: Final = 50
 MAX_TITLES: Final = 50
 MAX_TERRITORY_TEXT: Final = 2_000
 FIRST_YEAR: Final = dates.FIRST_YEAR
 LAST_YEAR: Final = dates.LAST_YEAR
 
-PRINTED_COLUMNS: Final = frozenset({WorkField.title_main, WorkField.title_ja, WorkField.title_en})
-MULTI_VALUE_COLUMNS: Final = frozenset({WorkField.co_owners, WorkField.identifiers, WorkField.other_titles})
+PRINTED_COLUMNS: Final = frozenset(
+    {WorkField.title_main, WorkField.title_ja, WorkField.title_en, WorkField.creators}
+)
+MULTI_VALUE_COLUMNS: Final = frozenset(
+    {WorkField.co_owners, WorkField.creators, WorkField.identifiers, WorkField.other_titles}
+)
 """Columns whose cells can hold several values, on several lines."""
 
 # Control characters (Cc), which break tables and cannot be stored everywhere, and bidirectional controls,
@@ -123,7 +128,7 @@ def parse_cell_text(column: WorkField, cell: str) -> str:
     if (
         column in PRINTED_COLUMNS
         and not cleaned.isascii()
-        and (code := describe_unprintable_char(cleaned, "sans"))
+        and (code := describe_unprintable_char(cleaned.replace("\n", " "), "sans"))
     ):
         raise CellError(
             msg(
@@ -352,19 +357,33 @@ def _split_annotations(entry: str) -> tuple[str, list[str]]:
     ]
 
 
-def parse_co_owners(given: str) -> tuple[CoOwner, ...]:
-    """Parse co-owner names, each with an optional share and agreement in square brackets.
-
-    Commas are not separators: "Example Co., Ltd." is one name. 、 and slashes are, unless the cell uses "|".
-    """
+def _split_names(given: str) -> Iterable[str]:
     if _is_blank(given):
         return ()
     if is_ditto(given):
         raise CellError(msg("“%(text)s” refers to another row. Enter the names in full.", text=given))
     if "|" not in given:
         given = CO_OWNER_SEPARATOR.sub(lambda match: "\n" if match["separator"] else match[0], given)
+    return _split_entries(given, _NAME_SEPARATOR)
+
+
+def parse_creators(given: str) -> tuple[str, ...]:
+    """Parse creators' names, separated like co-owners. "Doe, Jane" and "Salt & Pepper" are one name each."""
+    names = tuple(dict.fromkeys(_split_names(given)))
+    if len(names) > MAX_CREATORS:
+        raise CellError(msg("Enter no more than %(most)s names.", most=MAX_CREATORS))
+    if sum(map(len, names)) > MAX_TEXT:
+        raise CellError(msg("The text must be %(most)s characters or fewer.", most=MAX_TEXT))
+    return names
+
+
+def parse_co_owners(given: str) -> tuple[CoOwner, ...]:
+    """Parse co-owner names, each with an optional share and agreement in square brackets.
+
+    Commas are not separators: "Example Co., Ltd." is one name. 、 and slashes are, unless the cell uses "|".
+    """
     by_name: dict[str, CoOwner] = {}
-    for entry in _split_entries(given, _NAME_SEPARATOR):
+    for entry in _split_names(given):
         owner = _parse_co_owner(entry)
         by_name.setdefault(owner.name, owner)
     if len(by_name) > MAX_CO_OWNERS:

@@ -45,6 +45,7 @@ class WorkField(StrEnum):
     notice = "notice"
     reserved = "reserved"
     reservation = "reservation"
+    creators = "creators"
     isan = "isan"
     eidr = "eidr"
     doi = "doi"
@@ -61,6 +62,8 @@ class WorkField(StrEnum):
     ndl = "ndl"
     jpno = "jpno"
     madb = "madb"
+    asin = "asin"
+    registration = "registration"
 
 
 TITLE_FIELDS: Final = (WorkField.title_main, WorkField.title_ja, WorkField.title_en)
@@ -89,6 +92,7 @@ COLUMN_HEADERS: Final[Mapping[WorkField, tuple[str, str]]] = {
     WorkField.notice: ("Copyright notice", "著作権表示"),
     WorkField.reserved: ("Data mining reserved", "データマイニング留保"),
     WorkField.reservation: ("Reserved where", "留保の表示場所"),
+    WorkField.creators: ("Creators", "著作者"),
     **{WorkField(scheme.value): (SCHEME_NAMES[scheme], SCHEME_NAMES[scheme]) for scheme in IdentifierScheme},
 }
 """The header of each column in the template and in exports, as (English, Japanese)."""

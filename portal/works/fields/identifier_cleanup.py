@@ -44,7 +44,7 @@ def _compile_prefix(names: str, about: str = r"code|number|no\.?|id") -> re.Patt
 _NAME_PREFIXES: Final = {
     **{
         name: _compile_prefix(name)
-        for name in ("isan", "eidr", "doi", "issn", "ismn", "iswc", "isni", "grid")
+        for name in ("isan", "eidr", "doi", "issn", "ismn", "iswc", "isni", "grid", "asin")
     },
     "isbn": _compile_prefix(r"isbn(?:(?:-1[03]|[\s(]*1[03](?![0-9]))桁?\)?)?"),
     # "ISRC" followed by exactly eight characters is part of the number (IS-RC0-12-34567 is Icelandic). "NO"
@@ -58,6 +58,7 @@ _NAME_PREFIXES: Final = {
     "ndl": _compile_prefix("ndl(?:bib)?|国立国会図書館(?:書誌)?|書誌(?=id)"),
     "jpno": _compile_prefix("jpno|全国書誌|jp(?=番号)"),
     "madb": _compile_prefix("madb|メディア芸術データベース"),
+    "registration": _compile_prefix(r"(?:copyright\s*)?reg(?:istration|\.)|usco|(?:著作権)?登録"),
 }
 _DOI_URL: Final = re.compile(r"^(?:https?://(?:dx\.|www\.)?doi\.org/|doi:\s*)", re.IGNORECASE)
 _URL_PREFIXES: Final = {
@@ -69,6 +70,7 @@ _URL_PREFIXES: Final = {
         "ndl": r"id\.ndl\.go\.jp/bib/|(?:ndlsearch|iss)\.ndl\.go\.jp/books/R100000002-I",
         "jpno": r"id\.ndl\.go\.jp/jpno/",
         "madb": r"mediaarts-db\.(?:artmuseums|bunka)\.go\.jp/id/",
+        "asin": r"(?:www\.)?amazon\.[a-z.]{2,6}/(?:[^/\s]+/)?(?:dp|gp/product)/",
     }.items()
 }
 """URL prefixes that are followed by an identifier."""

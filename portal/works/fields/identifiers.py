@@ -49,12 +49,15 @@ class IdentifierScheme(StrEnum):
     ndl = "ndl"
     jpno = "jpno"
     madb = "madb"
+    asin = "asin"
+    registration = "registration"
 
 
 SCHEME_NAMES: Final[dict[IdentifierScheme, str]] = {
     **{scheme: scheme.value.upper() for scheme in IdentifierScheme},
     IdentifierScheme.grid: "GRid",
     IdentifierScheme.wikidata: "Wikidata",
+    IdentifierScheme.registration: "Copyright Reg.",
 }
 _BY_NAME: Final = {name: scheme for scheme, name in SCHEME_NAMES.items()}
 
@@ -86,6 +89,8 @@ SCHEMES_WITHOUT_CHECKSUM: Final = frozenset(
         IdentifierScheme.ndl,
         IdentifierScheme.jpno,
         IdentifierScheme.madb,
+        IdentifierScheme.asin,
+        IdentifierScheme.registration,
     }
 )
 """Schemes that have no check character."""
@@ -346,6 +351,33 @@ def _parse_ndl(scheme: IdentifierScheme, text: str) -> Identifier:
     return Identifier(IdentifierScheme.ndl, match[2], checked=False)
 
 
+def _parse_asin(scheme: IdentifierScheme, text: str) -> Identifier:
+    """Parse an Amazon Standard Identification Number. That of a printed book is its ISBN-10."""
+    compact = _compact(text)
+    if re.fullmatch(r"B[0-9][0-9A-Z]{8}", compact):
+        return Identifier(scheme, compact, checked=False)
+    return _parse_isbn(IdentifierScheme.isbn, text)
+
+
+def _parse_registration(scheme: IdentifierScheme, text: str) -> Identifier:
+    """Parse a copyright registration number of the United States (TX 1-234-567) or Japan (第12345号の1).
+
+    A US number is padded to twelve characters, as in the Copyright Office's catalogue. A bare number is
+    rejected, because it does not show which office issued it.
+    """
+    compact = _compact(text)
+    if match := re.fullmatch(
+        r"((?:TX|VA|PA|SR)U?|RE|SE|MW|PRE|CSN|GR|[A-KR][A-Z]?)0*([1-9][0-9]{0,8})", compact
+    ):
+        prefix = re.sub(r"(?<=..)U", "u", match[1])  # "u" marks an unpublished work.
+        return Identifier(scheme, prefix + match[2].zfill(12 - len(prefix)), checked=False)
+    if match := re.fullmatch(r"P?第?[0-9]{1,7}号(?:の?[0-9]{1,3})?", compact):
+        return Identifier(
+            scheme, re.sub(r"第?([0-9]+号)", r"第\1", re.sub(r"号(?=[0-9])", "号の", compact)), checked=False
+        )
+    raise _format_error(scheme, text)
+
+
 _PARSERS: Final[dict[IdentifierScheme, Callable[[IdentifierScheme, str], Identifier]]] = {
     IdentifierScheme.isan: _parse_isan,
     IdentifierScheme.eidr: _parse_eidr,
@@ -363,4 +395,6 @@ _PARSERS: Final[dict[IdentifierScheme, Callable[[IdentifierScheme, str], Identif
     IdentifierScheme.ndl: _parse_ndl,
     IdentifierScheme.jpno: _parse_ndl,
     IdentifierScheme.madb: _make_catalogue_parser(r"[CM][1-9][0-9]{0,11}"),
+    IdentifierScheme.asin: _parse_asin,
+    IdentifierScheme.registration: _parse_registration,
 }

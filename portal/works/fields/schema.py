@@ -42,7 +42,9 @@ FIELD_LABELS: Final[Mapping[WorkField, LazyMessage]] = {
     WorkField.notice: msg("Copyright notice"),
     WorkField.reserved: msg("Data mining rights reserved"),
     WorkField.reservation: msg("Location of reservation notice"),
+    WorkField.creators: msg("Creators"),
     **{WorkField(scheme.value): LazyMessage(name) for scheme, name in SCHEME_NAMES.items()},
+    WorkField.registration: msg("Copyright registration number"),
 }
 
 _CHECKSUM_FIELDS: Final = (

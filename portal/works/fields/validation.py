@@ -47,13 +47,14 @@ class WorkColumns(Sequence[WorkRow]):
     """A columnar sequence of works: 100,000 works take two dozen lists instead of an object each.
 
     ``fields`` maps each name in `portal.works.fields.work.WORK_FIELD_NAMES` to a sequence. All have the same
-    length.
+    length. ``creators``, the last field, may be omitted.
     """
 
     __slots__ = ("fields",)
 
     def __init__(self, fields: Mapping[str, Sequence[Any]]) -> None:
-        self.fields = {name: fields[name] for name in WORK_FIELD_NAMES}
+        self.fields = {name: fields[name] for name in WORK_FIELD_NAMES if name != "creators"}
+        self.fields["creators"] = fields.get("creators") or [()] * len(self)
 
     @classmethod
     def of(cls, rows: Iterable[WorkRow]) -> WorkColumns:
@@ -163,6 +164,7 @@ def parse_work_columns(
             "reserved": parse_column(WorkField.reserved, cell_parsers.parse_reserved, None),
             "reservation": texts_of(WorkField.reservation),
             "line": lines,
+            "creators": parse_column(WorkField.creators, cell_parsers.parse_creators, ()),
         }
     )
     _validate_cross_fields(works, reject)

@@ -167,12 +167,12 @@ CO_OWNER_SEPARATOR: Final = re.compile(
 """Matches 、 or a slash between names as ``separator``, but not in brackets, in "A/S" or before "Ltd."."""
 
 
-def escape_cell_entries(some: Iterable[OtherTitle | CoOwner]) -> list[str]:
-    """Format titles or co-owners for a cell, escaping the characters that would split them."""
+def escape_cell_entries(some: Iterable[OtherTitle | CoOwner | str]) -> list[str]:
+    """Format titles or names for a cell, escaping the characters that would split them."""
     entries = []
     for entry in some:
         text = re.sub(r"([|;；])", r"\\\1", str(entry))
-        if isinstance(entry, CoOwner):
+        if not isinstance(entry, OtherTitle):
             text = CO_OWNER_SEPARATOR.sub(
                 lambda match: f"\\{match[0]}" if match["separator"] else match[0], text
             )
@@ -203,6 +203,7 @@ class WorkRow:
     - ``reserved`` is whether text and data mining is reserved (Directive (EU) 2019/790, Art. 4(3)), and
       ``reservation`` is where that is declared.
     - ``line`` is the line in the source file. It is not part of the JSON.
+    - ``creators`` are the names of the authors, artists or directors, as entered.
     """
 
     title: str
@@ -229,6 +230,7 @@ class WorkRow:
     reserved: bool | None = None
     reservation: str = ""
     line: int = 0
+    creators: tuple[str, ...] = ()
 
     @property
     def year(self) -> int | None:
@@ -272,6 +274,7 @@ class WorkRow:
 
 WORK_FIELD_NAMES: Final = tuple(field.name for field in fields(WorkRow))
 DETAIL_FIELDS: Final = (
+    "creators",
     "notice",
     "origin",
     "other_titles",
@@ -328,13 +331,13 @@ def identifiers_from_json(value: list[Any]) -> tuple[Identifier, ...]:
 
 def details_to_json(given: Mapping[str, Any]) -> dict[str, Any]:
     """Serialize the non-empty fields of `DETAIL_FIELDS`."""
-    value = {name: given[name] for name in DETAIL_FIELDS if given[name] not in {None, "", ()}}
+    value = {name: given[name] for name in DETAIL_FIELDS if given.get(name) not in {None, "", ()}}
     if "other_titles" in value:
         value["other_titles"] = [
             [title.text, title.type.value if title.type else None, title.language]
             for title in value["other_titles"]
         ]
-    for name in ("origin", "rights"):
+    for name in ("creators", "origin", "rights"):
         if name in value:
             value[name] = [str(item) for item in value[name]]
     for name in ("role", "share"):
@@ -351,8 +354,7 @@ def details_from_json(value: Mapping[str, Any]) -> dict[str, Any]:
             OtherTitle(text, TitleType(type_) if type_ else None, language)
             for text, type_, language in details["other_titles"]
         )
-    if "origin" in details:
-        details["origin"] = tuple(details["origin"])
+    details |= {name: tuple(details[name]) for name in ("creators", "origin") if name in details}
     if "rights" in details:
         details["rights"] = tuple(WorkRight(right) for right in details["rights"])
     if "role" in details:

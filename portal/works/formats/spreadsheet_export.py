@@ -83,6 +83,7 @@ def work_to_cells(row: WorkRow) -> Mapping[WorkField, str]:
         WorkField.notice: row.notice,
         WorkField.reserved: {True: "yes", False: "no", None: ""}[row.reserved],
         WorkField.reservation: row.reservation,
+        WorkField.creators: " | ".join(escape_cell_entries(row.creators)),
         WorkField.identifiers: " | ".join(
             f"{SCHEME_NAMES[identifier.scheme]} {identifier.value}" for identifier in row.identifiers
         ),

@@ -12,7 +12,7 @@ from portal.works.fields.territories import normalize_territories
 from portal.works.fields.work import CoOwner, OtherTitle, WorkKind, WorkListing, WorkRow
 from portal.works.matching.titles import title_key
 
-_FALLBACK_FIELDS: Final = ("title_ja", "title_en", "url", "code", "notice")
+_FALLBACK_FIELDS: Final = ("title_ja", "title_en", "url", "code", "notice", "creators")
 _INTEREST_FIELDS: Final = ("role", "rights", "share", "since", "until")
 """The fields that describe the member's interest in a work. They always come from a single row."""
 _NARROWNESS: Final = tuple(WorkListing)
