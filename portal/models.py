@@ -24,6 +24,7 @@ _PACKAGES: Final = (
     "tasks",
     "web.submissions",
     "works",
+    "works.published_lists",
 )
 
 

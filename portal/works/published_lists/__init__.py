@@ -1,0 +1,1 @@
+"""Check members' works against a published list, such as the index of a training set."""

@@ -1,0 +1,139 @@
+"""Store checks against published lists and members' answers, and decide which matches count."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import asdict, dataclass, fields
+from datetime import date, datetime
+from typing import Any, Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import Actor, require_permission
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.works.fields.work import WorkRow
+from portal.works.published_lists.models import ListCheck, ListMatch, MatchAnswer
+
+ANSWER_OF_MATCH: Final = (MatchAnswer.member_id == ListMatch.member_id) & (MatchAnswer.key == ListMatch.key)
+"""The condition that joins a match to its answer."""
+
+
+@dataclass(frozen=True)
+class Check:
+    """A comparison with a published list. ``submission_ids`` says what was compared, by member ID.
+
+    ``reading`` holds serialized messages that tell staff how the file was read.
+    """
+
+    id: str
+    campaign_id: str
+    name: str
+    source: str
+    published_on: date
+    file_digest: str
+    row_count: int
+    reading: Sequence[Any]
+    submission_ids: Mapping[str, str]
+    checked_at: datetime
+
+
+@dataclass(frozen=True)
+class FoundWork:
+    """Work ``number`` of a member's submission, and what the matching row of the published list says."""
+
+    member_id: str
+    number: int
+    fingerprint: str
+    by_identifier: bool
+    line: int
+    title: str
+    creators: str
+    identifier: str
+
+
+def get_fingerprint(work: WorkRow) -> str:
+    """Return a digest of what identifies a work. Its consent, rights and owners are not part of it."""
+    titles = [work.title, work.title_ja, work.title_en, work.romanised, *map(str, work.other_titles)]
+    identifiers = sorted([item.scheme.value, item.value] for item in work.identifiers)
+    creators = work.as_json().get("details", {}).get("creators", [])
+    return digest_of([titles, list(creators), identifiers, work.kind.value, work.published])
+
+
+@db.cached_query
+def get_current_check(session: Session, campaign_id: str) -> Check | None:
+    """Return the campaign's latest check, or None. The caller checks access."""
+    query = sa.select(*(getattr(ListCheck, field.name) for field in fields(Check)))
+    newest_first = ListCheck.checked_at.desc(), ListCheck.id.desc()
+    row = session.execute(
+        query.where(ListCheck.campaign_id == campaign_id).order_by(*newest_first).limit(1)
+    ).first()
+    return None if row is None else Check(*row)
+
+
+def list_counted(session: Session, check_id: str, as_of: datetime) -> dict[str, set[str]]:
+    """Return the fingerprints of the works that count, by member ID. The caller checks access.
+
+    These are the identifier matches, and the possible matches that have been confirmed ever since *as_of*.
+    """
+    is_confirmed = MatchAnswer.is_confirmed & (MatchAnswer.answered_at <= as_of)
+    query = sa.select(ListMatch.member_id, ListMatch.fingerprint).outerjoin(MatchAnswer, ANSWER_OF_MATCH)
+    counted: dict[str, set[str]] = {}
+    for member_id, fingerprint in session.execute(
+        query.where(ListMatch.check_id == check_id, ListMatch.key.is_(None) | is_confirmed)
+    ):
+        counted.setdefault(member_id, set()).add(fingerprint)
+    return counted
+
+
+def save_check(session: Session, act: Actor, *, check: Check, found: Sequence[FoundWork]) -> None:
+    """Store a finished comparison, which becomes the campaign's current check."""
+    require_permission(act, Permission.works_accept)
+    session.add(ListCheck(**asdict(check)))
+    copied = ("member_id", "number", "fingerprint", "line", "title", "creators", "identifier")
+    db.bulk_copy(
+        session,
+        ListMatch.__table__,
+        {
+            "check_id": [check.id] * len(found),
+            "key": [_build_key(check.campaign_id, work) for work in found],
+            **{name: [getattr(work, name) for work in found] for name in copied},
+        },
+    )
+    details = {"campaign": check.campaign_id, "file": check.file_digest, "rows": check.row_count}
+    log.append(session, act, "works:check:completed", check.id, details)
+
+
+def _build_key(campaign_id: str, work: FoundWork) -> str | None:
+    """Identify a possible match by all that its member is shown, except the line, which may move."""
+    shown = [campaign_id, work.fingerprint, work.title, work.creators, work.identifier]
+    return None if work.by_identifier else digest_of(shown)
+
+
+def answer_matches(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, keys: Collection[str], confirm: bool
+) -> None:
+    """Confirm or reject some of a member's possible matches. Repeating an answer does not change its time.
+
+    Raise `Conflict` if one of *keys* is not a possible match of the member in the current check.
+    """
+    require_permission(act, Permission.claim_mark, member_id=member_id)
+    check = get_current_check(session, campaign_id)
+    own = sa.select(ListMatch.key).where(ListMatch.member_id == member_id, ListMatch.key.in_(keys))
+    if check is None or set(keys) != set(session.scalars(own.where(ListMatch.check_id == check.id))):
+        raise Conflict(msg("The results have changed. Check them and answer again."))
+    db.lock_row(session, ListCheck, check.id)
+    chosen = MatchAnswer.member_id == member_id, MatchAnswer.key.in_(keys)
+    session.execute(sa.delete(MatchAnswer).where(*chosen, MatchAnswer.is_confirmed != confirm))
+    if changed := sorted(set(keys).difference(session.scalars(sa.select(MatchAnswer.key).where(*chosen)))):
+        session.add_all(
+            MatchAnswer(member_id=member_id, key=key, is_confirmed=confirm, answered_at=act.at)
+            for key in changed
+        )
+        details = {"member": member_id, "confirmed": confirm, "matches": changed}
+        log.append(session, act, "works:check:answered", check.id, details)
