@@ -3,20 +3,27 @@
 from __future__ import annotations
 
 import csv
-import io
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import zip_longest
+from itertools import islice, zip_longest
 from typing import Final
 
 from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.encodings import decode_text, find_garbled_text
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.separators import SEPARATORS, detect_separator
-from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table, TooManyRowsError
+from portal.lib.spreadsheets.table import Grid, NumberedRow, ReadError, ReadOptions, Table, TooManyRowsError
 
-__all__ = ["MAX_CELL_LENGTH", "MAX_COLUMNS", "SEPARATORS", "detect_and_decode", "parse_text", "read_csv"]
+__all__ = [
+    "MAX_CELL_LENGTH",
+    "MAX_COLUMNS",
+    "SEPARATORS",
+    "detect_and_decode",
+    "parse_text",
+    "read_csv",
+    "stream_csv",
+]
 
 MAX_CELL_LENGTH: Final = 100_000
 """The maximum characters in a cell. An unclosed quote runs into this limit or the end of the file."""
@@ -26,6 +33,7 @@ _MAX_REREAD_CHARS: Final = 2_000_000
 
 _SEP_DECLARATION: Final = re.compile(r"\"?sep=([^\w\s\"]|\t)\"?[,;\t]*(?:\r\n?|\n)", re.IGNORECASE)
 """The optional first line in which spreadsheet programs declare the separator."""
+_LINE: Final = re.compile(r"[^\r\n]++(?:\r\n?|\n)?|\r\n?|\n")
 _CODE_FENCE: Final = re.compile(r"([\r\n]*+)```\w*(?=[\r\n])")
 _JSON_START: Final = re.compile(r'[\s\[]*+\{\s*"[^"\n]*"\s*:|\s*\[[\s\[]*+"[^"\n]*"\s*(?:,\s*["\d]|\]\s*\])')
 
@@ -39,6 +47,17 @@ def read_csv(data: bytes, how: ReadOptions, *, max_rows: int) -> Table:
     return replace(table, notices=decoded.notices + table.notices)
 
 
+def stream_csv(data: bytes, *, top_rows: int, max_rows: int) -> tuple[Table, Iterable[NumberedRow]]:
+    """Parse a file that is too large for a `Grid`. Return a table of its first rows, and all its rows.
+
+    The rows are parsed again each time that they are iterated. Both steps raise `ReadError`.
+    """
+    decoded = decode_text(data)
+    parser = _create_parser(decoded.text, "", max_rows)
+    table = _build_table(parser, list(islice(parser, top_rows)), decoded.encoding)
+    return replace(table, notices=decoded.notices + table.notices), parser
+
+
 def detect_and_decode(data: bytes) -> tuple[str, str]:
     """Detect the encoding and return (text, encoding name). Raises `ReadError`."""
     decoded = decode_text(data)
@@ -47,6 +66,11 @@ def detect_and_decode(data: bytes) -> tuple[str, str]:
 
 def parse_text(text: str, separator: str, *, max_rows: int, encoding: str = "") -> Table:
     """Split decoded text into cells. An empty *separator* is detected. Raises `ReadError`."""
+    parser = _create_parser(text, separator, max_rows)
+    return _build_table(parser, list(parser), encoding)
+
+
+def _create_parser(text: str, separator: str, max_rows: int) -> _RowParser:
     text = _remove_wrapping(text)
     if _JSON_START.match(text, 0, 2_000):
         raise ReadError(msg("JSON files are not supported. Save the table as XLSX or CSV."))
@@ -59,8 +83,11 @@ def parse_text(text: str, separator: str, *, max_rows: int, encoding: str = "") 
         separator, notices = detect_separator(text)
     if len(separator) != 1 or separator in '"\r\n':
         raise ReadError(msg("“%(text)s” cannot be used as a separator.", text=separator))
-    parser = _RowParser(text, separator)
-    rows, lines = _collect_rows(parser, max_rows)
+    return _RowParser(text, separator, max_rows, (*find_garbled_text(text), *notices))
+
+
+def _build_table(parser: _RowParser, numbered: Sequence[NumberedRow], encoding: str) -> Table:
+    separator, lines, rows = parser.separator, [line for line, _ in numbered], [row for _, row in numbered]
     if separator == "|" and len(rows) > 1 and not "".join(rows[1]).strip(" :-") and "---" in "".join(rows[1]):
         del rows[1], lines[1]  # The rule below the header of a Markdown table.
     if not rows:
@@ -77,7 +104,7 @@ def parse_text(text: str, separator: str, *, max_rows: int, encoding: str = "") 
     return Table(
         Grid(tuple(zip_longest(*rows, fillvalue="")), lines, lengths),
         ReadOptions(encoding, separator),
-        notices=(*find_garbled_text(text), *notices, *parser.notices.values()),
+        notices=tuple(parser.notices.values()),
     )
 
 
@@ -91,36 +118,17 @@ def _remove_wrapping(text: str) -> str:
     return text
 
 
-def _collect_rows(parser: _RowParser, max_rows: int) -> tuple[list[Sequence[str]], list[int]]:
-    """Return the non-blank rows and the line number (from 1) at which each starts."""
-    rows: list[Sequence[str]] = []
-    lines: list[int] = []
-    for line, row in parser:
-        if any(row) and any(map(str.strip, row)):
-            rows.append(row if len(row) <= MAX_COLUMNS else _trim_row(row, line))
-            lines.append(line)
-        if len(rows) > max_rows + 100 or line > 10 * max_rows + MAX_CELL_LENGTH:
-            raise TooManyRowsError(
-                msg("The file has more than %(most)s rows. Split it into smaller files.", most=max_rows),
-                line=line,
-            )
-    return rows, lines
-
-
 class _RowParser:
-    """Iterates over (line number, cells). Rows that follow RFC 4180 are left to the `csv` module.
+    """Iterates over the non-blank rows, from the start each time. The `csv` module parses those in RFC 4180.
 
     Many programs do not escape quotes, so the first line of any other row is split again with its quotes as
     text. An unclosed quote is text only between tabs: elsewhere, the cell's end would be a guess.
     """
 
-    def __init__(self, text: str, separator: str) -> None:
-        self.notices: dict[str, Notice] = {}
-        self._separator = separator
-        self._stream = io.StringIO(text, newline="")
-        self._line = 1
+    def __init__(self, text: str, separator: str, max_rows: int, notices: Iterable[Notice]) -> None:
+        self.notices = {notice.code: notice for notice in notices}
+        self._text, self.separator, self._max_rows = text, separator, max_rows
         self._row_lines: list[str] = []
-        self._reread_chars = 0
         self._has_padded_quotes = separator not in "\t " and bool(
             re.search(
                 rf'{re.escape(separator)} +"[^"\r\n]+"(?:{re.escape(separator)}|\r|\n|$)', text[:50_000]
@@ -135,7 +143,23 @@ class _RowParser:
             re.VERBOSE,
         )
 
-    def __iter__(self) -> Iterator[tuple[int, Sequence[str]]]:
+    def __iter__(self) -> Iterator[NumberedRow]:
+        count = 0
+        for line, row in self._iter_all_rows():
+            if any(row) and any(map(str.strip, row)):
+                count += 1
+                yield line, row if len(row) <= MAX_COLUMNS else _trim_row(row, line)
+            if count > self._max_rows + 100 or line > 10 * self._max_rows + MAX_CELL_LENGTH:
+                raise TooManyRowsError(
+                    msg(
+                        "The file has more than %(most)s rows. Split it into smaller files.",
+                        most=self._max_rows,
+                    ),
+                    line=line,
+                )
+
+    def _iter_all_rows(self) -> Iterator[NumberedRow]:
+        self._position, self._line, self._reread_chars, self._row_lines = 0, 1, 0, []
         csv.field_size_limit(MAX_CELL_LENGTH)
         reader = self._start_reader()
         while True:
@@ -156,23 +180,24 @@ class _RowParser:
     def _start_reader(self) -> Iterator[list[str]]:
         return csv.reader(
             self._iter_lines(),
-            delimiter=self._separator,
+            delimiter=self.separator,
             strict=True,
             skipinitialspace=self._has_padded_quotes,
         )
 
     def _iter_lines(self) -> Iterator[str]:
         """Yield the remaining lines, rejecting any with thousands of separators before it is parsed."""
-        while line := self._stream.readline():
-            if len(line) > MAX_COLUMNS and line.count(self._separator) > 20 * MAX_COLUMNS:
+        for match in _LINE.finditer(self._text, self._position):  # A StringIO would copy the text.
+            line, self._position = match[0], match.end()
+            if len(line) > MAX_COLUMNS and line.count(self.separator) > 20 * MAX_COLUMNS:
                 raise _too_wide_error(self._line + len(self._row_lines))
             self._row_lines.append(line)
             yield line
 
     def _check_joined_lines(self, row: Sequence[str]) -> bool:
         """Return True if stray quotes made one row of several. Add a notice if they may have."""
-        counts = [line.count(self._separator) for line in self._row_lines if line.strip()]
-        is_tab = self._separator == "\t"
+        counts = [line.count(self.separator) for line in self._row_lines if line.strip()]
+        is_tab = self.separator == "\t"
         swallows_tabs = is_tab and any("\t" in cell and ("\n" in cell or "\r" in cell) for cell in row)
         if swallows_tabs and all(counts):
             return True
@@ -190,7 +215,7 @@ class _RowParser:
         """Split the first line of a malformed row, and rewind to its second line. Raises `ReadError`."""
         surplus = sum(map(len, self._row_lines[1:]))
         self._reread_chars += surplus
-        self._stream.seek(self._stream.tell() - surplus)
+        self._position -= surplus
         del self._row_lines[1:]
         line = self._row_lines[0].rstrip("\r\n")
         if len(line) > MAX_CELL_LENGTH or self._reread_chars > _MAX_REREAD_CHARS:
@@ -211,7 +236,7 @@ class _RowParser:
             return match["nested"]
         cell = match["plain"]
         if cell.startswith('"') and cell.count('"') % 2:
-            if self._separator != "\t":
+            if self.separator != "\t":
                 raise _quote_error(self._line)
             message = msg(
                 'An unclosed quotation mark (") on line %(line)s was read as text.',

@@ -9,7 +9,7 @@ from portal.lib.spreadsheets.csv_reader import parse_text, read_csv
 from portal.lib.spreadsheets.stacking import read_sheets
 from portal.lib.spreadsheets.table import MAX_BYTES, Grid, ReadError, ReadOptions, Table, TooManyRowsError
 
-__all__ = ["MAX_BYTES", "Grid", "ReadError", "ReadOptions", "Table", "open_table", "open_text"]
+__all__ = ["MAX_BYTES", "Grid", "ReadError", "ReadOptions", "Table", "is_workbook", "open_table", "open_text"]
 
 
 def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) -> Table:
@@ -22,9 +22,7 @@ def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) ->
         raise ReadError(
             msg("The file is larger than %(most)s MB. Split it into smaller files.", most=MAX_BYTES >> 20)
         )
-    if not data.strip(b"\xef\xbb\xbf\xff\xfe \t\r\n\0"):
-        raise ReadError(msg("The file is empty."))
-    if data.startswith(_WORKBOOK_SIGNATURES):
+    if is_workbook(data):
         if how.encoding not in {"", "xlsx", "ods", "xls"}:
             raise ReadError(msg("This is a workbook, not a text file."))
         table = read_sheets(data, how.sheet, max_rows + 100)
@@ -34,11 +32,18 @@ def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) ->
                 line=table.grid.lines[max_rows],
             )
         return table
+    return read_csv(data, how, max_rows=max_rows)
+
+
+def is_workbook(data: bytes) -> bool:
+    """Return True for a workbook and False for text. Raises `ReadError` for an empty or unsupported file."""
+    if not data.strip(b"\xef\xbb\xbf\xff\xfe \t\r\n\0"):
+        raise ReadError(msg("The file is empty."))
     start = data[:200].removeprefix(b"\xef\xbb\xbf").lstrip().lower()
     for magic, message in _UNSUPPORTED_FORMATS:
         if start.startswith(magic):
             raise ReadError(message)
-    return read_csv(data, how, max_rows=max_rows)
+    return data.startswith(_WORKBOOK_SIGNATURES)
 
 
 def open_text(text: str, how: ReadOptions | None = None, *, max_rows: int) -> Table:

@@ -12,6 +12,9 @@ from portal.lib.spreadsheets.notices import Notice
 
 MAX_BYTES: Final = 64 << 20
 
+NumberedRow = tuple[int, Sequence[str]]
+"""The line on which a row starts (from 1), and its cells."""
+
 
 class ReadError(PortalError):
     """The file is unreadable. ``line`` and ``column`` count from 1, and are 0 if unknown."""

@@ -11,7 +11,7 @@ from typing import Any, Final
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.sandbox.protocol import SUMMARY_ROWS
-from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, SheetSummary, Table
+from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, SheetSummary, Table, TooManyRowsError
 
 SANDBOX_TIMEOUT: Final = 90.0
 # The subprocess runs in isolated mode, ignoring the environment. Only the folder passed here is added to its
@@ -103,8 +103,9 @@ def read_workbook(data: bytes, sheet: str = "") -> Table:
 
 
 def _to_read_error(rejection: dict[str, Any]) -> ReadError:
+    error_class = TooManyRowsError if rejection["refused"] == "rows" else ReadError
     message = _ERROR_MESSAGES[rejection.pop("refused")]
-    return ReadError(msg(message.msgid, **rejection) if rejection else message)
+    return error_class(msg(message.msgid, **rejection) if rejection else message)
 
 
 def _decode_table(output: bytes) -> Table:
