@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from functools import cached_property, lru_cache
+from functools import cache, cached_property, lru_cache
 from heapq import nlargest
+from itertools import filterfalse
 from typing import Final, NamedTuple
 
 from sqlalchemy.orm import Session
@@ -19,9 +20,10 @@ from portal.core.normalization import (
 )
 from portal.letters import service as letters
 from portal.letters.record import schedule
-from portal.letters.record.redaction import get_localized_name
+from portal.letters.record.redaction import get_localized_name, list_member_names
 from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow
 from portal.lib.storage.store import FileStore
+from portal.signoffs.disclosure.matcher import Matcher
 
 _MAX_UNCACHED_WORKS: Final = 1_000
 """A shorter schedule is parsed on every request, so that it never evicts a long one from the cache."""
@@ -30,12 +32,16 @@ _MAX_SEARCH_WORDS: Final = 6
 
 
 class _Source(NamedTuple):
-    """A sealed schedule file, and the English names of the companies whose works are left out of it."""
+    """A sealed schedule file, and the English names of the companies whose works are left out of it.
+
+    ``removed_names`` holds those companies' names in every language.
+    """
 
     digest: str
     is_escaped: bool
     excluded: frozenset[str]
     works: int
+    removed_names: frozenset[str]
 
 
 @dataclass(frozen=True)
@@ -45,7 +51,7 @@ class PublicSchedule:
     rows: tuple[ScheduleRow, ...]
 
     def search(self, query: str) -> Sequence[ScheduleRow]:
-        """Return the rows whose titles, owners or identifiers contain the longest words of *query*."""
+        """Return the rows whose titles, names or identifiers contain the longest words of *query*."""
         words = tuple(nlargest(_MAX_SEARCH_WORDS, parse_search_query(query), key=lambda forms: len(forms[0])))
         if not words:  # Some titles consist of symbols.
             return [row for row in self.rows if query in row.title] if query else self.rows
@@ -55,7 +61,10 @@ class PublicSchedule:
     @cached_property
     def _search_columns(self) -> tuple[list[str], list[str]]:
         """The search text of each row's titles, and of its owners, which many rows share."""
-        titles = [" ".join({row.title, row.title_ja, row.title_en, *row.identifiers}) for row in self.rows]
+        titles = [
+            " ".join({row.title, row.title_ja, row.title_en, *row.identifiers, *row.creators})
+            for row in self.rows
+        ]
         owners = [build_search_text_cached(row.owners_en + row.owners_ja) for row in self.rows]
         return build_search_texts([titles]), owners
 
@@ -65,8 +74,8 @@ def load_public_schedule(
 ) -> PublicSchedule:
     """Return the works of a published letter and its published supplements, or none once it has ended.
 
-    A work is left out if one of its owners has removed its public name or withdrawn. The cache key includes
-    those owners, so a removal takes effect at once in every process.
+    A company that has removed its public name or withdrawn is left out, as a creator and with the works that
+    it owns. The cache key includes those companies, so a removal takes effect at once in every process.
     """
     pages = [page, *(letters.get_public_letter(session, reference) for reference in page.sequel.joined)]
     sources = tuple(_describe_source(p) for p in pages if page.sequel.stands and p.projection.get("schedule"))
@@ -76,17 +85,24 @@ def load_public_schedule(
 
 def _describe_source(page: letters.PublicLetterPage) -> _Source:
     record = page.projection
-    excluded = frozenset(
-        get_localized_name(signatory["names"], "en")
+    removed = [
+        signatory
         for signatory, status in zip(record["signatories"]["named"], page.sequel.names, strict=True)
         if status.unnamed_at or status.withdrew_at
-    )
+    ]
+    excluded = frozenset(get_localized_name(signatory["names"], "en") for signatory in removed)
+    names = frozenset(name for signatory in removed for name in list_member_names(signatory))
     is_escaped = schedule.is_schedule_escaped(record)
-    return _Source(page.edition.schedule_digest, is_escaped, excluded, record["schedule"]["works"])
+    return _Source(page.edition.schedule_digest, is_escaped, excluded, record["schedule"]["works"], names)
 
 
 def _read_sources(files: FileStore, sources: tuple[_Source, ...]) -> PublicSchedule:
-    rows = (row for source in sources for row in _iter_rows(files, source))
+    find_removed = cache(Matcher(name for source in sources for name in source.removed_names).find)
+    rows = (
+        row._replace(creators=tuple(filterfalse(find_removed, row.creators))) if row.creators else row
+        for source in sources
+        for row in _iter_rows(files, source)
+    )
     return PublicSchedule(tuple(ScheduleRow(number, *row[1:]) for number, row in enumerate(rows, start=1)))
 
 

@@ -210,3 +210,4 @@ class ScheduleRow:
     identifiers: tuple[str, ...]
     consent: WorkListing
     has_absent_owner: bool = False
+    creators: tuple[str, ...] = ()

@@ -51,6 +51,7 @@ class Work(ResponseModel):
     title_en: str
     romanised: str
     reading: str
+    creators: Annotated[list[str], Field(description="Authors, artists or directors.")]
     kind: works.WorkKind
     published: str
     identifiers: list[Identifier]

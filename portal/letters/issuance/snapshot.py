@@ -17,6 +17,7 @@ from portal.letters.issuance.exhibit_redaction import find_redacted_fields
 from portal.letters.issuance.vote_summary import build_vote_summary
 from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
+from portal.letters.record.editions import omit_hidden_creators
 from portal.letters.record.presentation import describe_presentation
 from portal.letters.register import queries
 from portal.members import names
@@ -44,6 +45,9 @@ def build_round_record(
     signatories = [_build_signatory(line, by_member[line.member_id], frozen, zone) for line in lines]
     supporters = list_supporters(session, act, round_id=frozen.round_id)
     listed = _collect_works(session, frozen, [line.member_id for line in lines])
+    earlier = list(_load_earlier_letters(session, frozen.frame))
+    for record, _works in earlier:  # A supplement must not name a company that its letter hides.
+        listed = omit_hidden_creators(record, records.EditionKind.public, listed)
     letter = _build_letter_content(act, frozen, reference, house, zone)
     others = {
         line.member_id: {**line.names, **({"legal": line.legal_name} if line.legal_name else {})}
@@ -63,9 +67,7 @@ def build_round_record(
         full["supplements"] = queries.describe_supplemented_letter(session, frozen.frame["supplements"])
     absent = [line for line in frozen.roll if line.member_id not in by_member]
     removed = list_removed_titles(session, frozen.round_id, frozen.signoffs)
-    if redacted := find_redacted_fields(
-        session, full, listed, absent, _load_earlier_letters(session, frozen.frame), removed
-    ):
+    if redacted := find_redacted_fields(session, full, listed, absent, earlier, removed):
         full["redacted"] = redacted
     if reference is not None:
         reject_hidden_names(full, listed)
@@ -208,6 +210,7 @@ def _collect_works(
                 identifiers=tuple(row.identifiers),
                 consent=max(consents, key=_CONSENTS_BY_STRICTNESS.index),
                 has_absent_owner=row.has_absent_owner,
+                creators=row.creators if frozen.frame.get("layout", 0) >= 6 else (),
             )
         )
     # Owners follow the letter's order, and an owner's joint works follow its own, grouped by co-owners.
@@ -308,6 +311,7 @@ def serialize_scheduled_work(work: records.ScheduledWork) -> dict[str, Any]:
         "identifiers": list(work.identifiers),
         "consent": work.consent.value,
         **({"has_absent_owner": True} if work.has_absent_owner else {}),
+        **({"creators": list(work.creators)} if work.creators else {}),
     }
 
 
@@ -322,4 +326,5 @@ def deserialize_scheduled_work(value: Mapping[str, Any]) -> records.ScheduledWor
         identifiers=tuple(value["identifiers"]),
         consent=records.Consent(value["consent"]),
         has_absent_owner=value.get("has_absent_owner", False),
+        creators=tuple(value.get("creators", ())),
     )

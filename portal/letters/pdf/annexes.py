@@ -84,15 +84,19 @@ def _build_table_style(letter: LayoutContext, tagged: str) -> PdfTableStyle:
 
 
 def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> TableBlock:
-    """Build the table of works, with a heading wherever the owners change."""
+    """Build the table of works, with a heading wherever the owners change.
+
+    If any work has creators, they take the column of the other titles, which move below the title.
+    """
     languages = letter.languages
     identified = any(work.identifiers for work in works)
+    credited = any(work.creators for work in works)
     widths = [34.0, 0.0, 0.0, 62.0, 32.0, 96.0 if identified else 0.0]
     rest = WIDTH - sum(widths)
-    widths[1] = rest * 0.47
+    widths[1] = rest * (0.6 if credited else 0.47)
     widths[2] = rest - widths[1]
     kind = "kind" if letter.record["layout"] < 5 else "type"
-    heads = ["number", "title", "title_other", kind, "year", "identifiers"]
+    heads = ["number", "title", "creators" if credited else "title_other", kind, "year", "identifiers"]
     columns = [
         PdfColumn(
             multilingual_label(head, languages, "\n"), width, "left", GREY if head == "number" else BLACK
@@ -120,7 +124,8 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
             )
         )
         rows += [
-            _build_work_row(work, kinds[work.kind], owner_language, identified=identified) for work in group
+            _build_work_row(work, kinds[work.kind], owner_language, identified=identified, credited=credited)
+            for work in group
         ]
     return TableBlock(
         columns, rows, _build_table_style(letter, "cells" if len(works) <= _TAGGED_ROWS else "page")
@@ -150,18 +155,17 @@ def _format_works_count(letter: LayoutContext, n: int) -> str:
     return multilingual_label(key, letter.languages, " / ", n=format_count(n))
 
 
-def _build_work_row(work: ScheduleRow, kind_label: str, owner_language: str, *, identified: bool) -> PdfRow:
+def _build_work_row(
+    work: ScheduleRow, kind_label: str, owner_language: str, *, identified: bool, credited: bool
+) -> PdfRow:
     """Build a work's row. The title is set in the owner's language unless it is the Japanese title."""
     japanese = "" if work.title_ja == work.title else work.title_ja
     english = "" if work.title_en in {work.title, work.title_ja} else work.title_en
     others = f"{japanese} / {english}" if japanese and english else japanese or english
     year = "" if work.year is None else str(work.year)
-    title = (
-        LocalizedCell(work.title, owner_language)
-        if owner_language and work.title != work.title_ja
-        else work.title
-    )
-    row = (str(work.number), title, others, kind_label, year)
+    text = f"{work.title}\n{others}" if credited and others else work.title
+    title = LocalizedCell(text, owner_language) if owner_language and work.title != work.title_ja else text
+    row = (str(work.number), title, "; ".join(work.creators) if credited else others, kind_label, year)
     return (*row, VALUE_SEPARATOR.join(work.identifiers)) if identified else row
 
 

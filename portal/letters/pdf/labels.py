@@ -114,6 +114,7 @@ WORDS: Mapping[str, Mapping[str, str]] = {
     "kind": {"en": "Kind", "ja": "種別"},
     "year": {"en": "Year", "ja": "年"},
     "identifiers": {"en": "Identifiers", "ja": "識別子"},
+    "creators": {"en": "Creators", "ja": "著作者"},
     "exhibit": {"en": "Exhibit {n}", "ja": "証拠{n}"},
     "captured": {"en": "Captured {at}", "ja": "取得日時　{at}"},
     "proof": {

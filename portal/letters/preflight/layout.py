@@ -63,10 +63,11 @@ def check_printing(full: Mapping[str, Any], works: Sequence[records.ScheduledWor
 
 
 def sample_works(works: Sequence[records.ScheduledWork]) -> list[records.ScheduledWork]:
-    """Return the works with the longest titles, most identifiers and most owners, in their order."""
+    """Return the works with the longest titles, most identifiers, creators and owners, in their order."""
     measures = (
         lambda work: len(work.title) + sum(map(len, work.titles.values())),
         lambda work: sum(map(len, work.identifiers)),
+        lambda work: sum(map(len, work.creators)),
         lambda work: len(work.owners),
     )
     chosen = {id(work) for measure in measures for work in heapq.nlargest(SAMPLE_SIZE, works, key=measure)}
@@ -88,7 +89,7 @@ def find_unprintable_work(works: Sequence[records.ScheduledWork]) -> records.Sch
 
 
 def _list_work_texts(work: records.ScheduledWork) -> tuple[str, ...]:
-    return (work.title, *work.titles.values(), *work.identifiers)
+    return (work.title, *work.titles.values(), *work.identifiers, *work.creators)
 
 
 def _check_characters(full: Mapping[str, Any], works: Sequence[records.ScheduledWork]) -> Iterator[Finding]:

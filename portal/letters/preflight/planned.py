@@ -90,6 +90,7 @@ def _load_works(session: Session, submission_id: str) -> list[records.ScheduledW
             year=row.year,
             identifiers=tuple(map(str, row.identifiers)),
             consent=records.Consent(row.consent or records.Consent.withheld),
+            creators=row.creators,
         )
         for row in works.load_submission_rows(session, submission_id)
     ]

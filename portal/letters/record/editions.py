@@ -8,7 +8,7 @@ It can later prove that they belong to one letter, and does not reveal who was o
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final
 
@@ -71,6 +71,25 @@ def list_edition_works(
 ) -> list[ScheduledWork]:
     """Return `filter_edition_works` for the signatories of a full record."""
     return filter_edition_works(edition, _load_signatories(full), works)
+
+
+def omit_hidden_creators(
+    full: Mapping[str, Any], edition: EditionKind, works: Sequence[ScheduledWork]
+) -> list[ScheduledWork]:
+    """Return *works* without the creators that mention a company which *edition* does not name.
+
+    Members that did not sign count too, so an omission does not show that a company signed unnamed.
+    """
+    names = {name for work in works for name in work.creators}
+    hidden = (
+        set(filter(get_hidden_content(full, edition, ()).build_matcher().find, names)) if names else names
+    )
+    return [
+        work
+        if hidden.isdisjoint(work.creators)
+        else replace(work, creators=tuple(name for name in work.creators if name not in hidden))
+        for work in works
+    ]
 
 
 @dataclass(frozen=True)
@@ -142,8 +161,8 @@ def project_record(
     if digest_bytes(schedule) != declared["digest"] if declared else works:
         raise ValueError("these are not the works of the record")
     visible, hidden = _split_by_visibility(full, edition)
-    listed = filter_edition_works(edition, signatories, works)
-    if len(listed) < len(works):
+    listed = omit_hidden_creators(full, edition, filter_edition_works(edition, signatories, works))
+    if listed != list(works):
         schedule = build_csv(listed)
     named = _project_signatories(visible, edition)
     omitted = find_omitted_fields(full, edition, works) if full["layout"] >= 5 else set()

@@ -4,6 +4,8 @@ The sealed schedule is evidence and must preserve titles exactly, but some title
 ``-`` or ``@``. From layout 5 such a cell is *escaped*: it gets a leading apostrophe, so that spreadsheets do
 not run it as a formula. So does a cell that already looks escaped, which makes the escaping reversible.
 Layouts 3 and 4 escape nothing.
+
+From layout 6 the file has a further column, ``creators``, if any of its works has one.
 """
 
 from __future__ import annotations
@@ -29,8 +31,9 @@ COLUMNS: Final = (
     "year",
     "identifiers",
 )
+_COLUMNS_WITH_CREATORS: Final = (*COLUMNS, "creators")
 VALUE_SEPARATOR: Final = " | "
-"""Separator between the owners, or the identifiers, of one work."""
+"""Separator between the owners, identifiers or creators of one work."""
 _NEEDS_ESCAPE: Final = re.compile(r"'*(?:[\t\r\n]|[ \u00a0\u3000]*[=+\-@＝＋－＠])")
 """Part of the sealed format, so it must never change. Exports have their own rule, which may."""
 
@@ -47,6 +50,7 @@ class ScheduleRow(NamedTuple):
     kind: str
     year: int | None
     identifiers: tuple[str, ...]
+    creators: tuple[str, ...] = ()
 
 
 def is_schedule_escaped(record: Mapping[str, Any]) -> bool:
@@ -66,7 +70,9 @@ def write_schedule(rows: Iterable[ScheduleRow], *, escaped: bool = False) -> byt
     """Serialize the rows as CSV. The output is deterministic."""
     text = io.StringIO(newline="")
     writer = csv.writer(text, lineterminator="\r\n")
-    writer.writerow(COLUMNS)
+    rows = list(rows)
+    columns = _COLUMNS_WITH_CREATORS if any(row.creators for row in rows) else COLUMNS
+    writer.writerow(columns)
     for row in rows:
         cells = (
             str(row.number),
@@ -78,7 +84,8 @@ def write_schedule(rows: Iterable[ScheduleRow], *, escaped: bool = False) -> byt
             row.kind,
             "" if row.year is None else str(row.year),
             VALUE_SEPARATOR.join(row.identifiers),
-        )
+            VALUE_SEPARATOR.join(row.creators),
+        )[: len(columns)]
         writer.writerow(map(_escape_cell, cells) if escaped else cells)
     return text.getvalue().encode()
 
@@ -93,20 +100,20 @@ def read_schedule(data: bytes, *, escaped: bool = False) -> tuple[ScheduleRow, .
     """Parse a file written by `write_schedule`. Raise `ValueError` for any other input."""
     lines = csv.reader(io.TextIOWrapper(io.BytesIO(data), encoding="utf-8", newline=""), strict=True)
     try:
-        if tuple(next(lines, ())) != COLUMNS:
+        if (columns := tuple(next(lines, ()))) not in {COLUMNS, _COLUMNS_WITH_CREATORS}:
             raise ValueError("the schedule has other columns")
-        return tuple(_parse_rows(map(_unescape_cells, lines) if escaped else lines))
+        return tuple(_parse_rows(map(_unescape_cells, lines) if escaped else lines, len(columns)))
     except csv.Error as error:
         raise ValueError(str(error)) from error
 
 
-def _parse_rows(lines: Iterable[list[str]]) -> Iterator[ScheduleRow]:
+def _parse_rows(lines: Iterable[list[str]], width: int) -> Iterator[ScheduleRow]:
     """Parse the rows, interning repeated values: 100,000 rows may share a few owners, kinds and years."""
     owners, kinds, years = cache(lambda names: tuple(names.split(VALUE_SEPARATOR))), cache(str), cache(int)
     for line in lines:
-        if len(line) != len(COLUMNS):
+        if len(line) != width:
             raise ValueError("a row of the schedule has too few or too many columns")
-        number, owners_en, owners_ja, title, title_ja, title_en, kind, year, identifiers = line
+        number, owners_en, owners_ja, title, title_ja, title_en, kind, year, identifiers, *creators = line
         yield ScheduleRow(
             int(number),
             owners(owners_en),
@@ -117,4 +124,5 @@ def _parse_rows(lines: Iterable[list[str]]) -> Iterator[ScheduleRow]:
             kinds(kind),
             years(year) if year else None,
             tuple(identifiers.split(VALUE_SEPARATOR)) if identifiers else (),
+            tuple(creators[0].split(VALUE_SEPARATOR)) if any(creators) else (),
         )

@@ -83,7 +83,7 @@ class ScheduledWork:
 
     ``title`` is in the original script, and ``titles`` holds the known titles by language. ``year`` is the
     Gregorian year of first publication. ``consent`` is the most restrictive of the owners' consents.
-    ``has_absent_owner`` is True if a further owner did not sign.
+    ``has_absent_owner`` is True if a further owner did not sign. ``creators`` is empty before layout 6.
     """
 
     owners: tuple[str, ...]
@@ -94,6 +94,7 @@ class ScheduledWork:
     identifiers: tuple[str, ...] = ()
     consent: Consent = Consent.public
     has_absent_owner: bool = False
+    creators: tuple[str, ...] = ()
 
     @property
     def all_titles(self) -> tuple[str, ...]:
@@ -371,6 +372,7 @@ def build_schedule_csv(
             kind=work.kind,
             year=work.year,
             identifiers=work.identifiers,
+            creators=work.creators,
         )
         for number, work in enumerate(works, start=1)
     )

@@ -30,7 +30,13 @@ Restrictions = Mapping[str, Mapping[int, frozenset[str]]]
 """By submission ID and work number: `REMOVED`, a narrower `WorkListing`, or the fields to leave blank."""
 
 REMOVED: Final = "removed"
-_BLANKS: Final[Mapping[str, Any]] = {"title_ja": "", "title_en": "", "published": "", "identifiers": ()}
+_BLANKS: Final[Mapping[str, Any]] = {
+    "title_ja": "",
+    "title_en": "",
+    "published": "",
+    "identifiers": (),
+    "creators": (),
+}
 _WIDEST_FIRST: Final = tuple(WorkListing)
 
 
@@ -143,6 +149,7 @@ def _compare_works(signed: WorkRow, current: WorkRow) -> frozenset[str]:
         "published": signed.year not in {None, current.year},
         "identifiers": not {item.key for item in signed.identifiers}
         <= {item.key for item in current.identifiers},
+        "creators": not set(signed.creators) <= set(current.creators),
     }
     restriction = {name for name, outdated in is_outdated.items() if outdated}
     if (narrowest := get_narrowest_consent((signed, current))) != signed.consent:

@@ -405,4 +405,5 @@ def _build_schedule_row(owners: tuple[str, ...], rows: list[WorkRow]) -> Schedul
         year=next((row.year for row in rows if row.year), None),
         identifiers=tuple(identifiers.values()),
         consent=get_narrowest_consent(rows),
+        creators=next((row.creators for row in rows if row.creators), ()),
     )
