@@ -41,7 +41,7 @@ class _Source(NamedTuple):
     is_escaped: bool
     excluded: frozenset[str]
     works: int
-    removed_names: frozenset[str]
+    removed_names: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True)

@@ -227,11 +227,12 @@ def _parse_columns(
     form: Mapping[str, str], schema: TableSchema, shown: Mapping[int, str | None]
 ) -> dict[int, str | None]:
     labels = {entry.key: entry.label for entry in schema.fields}
+    single = {entry.key for entry in schema.fields if not entry.repeats}
     columns: dict[int, str | None] = {}
     problems = []
     for position in shown:
         key = form.get(f"column-{position}", "")
-        if key in labels and key in columns.values():
+        if key in single and key in columns.values():
             message = msg("Select “%(field)s” for one column only.", field=labels[key])
             problems.append(FieldError(f"column-{position}", message))
         columns[position] = key if key in labels else None

@@ -90,7 +90,8 @@ class _Mapper:
             or (match.exactness is Exactness.weak and not self._is_unfit(position, match.key))
         ]
         for position, match in sorted(candidates, key=lambda candidate: self._rank(*candidate)):
-            if self.fields[position] is None and match.key not in self._chosen:
+            is_available = match.key not in self._chosen or self.matcher.fields[match.key].repeats
+            if self.fields[position] is None and is_available:
                 self.fields[position] = match.key
                 self._chosen[match.key] = position, match
 

@@ -201,7 +201,8 @@ def _resolve_columns(
         fields: list[str | None] = []
         for position in range(len(grid.columns)):
             key = chosen.get(position)
-            fields.append(key if key in matcher.fields and key not in fields else None)
+            field = matcher.fields.get(key or "")
+            fields.append(key if field and (field.repeats or key not in fields) else None)
         return ColumnMap(tuple(fields))
     header = headers[0]
     headings = get_row(grid, header)
@@ -248,9 +249,10 @@ def _find_runs(blocks: Sequence[Block], selection: RowSelection) -> list[tuple[B
 
 
 def _slice_field(grid: Grid, block: Block, key: str, rows: slice) -> Sequence[str]:
-    if key not in block.fields:
-        return [""] * int(rows.stop - rows.start)
-    return grid.columns[block.fields.index(key)][rows]
+    columns = [grid.columns[position][rows] for position, field in enumerate(block.fields) if field == key]
+    if len(columns) > 1:
+        return ["\n".join(filter(None, cells)) for cells in zip(*columns, strict=True)]
+    return columns[0] if columns else [""] * int(rows.stop - rows.start)
 
 
 def _join(parts: Sequence[Sequence[T]]) -> Sequence[T]:

@@ -19,7 +19,8 @@ class TableField:
     ``synonyms`` are headings that mean this field, best first. ``weak_synonyms`` may also mean something
     else ("Name", "Address", "Genre"), so they count only if no better column exists and the values fit.
     ``accepts`` tests whether a non-empty cell looks like a value of the field. With ``guess``, a column
-    without a known heading is mapped on its values alone, with a notice.
+    without a known heading is mapped on its values alone, with a notice. A field that ``repeats`` may have
+    several columns, whose cells are joined as lines.
     """
 
     key: str
@@ -28,6 +29,7 @@ class TableField:
     weak_synonyms: Sequence[str] = ()
     accepts: Callable[[str], bool] | None = None
     guess: bool = False
+    repeats: bool = False
 
 
 @dataclass(frozen=True)

@@ -369,7 +369,8 @@ def _split_names(given: str) -> Iterable[str]:
 
 def parse_creators(given: str) -> tuple[str, ...]:
     """Parse creators' names, separated like co-owners. "Doe, Jane" and "Salt & Pepper" are one name each."""
-    names = tuple(dict.fromkeys(_split_names(given)))
+    entries = (name for line in given.splitlines() for name in _split_names(line))
+    names = tuple(dict.fromkeys(entries))
     if len(names) > MAX_CREATORS:
         raise CellError(msg("Enter no more than %(most)s names.", most=MAX_CREATORS))
     if sum(map(len, names)) > MAX_TEXT:

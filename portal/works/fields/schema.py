@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.table import MAX_BYTES
+from portal.lib.tables.headings import Exactness, HeadingMatch, HeadingMatcher
 from portal.lib.tables.schema import TableField, TableSchema
-from portal.lib.tables.values.text import is_placeholder
+from portal.lib.tables.values.text import is_negation, is_placeholder
 from portal.works.fields import cell_parsers
 from portal.works.fields.cell_parsers import CellError
 from portal.works.fields.columns import TITLE_FIELDS, WorkField, list_synonyms
@@ -115,6 +117,52 @@ _GUESSED_FIELDS: Final = frozenset(
     }
 )
 
+_NAME_DETAIL: Final = re.compile(
+    r"カナ|かな|ヨミ|よみ|読み|ガナ|がな|コード|略歴|紹介|kana|reading|role|bio|\b(?:id|code)\b|%",
+    re.IGNORECASE,
+)
+"""Marks a heading about a creator that does not hold the name, such as 著者名（カナ）."""
+_ORDINAL: Final = re.compile(r"[\s#_]*[\d①-⑳]+$")
+
+
+class _WorksHeadingMatcher(HeadingMatcher):
+    """Recognise creators' headings only once the header is known, because "author" is also a role."""
+
+    def __init__(self, schema: TableSchema, saved: Mapping[str, str | None]) -> None:
+        fields = [replace(f, synonyms=()) if f.key == WorkField.creators else f for f in schema.fields]
+        super().__init__(replace(schema, fields=fields), saved)
+        self._with_creators = HeadingMatcher(schema, {})
+
+    def match_columns(
+        self, headings: Sequence[str], above: Sequence[str], samples: Sequence[Sequence[str]]
+    ) -> list[list[HeadingMatch]]:
+        """Give the creators each column that no other field claims and that holds names."""
+        columns = super().match_columns(headings, above, samples)
+        for position, heading in enumerate(headings):
+            is_free = all(match.exactness is Exactness.partial for match in columns[position])
+            if is_free and not self.is_ignored(heading) and self._holds_creators(heading, samples[position]):
+                columns[position] = [HeadingMatch(Exactness.exact, 0, WorkField.creators.value)]
+        return columns
+
+    def _holds_creators(self, heading: str, values: Sequence[str]) -> bool:
+        matches = self._with_creators.match(_ORDINAL.sub("", heading))
+        return (
+            any(match.key == WorkField.creators and match.exactness < Exactness.weak for match in matches)
+            and not _NAME_DETAIL.search(heading)
+            and (not values or any(map(_is_name, values)))
+        )
+
+
+def _is_name(text: str) -> bool:
+    """Reject numbers, and the answers under a heading that asks whether the member is the author."""
+    parsers = (cell_parsers.parse_reserved, cell_parsers.parse_holder_role)
+    return (
+        any(map(str.isalpha, text))
+        and not any(_can_parse(parse, text) for parse in parsers)
+        and not is_negation(text)
+    )
+
+
 WORKS_SCHEMA: Final = TableSchema(
     name="works",
     fields=tuple(
@@ -125,10 +173,12 @@ WORKS_SCHEMA: Final = TableSchema(
             list_synonyms("weak_columns", column),
             _VALUE_TESTS.get(column),
             guess=column in _GUESSED_FIELDS,
+            repeats=column is WorkField.creators,
         )
         for column in WorkField
     ),
     required=(tuple(column.value for column in TITLE_FIELDS),),
     max_rows=MAX_ROWS,
     max_bytes=MAX_BYTES,
+    matcher=_WorksHeadingMatcher,
 )

@@ -2,7 +2,7 @@
 
 Rows of different members are the same work if they share:
 
-- an identifier,
+- an identifier other than a copyright registration number, which can cover many works,
 - the URL of a catalogue entry, or
 - a normalized title, kind and year.
 
@@ -26,6 +26,7 @@ from hashlib import sha256
 from itertools import chain
 from typing import Final
 
+from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import OtherTitle, TitleType, WorkRow
 from portal.works.matching.titles import title_keys
@@ -96,7 +97,7 @@ def build_match_keys(works: WorkColumns) -> list[tuple[str, ...]]:
     keys = dict(zip(texts, title_keys(texts), strict=True))
     years = (day[:4] for day in fields["published"])
     prefixes = [f"title:{kind}:{year}:" for kind, year in zip(fields["kind"], years, strict=True)]
-    numbers = fields["identifiers"]
+    numbers = list(map(_omit_registrations, fields["identifiers"]))
     key_columns = [
         [f"id:{identifiers[0].key}" if identifiers else "" for identifiers in numbers],
         [f"at:{key}" if url and (key := url_match_key(url)) else "" for url in fields["url"]],
@@ -112,6 +113,10 @@ def build_match_keys(works: WorkColumns) -> list[tuple[str, ...]]:
         more = [prefixes[position] + keys[text] for text in titles if keys[text]]
         keys_per_work[position] = _dedupe_keys([*keys_per_work[position], *more])
     return keys_per_work
+
+
+def _omit_registrations(identifiers: Iterable[Identifier]) -> list[Identifier]:
+    return [item for item in identifiers if item.scheme is not IdentifierScheme.registration]
 
 
 def _prefix_title_keys(prefixes: Sequence[str], keys: Sequence[str]) -> list[str]:
@@ -183,9 +188,9 @@ def _to_little_endian(numbers: array[int]) -> array[int]:
 def are_certainly_different(one: WorkRow, other: WorkRow) -> bool:
     """Return True if identifiers, URLs or seasons show that two similarly titled rows are distinct."""
     if one.identifiers and other.identifiers:
-        numbers = [{i.scheme: i.key for i in row.identifiers} for row in (one, other)]
-        if numbers[0].keys() & numbers[1].keys():
-            return not {i.key for i in one.identifiers} & {i.key for i in other.identifiers}
+        ours, theirs = (_omit_registrations(row.identifiers) for row in (one, other))
+        if {i.scheme for i in ours} & {i.scheme for i in theirs}:
+            return not {i.key for i in ours} & {i.key for i in theirs}
     if one.url and other.url:
         first, second = url_match_key(one.url), url_match_key(other.url)
         if first and second and _get_host(first) == _get_host(second):

@@ -7,12 +7,12 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import Any, Final
 
-from portal.works.fields.cell_parsers import MAX_CO_OWNERS, MAX_TITLES, dedupe_identifiers
+from portal.works.fields.cell_parsers import MAX_CO_OWNERS, MAX_CREATORS, MAX_TITLES, dedupe_identifiers
 from portal.works.fields.territories import normalize_territories
 from portal.works.fields.work import CoOwner, OtherTitle, WorkKind, WorkListing, WorkRow
 from portal.works.matching.titles import title_key
 
-_FALLBACK_FIELDS: Final = ("title_ja", "title_en", "url", "code", "notice", "creators")
+_FALLBACK_FIELDS: Final = ("title_ja", "title_en", "url", "code", "notice")
 _INTEREST_FIELDS: Final = ("role", "rights", "share", "since", "until")
 """The fields that describe the member's interest in a work. They always come from a single row."""
 _NARROWNESS: Final = tuple(WorkListing)
@@ -21,9 +21,9 @@ _NARROWNESS: Final = tuple(WorkListing)
 def merge_work_rows(first: WorkRow, second: WorkRow) -> WorkRow:
     """Return the first row with its gaps filled from the second.
 
-    Titles that would be lost become alternative titles. Identifiers, co-owners, territories and countries of
-    origin are combined. The narrower consent applies, so that nothing is listed more widely than either row
-    allowed.
+    Titles that would be lost become alternative titles. Identifiers, creators, co-owners, territories and
+    countries of origin are combined. The narrower consent applies, so that nothing is listed more widely than
+    either row allowed.
     """
     changes: dict[str, Any] = {
         name: getattr(first, name) or getattr(second, name) for name in _FALLBACK_FIELDS
@@ -45,6 +45,7 @@ def merge_work_rows(first: WorkRow, second: WorkRow) -> WorkRow:
         first,
         **changes,
         identifiers=dedupe_identifiers((*first.identifiers, *second.identifiers)),
+        creators=tuple(dict.fromkeys((*first.creators, *second.creators)))[:MAX_CREATORS],
         territories=normalize_territories((*first.territories, *second.territories)),
         origin=normalize_territories((*first.origin, *second.origin)),
         consent=max(consents, key=_NARROWNESS.index, default=None),

@@ -43,7 +43,7 @@ def test_schedule_formulas_are_escaped_only_from_layout_5(monkeypatch, layout, e
 
 @given(st.text("'=+-@＝ \u3000\t\r\n\",a", min_size=1, max_size=5))
 def test_every_schedule_column_is_escaped_reversibly(text):
-    row = ScheduleRow(1, (text,), (text,), text, text, text, text, None, (text,))
+    row = ScheduleRow(1, (text,), (text,), text, text, text, text, None, (text,), (text,))
     data = write_schedule([row], escaped=True)
     assert not any(cell.lstrip().startswith(tuple("=+-@＝")) for cell in read_cells(data)[0])
     assert read_schedule(data, escaped=True) == (row,)
@@ -56,6 +56,35 @@ def test_pdf_prints_schedule_titles_unescaped(layout):
     pdf = render_letter_pdf({**record, "layout": layout}, write_schedule(ROWS, escaped=layout == 5))
     text = extract_pdf_text(pdf)
     assert [title for title in TITLES if title not in text or f"'{title}" in text] == []
+
+
+def project_creators(edition, *creators):
+    works = [
+        schema.ScheduledWork(("m1",), "Mist", {}, "tv", creators=creators),
+        schema.ScheduledWork(("m1",), "Salt", {}, "tv", consent=schema.Consent.withheld, creators=("Bo Ek",)),
+    ]
+    others = {"m9": {"en": "Absent Pictures Ltd"}}
+    full = schema.build_full_record(make_letter_content(4), SIGNATORIES, works, salt=SALT, others=others)
+    return editions.project_record(full, schema.EditionKind(edition), works)[1]
+
+
+@pytest.mark.parametrize(("edition", "shown"), [("public", ()), ("addressee", ("吉祥工房",))])
+def test_creator_that_names_a_hidden_company_is_left_out(edition, shown):
+    schedule = project_creators(edition, "Ann Lee", "吉祥工房", "ETOILE MUSIQUE", "Absent Pictures")
+    assert [row.creators for row in read_schedule(schedule)] == [("Ann Lee", *shown)]
+
+
+def test_schedule_has_no_creators_column_unless_a_listed_work_needs_it():
+    assert b"creators" not in project_creators("public")
+    assert project_creators("public", "Étoile Musique") == project_creators("public")
+
+
+@pytest.mark.integration
+def test_pdf_prints_creators_and_keeps_other_titles():
+    record, _ = make_sample_letter(languages=("en",), each=1, exhibits=0)
+    row = ROWS[0]._replace(title="霧", title_en="Mist Road", creators=("Ann Lee", "Bo Ek"))
+    text = extract_pdf_text(render_letter_pdf({**record, "layout": 6}, write_schedule([row], escaped=True)))
+    assert [words for words in ("Creators", "Ann Lee; Bo Ek", "Mist Road") if words not in text] == []
 
 
 @pytest.mark.parametrize("escaped", [False, True])
