@@ -70,18 +70,18 @@ def _build_match(kind: MatchKind, row: ListRow, identifiers: Sequence[Identifier
 
 
 class _WorkIndex:
-    """Work indexes by identifier, and by title and family name."""
+    """Work indexes by identifier, and by title key, then family name and whether the title is whole."""
 
     def __init__(self, works: Iterable[WorkRow]) -> None:
         self.identifiers: dict[str, list[int]] = defaultdict(list)
-        self._titles: dict[str, dict[str, list[tuple[int, str, bool]]]] = defaultdict(dict)
+        self._titles: dict[str, dict[tuple[str, bool], list[tuple[int, str]]]] = defaultdict(dict)
         for number, work in enumerate(works):
             for identifier in work.identifiers:
                 self.identifiers[_get_identifier_key(identifier)].append(number)
             if names := _parse_names(work.creators):
                 titles = _get_title_keys([work.title, work.title_ja, work.title_en, work.romanised])
                 for (key, is_whole), (family, given) in product(titles.items(), names):
-                    self._titles[key].setdefault(family, []).append((number, given, is_whole))
+                    self._titles[key].setdefault((family, is_whole), []).append((number, given))
 
     def find_by_title_and_creator(self, row: ListRow) -> Iterator[tuple[int, bool]]:
         """Yield the index of each work that *row* may be, and whether no subtitle had to be left out.
@@ -89,9 +89,10 @@ class _WorkIndex:
         Only one side may lose a subtitle: "Saga: Dawn" may be "Saga", but it is not "Saga: Dusk".
         """
         for key, is_whole in _get_title_keys(row.titles if row.creators else ()).items():
-            for family, given in _parse_names(row.creators) if key in self._titles else ():
-                for number, other_given, is_other_whole in self._titles[key].get(family, ()):
-                    if (is_whole or is_other_whole) and _is_same_given_name(given, other_given):
+            names = _parse_names(row.creators) if key in self._titles else ()
+            for (family, given), is_other_whole in product(names, (True, False) if is_whole else (True,)):
+                for number, other_given in self._titles[key].get((family, is_other_whole), ()):
+                    if _is_same_given_name(given, other_given):
                         yield number, is_whole and is_other_whole
 
 
@@ -105,15 +106,19 @@ def _get_identifier_key(identifier: Identifier) -> str:
 # --- Titles ---
 
 _VOLUME: Final = r"\b(?:volume|vol|book|bk|no)\b\.? ?(?=\d)|第(?=\d+巻)|(?<=\d)巻"
-_PART: Final = r"(?:(?:volume|vol|book|part)\.? ?\w+|第?\d+巻?|[上中下前後][巻編]?|[ivx]+)"
+_PART: Final = r"(?:(?:volume|vol|book|part|season)\.? ?\w+|第?\d+巻?|[上中下前後][巻編]?|[ivx]+)"
 _TITLE_NOISE: Final = re.compile(
-    rf"[(\[【](?!{_PART}[)\]】])[^()\[\]【】]*[)\]】]\s*(?=$|[(\[【])"  # A series or format, but not "(2)".
+    # A series or format in brackets at the end, which may be nested, but not a part such as "(2)".
+    rf"[(\[【](?!{_PART}[)\]】])(?:[^()\[\]【】]++|\([^()]*+\))*+[)\]】]\s*(?=$|[(\[【])"
     r"|\s*[:-] an? (?:novel|memoir)\b[^:]*$"
     r"|^(?:the|an?) |, (?:the|an?)(?=$|:| \()"
     rf"|{_VOLUME}"
 )
 _SUBTITLE: Final = re.compile(r":|;| [-–—]+ |[―〜~]|, or,? ")
-_NUMBERED: Final = re.compile(r"(?<!\d)\d{1,3}(?!\w)|\b(?:volume|vol|part)\b|[上中下前後][巻編]")
+_DISTINCT_SUBTITLE: Final = re.compile(
+    r"(?<!\d)\d{1,3}(?!\w)|\b(?:volume|vol|part|adaptation|screenplay|graphic novel)\b|[上中下前後][巻編]"
+)
+"""Marks a part or an adaptation, which is not the work that its main title names."""
 
 
 def _get_title_keys(titles: Iterable[str]) -> dict[str, bool]:
@@ -122,7 +127,7 @@ def _get_title_keys(titles: Iterable[str]) -> dict[str, bool]:
     for title in filter(None, titles):
         text = _TITLE_NOISE.sub("", unicodedata.normalize("NFKC", title[:_MAX_TEXT]).casefold())
         main, *subtitle = _SUBTITLE.split(text, maxsplit=1)
-        if subtitle and not _NUMBERED.search(subtitle[0]):
+        if subtitle and not _DISTINCT_SUBTITLE.search(subtitle[0]):
             keys.setdefault(_fold(main), False)
         keys[_fold(text)] = True
     keys.pop("", None)
