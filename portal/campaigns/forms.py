@@ -37,6 +37,7 @@ class LetterOptionsForm(Form):
         _l("Signatory list format"), choices=list(SIGNATORY_STYLE_LABELS.items()), default="names"
     )
     locations = BooleanField(_l("Print each signatory’s country or region"))
+    cites_list = BooleanField(_l("Add an annex that cites the published list"))
     contact_name = StringField(_l("Contact name"))
     contact_title = StringField(_l("Contact job title"))
     contact_email = StringField(_l("Contact email address"), render_kw={"inputmode": "email"})
@@ -49,7 +50,7 @@ class LetterOptionsForm(Form):
         if self.signatory_style.raw_data:
             return
         self.numbered.data, self.signatory_style.data = options.numbered, options.signatories.value
-        self.locations.data = options.locations
+        self.locations.data, self.cites_list.data = options.locations, options.cites_list
         for key in CONTACT_FIELDS:
             self[f"contact_{key}"].data = options.contact.get(key, "")
 
@@ -63,6 +64,7 @@ class LetterOptionsForm(Form):
             SignatoryStyle(self.signatory_style.data),
             contact,
             bool(self.locations.data),
+            bool(self.cites_list.data),
         )
 
     @property

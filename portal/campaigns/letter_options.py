@@ -29,13 +29,15 @@ class SignatoryStyle(StrEnum):
 class LetterOptions:
     """How a campaign's letters are presented. ``contact`` has the `CONTACT_FIELDS` that are not empty.
 
-    With ``locations``, each signatory's country is printed beside its name.
+    With ``locations``, each signatory's country is printed beside its name. With ``cites_list``, an annex
+    cites the published list that the works were last checked against, if there is one.
     """
 
     numbered: bool = False
     signatories: SignatoryStyle = SignatoryStyle.names
     contact: Mapping[str, str] = field(default_factory=dict)
     locations: bool = False
+    cites_list: bool = False
 
     def as_json(self) -> dict[str, Any]:
         """Return the options that differ from the defaults, as `parse_letter_options` reads them."""
@@ -44,6 +46,7 @@ class LetterOptions:
             **({} if self.signatories == SignatoryStyle.names else {"signatories": str(self.signatories)}),
             **({"contact": dict(self.contact)} if self.contact else {}),
             **({"locations": True} if self.locations else {}),
+            **({"cites_list": True} if self.cites_list else {}),
         }
 
 
@@ -52,7 +55,11 @@ def load_letter_options(stored: Mapping[str, Any] | None) -> LetterOptions:
     stored = stored or {}
     style = SignatoryStyle(stored.get("signatories", SignatoryStyle.names))
     return LetterOptions(
-        stored.get("numbered", False), style, stored.get("contact", {}), stored.get("locations", False)
+        stored.get("numbered", False),
+        style,
+        stored.get("contact", {}),
+        stored.get("locations", False),
+        stored.get("cites_list", False),
     )
 
 
@@ -74,7 +81,7 @@ def parse_letter_options(value: Mapping[str, Any]) -> LetterOptions:
 def _iter_type_errors(value: Mapping[str, Any]) -> Iterator[FieldError]:
     unknown = msg("Unknown field. Check the spelling.")
     yield from (FieldError(key, unknown) for key in value if key not in LetterOptions.__dataclass_fields__)
-    for key in ("numbered", "locations"):
+    for key in ("numbered", "locations", "cites_list"):
         if not isinstance(value.get(key, False), bool):
             yield FieldError(key, msg("Use one of these values: %(names)s.", names="true, false"))
     if value.get("signatories", SignatoryStyle.names) not in list(SignatoryStyle):

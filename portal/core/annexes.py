@@ -6,12 +6,13 @@ from dataclasses import dataclass
 from string import ascii_uppercase
 from typing import Literal
 
-AnnexKind = Literal["exhibits", "schedule", "translations"]
+AnnexKind = Literal["exhibits", "schedule", "published_list", "translations"]
 
 # These names are printed in sealed letters of layout 5, so changing one needs a new layout version.
 ANNEX_NAMES: dict[AnnexKind, dict[str, str]] = {
     "exhibits": {"en": "Exhibits", "ja": "証拠一覧"},
     "schedule": {"en": "Schedule of Works", "ja": "作品目録"},
+    "published_list": {"en": "Works Appearing in a Published List", "ja": "公開リストに掲載されている作品"},
     "translations": {"en": "Translations", "ja": "訳文"},
 }
 
@@ -23,6 +24,7 @@ class AnnexLetters:
     exhibits: str | None
     schedule: str | None
     translations: str
+    published_list: str | None = None
 
     def cite(self, kind: AnnexKind, language: str) -> str:
         """Return "Annex A (Exhibits)" or "別紙A（証拠一覧）". Raise `ValueError` if it is not attached."""
@@ -34,11 +36,12 @@ class AnnexLetters:
         return f"Annex {letter} ({ANNEX_NAMES[kind]['en']})"
 
 
-def assign_annex_letters(has_exhibits: bool, has_schedule: bool) -> AnnexLetters:
-    """Assign letters in the order of printing: exhibits, the schedule of works, then translations."""
+def assign_annex_letters(has_exhibits: bool, has_schedule: bool, cites_list: bool = False) -> AnnexLetters:
+    """Assign letters in the order of printing: exhibits, schedule of works, published list, translations."""
     letters = iter(ascii_uppercase)
     return AnnexLetters(
         exhibits=next(letters) if has_exhibits else None,
         schedule=next(letters) if has_schedule else None,
+        published_list=next(letters) if cites_list else None,
         translations=next(letters),
     )

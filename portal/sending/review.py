@@ -9,6 +9,7 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.digest import digest_of
 from portal.core.i18n.dates import get_babel_locale
@@ -41,6 +42,7 @@ from portal.signoffs.rounds.roll import (
     digest_roll,
     parse_rule_for_roll,
 )
+from portal.signoffs.schedule.marks import describe_current_list
 
 
 @dataclass(frozen=True)
@@ -59,6 +61,8 @@ class Review:
     open_round: RoundView | None
     asked: frozenset[str] = frozenset()
     """For a supplement, the ids of the companies on the roll of ``open_round``."""
+    citable_list: Mapping[str, Any] | None = None
+    """The published list that an annex could cite, as the frame would describe it."""
 
     @property
     def unasked(self) -> tuple[Match, ...]:
@@ -106,6 +110,7 @@ class Review:
                 "similar": [member.id for match in self.matches for member in match.similar],
                 "roll": digest_roll(self.lines),
                 "frame": frame.digest_frame_unsalted(self.frame),
+                **({"list": self.citable_list["check"]} if self.citable_list else {}),
                 "consents": consents.digest_consent_texts(self.consent_texts),
                 "replaces": self.open_round and self.open_round.id,
             }
@@ -145,6 +150,7 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
         frame.build_frame(session, act, letter, lines, aliases),
         open_round,
         frozenset(line.member_id for line in roll),
+        describe_current_list(session, campaigns.load_campaign(session, letter.campaign_id)),
     )
 
 

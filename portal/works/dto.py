@@ -211,3 +211,4 @@ class ScheduleRow:
     consent: WorkListing
     has_absent_owner: bool = False
     creators: tuple[str, ...] = ()
+    in_published_list: bool = False

@@ -71,6 +71,7 @@ def letter(reference: str) -> ResponseReturnValue:
         image=image,
         image_version=_get_image_version(image),
         work_count=len(schedule.rows),
+        marked_count=sum(row.in_published_list for row in schedule.rows),
         works=tables.TablePage(tuple(found[first : first + _WORKS_PER_PAGE]), number, pages, len(found)),
         query=query,
         kinds=KIND_LABELS,

@@ -62,7 +62,7 @@ def _cites_own_annex(match: re.Match[str], given: ReadinessInput) -> bool:
 
 def _find_problem(match: re.Match[str], given: ReadinessInput) -> tuple[LazyMessage, str] | None:
     """Return the message and the place to fix it, or None if the reference is right."""
-    letters = assign_annex_letters(bool(given.exhibits), given.has_schedule)
+    letters = assign_annex_letters(bool(given.exhibits), given.has_schedule, given.cites_list)
     cited, kind = match[0], _KINDS.get((match["name"] or "").lower())
     if kind is None:
         attached = ord(letters.translations) + given.annexed_translations

@@ -78,7 +78,7 @@ class ReadinessInput:
     - ``today``, ``due``: the letter is sent after ``today``, and usually after the vote ends on ``due``.
     - ``cleared``, ``asked``, ``refused``: the texts that counsel has cleared, has yet to review, or has
       refused (with the reason).
-    - ``has_schedule``, ``annexed_translations``: the annexes besides the exhibits.
+    - ``has_schedule``, ``cites_list``, ``annexed_translations``: the annexes besides the exhibits.
     - ``has_recipient``: False for a statement.
     """
 
@@ -98,6 +98,7 @@ class ReadinessInput:
     has_schedule: bool = True
     annexed_translations: int = 0
     has_recipient: bool = True
+    cites_list: bool = False
 
 
 @dataclass(frozen=True)

@@ -58,6 +58,7 @@ def check_letter_readiness(
             asked=frozenset(text for text, hold in decided.items() if hold.decision is None),
             refused={text: hold.reason or "" for text, hold in decided.items() if hold.decision == "refused"},
             has_schedule=campaign.collects_works,
+            cites_list=campaign.collects_works and campaign.letter_options.cites_list,
             annexed_translations=len(document.languages) - 1 if letter.brief.get("translation") else 0,
             has_recipient=not campaign.is_statement,
         )

@@ -25,6 +25,7 @@ from portal.members import service as members
 from portal.signoffs.answers.entry import describe_location, describe_names, describe_signer
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
+from portal.signoffs.schedule.marks import load_marks
 from portal.signoffs.schedule.snapshots import build_round_schedule, list_removed_titles
 from portal.signoffs.supporters import Supporter, list_supporters
 
@@ -197,7 +198,8 @@ def _collect_works(
         member_id: submission_id for member_id in order if (submission_id := signed.get(member_id))
     }
     listed: list[records.ScheduledWork] = []
-    for row in build_round_schedule(session, frozen.round_id, frozen.campaign_id, submissions):
+    is_marked = load_marks(session, frozen.round_id) if "published_list" in frozen.frame else None
+    for row in build_round_schedule(session, frozen.round_id, frozen.campaign_id, submissions, is_marked):
         owners = tuple(sorted(row.owners, key=positions.__getitem__))
         consents = [records.Consent(row.consent), *(listing[owner] for owner in owners)]
         listed.append(
@@ -211,6 +213,7 @@ def _collect_works(
                 consent=max(consents, key=_CONSENTS_BY_STRICTNESS.index),
                 has_absent_owner=row.has_absent_owner,
                 creators=row.creators if frozen.frame.get("layout", 0) >= 6 else (),
+                in_published_list=row.in_published_list,
             )
         )
     # Owners follow the letter's order, and an owner's joint works follow its own, grouped by co-owners.
@@ -312,6 +315,7 @@ def serialize_scheduled_work(work: records.ScheduledWork) -> dict[str, Any]:
         "consent": work.consent.value,
         **({"has_absent_owner": True} if work.has_absent_owner else {}),
         **({"creators": list(work.creators)} if work.creators else {}),
+        **({"in_published_list": True} if work.in_published_list else {}),
     }
 
 
@@ -327,4 +331,5 @@ def deserialize_scheduled_work(value: Mapping[str, Any]) -> records.ScheduledWor
         consent=records.Consent(value["consent"]),
         has_absent_owner=value.get("has_absent_owner", False),
         creators=tuple(value.get("creators", ())),
+        in_published_list=value.get("in_published_list", False),
     )

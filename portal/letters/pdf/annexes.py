@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
+from portal.core.list_annex import MARK
 from portal.letters.pdf.labels import (
     format_count,
     format_utc_time,
@@ -91,7 +92,8 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
     languages = letter.languages
     identified = any(work.identifiers for work in works)
     credited = any(work.creators for work in works)
-    widths = [34.0, 0.0, 0.0, 62.0, 32.0, 96.0 if identified else 0.0]
+    number_width = 44.0 if any(work.in_published_list for work in works) else 34.0
+    widths = [number_width, 0.0, 0.0, 62.0, 32.0, 96.0 if identified else 0.0]
     rest = WIDTH - sum(widths)
     widths[1] = rest * (0.6 if credited else 0.47)
     widths[2] = rest - widths[1]
@@ -165,7 +167,8 @@ def _build_work_row(
     year = "" if work.year is None else str(work.year)
     text = f"{work.title}\n{others}" if credited and others else work.title
     title = LocalizedCell(text, owner_language) if owner_language and work.title != work.title_ja else text
-    row = (str(work.number), title, "; ".join(work.creators) if credited else others, kind_label, year)
+    number = f"{work.number} {MARK}" if work.in_published_list else str(work.number)
+    row = (number, title, "; ".join(work.creators) if credited else others, kind_label, year)
     return (*row, VALUE_SEPARATOR.join(work.identifiers)) if identified else row
 
 

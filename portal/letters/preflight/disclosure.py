@@ -14,6 +14,7 @@ from portal.signoffs.disclosure.matcher import TermKind
 _FIXES: Final = {
     "exhibits": "exhibit",
     "delivery": "brief",
+    "published_list": "works",
     **dict.fromkeys(("addressee", "recipients", "cc", "contact"), "addressee"),
 }
 

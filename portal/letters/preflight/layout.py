@@ -33,6 +33,7 @@ _FIXES: Final = {
     "delivery": "brief",
     "subject": "text",
     "exhibits": "exhibit",
+    "published_list": "works",
     "countersignatures": "officers",
 }
 """The parts of a record that hold entered text, each with the page that edits it."""

@@ -9,7 +9,11 @@ from portal.core import layouts
 
 
 def describe_presentation(frame: Mapping[str, Any], time_zone: str) -> dict[str, Any]:
-    """Return the record's ``layout``, ``presentation`` with defaults, ``time_zone`` and any ``contact``."""
+    """Return the record's ``layout``, ``presentation`` with defaults, and ``time_zone``.
+
+    ``contact`` and ``published_list`` are added if the frame has them.
+    """
+    cited = {key: value for key, value in frame.get("published_list", {}).items() if key != "check"}
     spelling = "us" if frame.get("paper") == "letter" else "uk"
     defaults = {"numbered": False, "signatories": "names", "spelling": spelling}
     return {
@@ -17,4 +21,5 @@ def describe_presentation(frame: Mapping[str, Any], time_zone: str) -> dict[str,
         "presentation": {**defaults, **frame.get("presentation", {})},
         "time_zone": time_zone,
         **({"contact": dict(frame["contact"])} if "contact" in frame else {}),
+        **({"published_list": cited} if cited else {}),
     }

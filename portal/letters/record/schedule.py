@@ -5,7 +5,8 @@ The sealed schedule is evidence and must preserve titles exactly, but some title
 not run it as a formula. So does a cell that already looks escaped, which makes the escaping reversible.
 Layouts 3 and 4 escape nothing.
 
-From layout 6 the file has a further column, ``creators``, if any of its works has one.
+From layout 6 the file has a further column, ``creators``, if any of its works has one. If any is marked as
+appearing in a published list, it has both that column and ``in_published_list``, which is ``yes`` or empty.
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ COLUMNS: Final = (
     "identifiers",
 )
 _COLUMNS_WITH_CREATORS: Final = (*COLUMNS, "creators")
+_COLUMNS_WITH_MARKS: Final = (*_COLUMNS_WITH_CREATORS, "in_published_list")
 VALUE_SEPARATOR: Final = " | "
 """Separator between the owners, identifiers or creators of one work."""
 _NEEDS_ESCAPE: Final = re.compile(r"'*(?:[\t\r\n]|[ \u00a0\u3000]*[=+\-@＝＋－＠])")
@@ -51,6 +53,7 @@ class ScheduleRow(NamedTuple):
     year: int | None
     identifiers: tuple[str, ...]
     creators: tuple[str, ...] = ()
+    in_published_list: bool = False
 
 
 def is_schedule_escaped(record: Mapping[str, Any]) -> bool:
@@ -72,6 +75,7 @@ def write_schedule(rows: Iterable[ScheduleRow], *, escaped: bool = False) -> byt
     writer = csv.writer(text, lineterminator="\r\n")
     rows = list(rows)
     columns = _COLUMNS_WITH_CREATORS if any(row.creators for row in rows) else COLUMNS
+    columns = _COLUMNS_WITH_MARKS if any(row.in_published_list for row in rows) else columns
     writer.writerow(columns)
     for row in rows:
         cells = (
@@ -85,6 +89,7 @@ def write_schedule(rows: Iterable[ScheduleRow], *, escaped: bool = False) -> byt
             "" if row.year is None else str(row.year),
             VALUE_SEPARATOR.join(row.identifiers),
             VALUE_SEPARATOR.join(row.creators),
+            "yes" if row.in_published_list else "",
         )[: len(columns)]
         writer.writerow(map(_escape_cell, cells) if escaped else cells)
     return text.getvalue().encode()
@@ -100,7 +105,7 @@ def read_schedule(data: bytes, *, escaped: bool = False) -> tuple[ScheduleRow, .
     """Parse a file written by `write_schedule`. Raise `ValueError` for any other input."""
     lines = csv.reader(io.TextIOWrapper(io.BytesIO(data), encoding="utf-8", newline=""), strict=True)
     try:
-        if (columns := tuple(next(lines, ()))) not in {COLUMNS, _COLUMNS_WITH_CREATORS}:
+        if (columns := tuple(next(lines, ()))) not in {COLUMNS, _COLUMNS_WITH_CREATORS, _COLUMNS_WITH_MARKS}:
             raise ValueError("the schedule has other columns")
         return tuple(_parse_rows(map(_unescape_cells, lines) if escaped else lines, len(columns)))
     except csv.Error as error:
@@ -113,7 +118,8 @@ def _parse_rows(lines: Iterable[list[str]], width: int) -> Iterator[ScheduleRow]
     for line in lines:
         if len(line) != width:
             raise ValueError("a row of the schedule has too few or too many columns")
-        number, owners_en, owners_ja, title, title_ja, title_en, kind, year, identifiers, *creators = line
+        number, owners_en, owners_ja, title, title_ja, title_en, kind, year, identifiers, *further = line
+        creators, mark, *_ = *further, "", ""
         yield ScheduleRow(
             int(number),
             owners(owners_en),
@@ -124,5 +130,6 @@ def _parse_rows(lines: Iterable[list[str]], width: int) -> Iterator[ScheduleRow]
             kinds(kind),
             years(year) if year else None,
             tuple(identifiers.split(VALUE_SEPARATOR)) if identifiers else (),
-            tuple(creators[0].split(VALUE_SEPARATOR)) if any(creators) else (),
+            tuple(creators.split(VALUE_SEPARATOR)) if creators else (),
+            mark == "yes",
         )

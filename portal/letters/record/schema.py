@@ -84,6 +84,7 @@ class ScheduledWork:
     ``title`` is in the original script, and ``titles`` holds the known titles by language. ``year`` is the
     Gregorian year of first publication. ``consent`` is the most restrictive of the owners' consents.
     ``has_absent_owner`` is True if a further owner did not sign. ``creators`` is empty before layout 6.
+    ``in_published_list`` is True if the work is marked as appearing in the list that the letter cites.
     """
 
     owners: tuple[str, ...]
@@ -95,6 +96,7 @@ class ScheduledWork:
     consent: Consent = Consent.public
     has_absent_owner: bool = False
     creators: tuple[str, ...] = ()
+    in_published_list: bool = False
 
     @property
     def all_titles(self) -> tuple[str, ...]:
@@ -160,7 +162,7 @@ class LetterContent:
       letter has no computed description of its members.
     - ``draft``: when the draft was made (RFC 3339, UTC), or None for a letter. A draft has no reference.
     - ``has_schedule``: False if the campaign collects no works lists. The record's ``schedule`` is then null.
-    - ``options``: ``layout``, ``presentation``, ``contact`` and ``time_zone``
+    - ``options``: ``layout``, ``presentation``, ``contact``, ``published_list`` and ``time_zone``
       (`portal.letters.record.presentation`).
     """
 
@@ -373,6 +375,7 @@ def build_schedule_csv(
             year=work.year,
             identifiers=work.identifiers,
             creators=work.creators,
+            in_published_list=work.in_published_list,
         )
         for number, work in enumerate(works, start=1)
     )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 import sqlalchemy as sa
@@ -33,6 +33,7 @@ from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
+from portal.signoffs.schedule.marks import list_marked_titles
 from portal.works import service as works
 
 
@@ -41,7 +42,8 @@ class CompanyData:
     """What only a signed-in user of the company may see.
 
     ``listed`` counts the submission's works by listing choice. ``behalf`` is the coalition paragraph.
-    ``latin_name`` is the one that the user gave when last signing this letter.
+    ``latin_name`` is the one that the user gave when last signing this letter. ``marked`` holds the titles
+    of the works that the annex would count as appearing in a published list.
     """
 
     ballot: service.MemberBallot
@@ -51,6 +53,7 @@ class CompanyData:
     position: LazyMessage
     behalf: Mapping[str, str]
     latin_name: str = ""
+    marked: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -130,6 +133,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
             position=describe_list_position(line, view.frame["order"]),
             behalf=preview_coalition_paragraph(session, act, view=view, languages=document.languages),
             latin_name=get_last_latin_name(session, view.letter_id, line.member_id, entry.signer),
+            marked=list_marked_titles(session, view, submission) if submission and is_open else (),
         ),
         next_round_id=latest.round.id if latest and latest.round.id != view.id else None,
     )

@@ -15,8 +15,8 @@ EXHIBIT_FIELDS: Final = ("title", "note", "url", "prompt", "product_version", "w
 class Place:
     """Where a mention is. Only the ``sections`` part has a ``section_id`` and a ``language``.
 
-    The other parts are ``subject``, ``mandate``, ``delivery``, ``addressee``, ``recipients``, ``cc`` and
-    ``contact``.
+    The other parts are ``subject``, ``mandate``, ``delivery``, ``addressee``, ``recipients``, ``cc``,
+    ``contact`` and ``published_list``.
     """
 
     part: str
@@ -47,6 +47,7 @@ def iter_letter_mentions(matcher: Matcher, letter: Mapping[str, Any]) -> Iterato
         "recipients": addressee.get("recipients"),
         "cc": addressee.get("cc"),
         "contact": letter.get("contact"),
+        "published_list": [letter.get("published_list", {}).get(key) for key in ("name", "source")],
     }
     for part, value in addresses.items():
         for mention in matcher.find(value):

@@ -31,6 +31,7 @@ from portal.signoffs import consents
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import Round, Visibility
 from portal.signoffs.rounds import coalition
+from portal.signoffs.schedule.marks import describe_current_list
 from portal.works import service as works
 
 FORMAT: Final = "rensho/frame/1"
@@ -78,6 +79,8 @@ def build_frame(
     - ``presentation`` (``numbered``, ``signatories``, ``locations``, ``spelling``) and ``contact``, unless
       default.
     - ``issuers``: the ``member`` id and ``names`` of each joint issuer on the roll, in order, if any.
+    - ``published_list``: the ``check`` id, ``name``, ``source``, ``date``, ``sha256``, ``rows`` and
+      ``method`` of the list that an annex cites, if any (`portal.signoffs.schedule.marks`).
     - ``order``: the signatory order rule.
     - ``exhibits``: number, title, url, captured_at (RFC 3339), sha256, note, and any ``picture``,
       ``prompt``, ``product_version``, ``work`` and ``addressee_only`` (only if true).
@@ -100,6 +103,7 @@ def build_frame(
     issuer_ids = {(aliases or {}).get(key, key) for key in campaign.issuers}
     marked = names.sort_members([line for line in lines if line.member_id in issuer_ids], campaign.order_rule)
     issuers = [{"member": line.member_id, "names": dict(line.names)} for line in marked]
+    cited = campaign.letter_options.cites_list and describe_current_list(session, campaign)
     return {
         "format": FORMAT,
         "layout": layouts.CURRENT,
@@ -124,6 +128,7 @@ def build_frame(
         **{key: letter.brief[key] for key in ("paper", "translation") if letter.brief.get(key)},
         **build_option_keys(campaign.letter_options, letter.brief),
         **({"issuers": issuers} if issuers else {}),
+        **({"published_list": cited} if cited else {}),
         "order": str(campaign.order_rule),
         "exhibits": [
             {
@@ -149,7 +154,7 @@ def build_option_keys(options: campaigns.LetterOptions, brief: Mapping[str, Any]
 
     US Letter paper implies US spelling, so ``spelling`` is frozen only for US law on other paper.
     """
-    presentation = options.as_json()
+    presentation = replace(options, cites_list=False).as_json()
     contact = presentation.pop("contact", None)
     law = brief.get("jurisdiction") or next(iter(brief.get("jurisdictions") or ()), None)
     if law == "us" and brief.get("paper") != "letter":
@@ -207,7 +212,7 @@ def restrict_to_supporter(view: RoundView) -> RoundView:
 
     Which exhibits the public edition shows is not known until the letter is issued. Idempotent.
     """
-    frame = {key: value for key, value in view.frame.items() if key != "coalition"}
+    frame = {key: value for key, value in view.frame.items() if key not in {"coalition", "published_list"}}
     frame |= {"exhibits": [], "schedule": False}
     return replace(view, frame=frame, frame_digest=digest_frame(frame), visibility=Visibility.nothing)
 

@@ -6,7 +6,7 @@ baselines for `portal.signoffs.schedule.changes`. Nothing here checks access.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -107,12 +107,16 @@ def list_removed_titles(session: Session, round_id: str, signoffs: Iterable[Sign
 
 
 def build_round_schedule(
-    session: Session, round_id: str, campaign_id: str, submission_ids: Mapping[str, str]
+    session: Session,
+    round_id: str,
+    campaign_id: str,
+    submission_ids: Mapping[str, str],
+    is_marked: Callable[[str, works.WorkRow], bool] | None = None,
 ) -> tuple[works.ScheduleRow, ...]:
     """Build the round's schedule from the signed submissions, as `works.build_works_schedule` does."""
     basis = _get_basis(session, round_id, campaign_id, submission_ids)
     later = get_restrictions(session, round_id, submission_ids.values())
-    return works.build_works_schedule(session, campaign_id, submission_ids, basis, later)
+    return works.build_works_schedule(session, campaign_id, submission_ids, basis, later, is_marked)
 
 
 def count_disputed_works(

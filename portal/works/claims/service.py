@@ -7,7 +7,7 @@ claims are frozen when its vote closes, so later answers affect only later lette
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Final
 
@@ -237,6 +237,7 @@ def build_works_schedule(
     submission_ids: Mapping[str, str],
     basis: ScheduleBasis | None = None,
     later: Restrictions | None = None,
+    is_marked: Callable[[str, WorkRow], bool] | None = None,
 ) -> tuple[ScheduleRow, ...]:
     """Build a letter's schedule from these submissions (by member ID), listing co-owned works once.
 
@@ -245,7 +246,8 @@ def build_works_schedule(
     disclaimed are omitted. A settled work names only the owners that are in *submission_ids*.
 
     Claims are resolved as of *basis*, or as of now without one. The *later* restrictions only take away:
-    they settle no claim and widen no consent.
+    they settle no claim and widen no consent. A row is ``in_published_list`` if *is_marked* accepts each
+    owner's ID with that owner's entry, so that no owner finds a mark that it was not shown.
     """
     derived = _derive_letter_claims(session, campaign_id, submission_ids, basis)
     signed = load_rows_by_submission(session, list(submission_ids.values()))
@@ -265,11 +267,13 @@ def build_works_schedule(
                 continue
             if group is None:
                 if number not in disclaimed:
-                    rows.append(_build_schedule_row((member_id,), [restrict_work(row, restriction)]))
+                    rows.append(
+                        _build_schedule_row([(member_id, restrict_work(row, restriction))], is_marked)
+                    )
             elif member_id in owners_of[group.key] and group.key not in done:
                 done.add(group.key)
                 owners = [owner_id for owner_id in submission_ids if owner_id in owners_of[group.key]]
-                merged = _merge_shared_work(group, owners, limits)
+                merged = _merge_shared_work(group, owners, limits, is_marked)
                 rows.append(replace(merged, has_absent_owner=len(merged.owners) < len(owners_of[group.key])))
     return tuple(rows)
 
@@ -371,7 +375,10 @@ def _find_rows_by_fingerprint(
 
 
 def _merge_shared_work(
-    group: SharedWork, owners: list[str], limits: Mapping[str, Mapping[int, frozenset[str]]]
+    group: SharedWork,
+    owners: list[str],
+    limits: Mapping[str, Mapping[int, frozenset[str]]],
+    is_marked: Callable[[str, WorkRow], bool] | None,
 ) -> ScheduleRow:
     """Merge the *owners*' entries for a work into one schedule row, in the owners' order.
 
@@ -385,12 +392,16 @@ def _merge_shared_work(
         rows.append(restrict_work(entry.row, restriction))
         if REMOVED not in restriction:
             remaining.append((entry.member_id, rows[-1]))
-    merged = _build_schedule_row(tuple(dict(remaining)), [row for _, row in remaining])
+    merged = _build_schedule_row(remaining, is_marked)
     return replace(merged, consent=get_narrowest_consent(rows))
 
 
-def _build_schedule_row(owners: tuple[str, ...], rows: list[WorkRow]) -> ScheduleRow:
-    """Build a schedule row. Values that the first owner omits are taken from the next."""
+def _build_schedule_row(
+    entries: list[tuple[str, WorkRow]], is_marked: Callable[[str, WorkRow], bool] | None
+) -> ScheduleRow:
+    """Build a row from the owners' entries. Values that the first owner omits are taken from the next."""
+    owners, rows = tuple(dict(entries)), [row for _, row in entries]
+    marked = {owner for owner, row in entries if is_marked and is_marked(owner, row)}
     first = rows[0]
     titles = {
         "ja": next((row.title_ja for row in rows if row.title_ja), ""),
@@ -405,5 +416,6 @@ def _build_schedule_row(owners: tuple[str, ...], rows: list[WorkRow]) -> Schedul
         year=next((row.year for row in rows if row.year), None),
         identifiers=tuple(identifiers.values()),
         consent=get_narrowest_consent(rows),
+        in_published_list=len(marked) == len(owners),
         creators=next((row.creators for row in rows if row.creators), ()),
     )

@@ -8,6 +8,7 @@ from unittest.mock import patch
 from portal.letters.pdf import letter
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.record.images import iter_image_refs
+from portal.letters.record.schedule import read_schedule, write_schedule
 from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification.verdict import StepName
 from portal.lib.pdf.images import read_image
@@ -20,6 +21,7 @@ from tests.letters.forgeries.genuine import (
     render_unsealed,
 )
 from tests.letters.forgeries.tools import add_timestamp
+from tests.letters.list_checks import PUBLISHED_LIST
 from tests.letters.seal_examples import AT, LOG, get_test_sealer
 
 
@@ -113,6 +115,22 @@ def swapped_supporter(letter: GenuineLetter) -> bytes | None:
     swapped = [{**first, "names": {"en": "Harbour Giant Guild"}}, *rest]
     forged = {**projection, "signatories": {**signed, "supporters": swapped}}
     return reseal_letter(letter, render_with_attachments(projection, schedule, embed=(forged, schedule)))
+
+
+@forgery(StepName.record, "pages do not match")
+def added_list_annex(letter: GenuineLetter) -> bytes:
+    """The pages cite a published list that the signers never saw."""
+    projection, schedule = letter.own.projection, letter.own.schedule
+    forged = {**projection, "published_list": {**PUBLISHED_LIST, "name": "Another Shelf"}}
+    return reseal_letter(letter, render_with_attachments(forged, schedule, embed=(projection, schedule)))
+
+
+@forgery(StepName.record, "schedule of works does not match")
+def marked_works(letter: GenuineLetter) -> bytes | None:
+    """The record is as approved, but the pages and the schedule say that every work is in a list."""
+    rows = [row._replace(in_published_list=True) for row in read_schedule(letter.own.schedule, escaped=True)]
+    forged = write_schedule(rows, escaped=True)
+    return reseal_letter(letter, render_unsealed(letter.own.projection, forged)) if rows else None
 
 
 @forgery(StepName.record, "cannot be regenerated")

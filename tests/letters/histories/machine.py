@@ -36,6 +36,7 @@ from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.voiding import service as voiding
 from portal.works import service as works
+from tests.letters import list_checks
 from tests.letters.histories import oracle
 from tests.letters.histories.base import CheckedCampaign
 from tests.letters.histories.world import ADDRESSEE, COMPANIES, TITLE, build_rows, register_company
@@ -103,9 +104,9 @@ def step(*stages: str, **strategies):
 class LetterMachine(CheckedCampaign):
     """A campaign of up to five companies, from its first draft to its letters and their supplements."""
 
-    @initialize(usual=st.tuples(*[CONSENTS] * len(COMPANIES)), wanted=st.integers(2, 3))
-    def start(self, usual, wanted) -> None:
-        """Choose each company's usual consents, and how many approvals staff wait for."""
+    @initialize(usual=st.tuples(*[CONSENTS] * len(COMPANIES)), wanted=st.integers(2, 3), cites=st.booleans())
+    def start(self, usual, wanted, cites) -> None:
+        """Choose each company's usual consents, how many approvals staff wait for, and any list to cite."""
         assume(len(set(usual)) > 1)  # Skip the simplest example, with which every seed would start.
         self.counts["histories"] += 1
         self.usual, self.wanted = usual, wanted
@@ -114,6 +115,13 @@ class LetterMachine(CheckedCampaign):
         self.merged: dict[int, int] = {}
         """The surviving company of each merged one."""
         self.is_supplement = False
+        self.matches: dict[tuple[int, str], bool] | None = None
+        """The latest check's matches by company and title. True means by identifier."""
+        self.cited = self.matches
+        """The matches of the check that the current letter cites."""
+        self.confirmed: set[tuple[int, str]] = set()
+        if cites:
+            self.record_check(0)
 
     def teardown(self) -> None:
         """Unless the history failed, check that the campaign can still issue its first letter."""
@@ -185,6 +193,9 @@ class LetterMachine(CheckedCampaign):
                 view.id, {who for who, user in self.signatories.items() if user.member_id in ids}
             )
             self.note_contested_titles()
+            self.cited = self.cited if self.is_supplement else self.matches
+            if self.cited is not None:
+                self.vote.marks = {key for key, sure in self.cited.items() if sure or key in self.confirmed}
         return bool(view)
 
     def collect_approvals(self) -> None:
@@ -303,6 +314,35 @@ class LetterMachine(CheckedCampaign):
         self.vote.contested |= {
             title for titles in claims for title in titles if sum(title in other for other in claims) > 1
         }
+
+    # --- Published lists ---
+
+    @step(absent=st.integers(0, 2))
+    def check_against_list(self, absent: int) -> None:
+        """Check the works against a new list. A letter that has been sent keeps the one that it cites."""
+        self.record_check(absent)
+
+    def record_check(self, absent: int) -> None:
+        """Find all but one of each company's titles: the second by its identifier, the others possibly."""
+        found = {c.titles[n]: n == 1 for c in COMPANIES for n in range(3) if n != (absent + 2) % 3}
+        scope = {"campaign_id": self.world.campaign_id}
+        self.require(list_checks.record_check, self.staff, matches=found, **scope)
+        self.require(list_checks.cite_list, self.staff, **scope)
+        self.matches = {
+            (who, title): found[title] for who in self.lists for title in self.lists[who] & found.keys()
+        }
+
+    @precondition(lambda self: self.matches and not all(self.matches.values()))
+    @step(answers=st.lists(st.booleans(), min_size=5, max_size=5))
+    def answer_matches(self, answers: list[bool]) -> None:
+        """Confirm or reject possible matches. Once a letter has been sent, only a rejection changes it."""
+        possible = sorted(key for key, sure in self.matches.items() if not sure and key[0] in self.lists)
+        for (who, title), confirm in zip(possible, answers, strict=False):
+            answer = {"campaign_id": self.world.campaign_id, "title": title, "confirm": confirm}
+            if self.attempt(list_checks.answer_match, self.signatories[who], **answer):
+                (self.confirmed.add if confirm else self.confirmed.discard)((who, title))
+                if not confirm and self.stage in UNSEALED and self.vote.marks:
+                    self.vote.marks.discard((who, title))
 
     # --- The text, the exhibits and the addressee ---
 

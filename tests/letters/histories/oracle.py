@@ -32,6 +32,7 @@ class Vote:
 
     ``contested`` holds the titles that two companies listed before the round closed. They may be omitted.
     ``withdrawn`` holds the companies that withdrew after the letter was numbered, which it still prints.
+    ``marks`` holds the companies and titles whose matches count, or None if the letter cites no list.
     """
 
     id: str
@@ -39,6 +40,7 @@ class Vote:
     approvals: dict[int, Approval] = field(default_factory=dict)
     contested: set[str] = field(default_factory=set)
     withdrawn: set[int] = field(default_factory=set)
+    marks: set[tuple[int, str]] | None = None
 
     def get_named(self, edition: str) -> set[int]:
         return {who for who, approval in self.approvals.items() if approval.naming in VISIBLE[edition]}
@@ -102,3 +104,17 @@ def check_schedule(vote: Vote, edition: str, schedule: str) -> None:
     assert printed <= expected, f"the {edition} schedule lists {printed - expected} without consent"
     missing = expected - vote.contested - printed
     assert not missing, f"the {edition} schedule omits {missing}, which was signed for"
+
+
+def check_marks(vote: Vote, edition: str, schedule: str, pdf_text: str) -> int:
+    """Assert that the listed works whose matches count are marked and counted, and return their number."""
+    rows = list(csv.DictReader(io.StringIO(schedule)))
+    marked = {row["title"] for row in rows if row.get("in_published_list")}
+    counted = {title for who, title in vote.marks or () if who in vote.get_named(edition)}
+    assert marked <= counted, f"the {edition} schedule marks {marked - counted}, which does not count"
+    missing = {row["title"] for row in rows} & counted - vote.contested - marked
+    assert not missing, f"the {edition} schedule does not mark {missing}"
+    finding = {0: "No work", 1: "One work"}.get(len(marked), f"{len(marked)} works")
+    has_annex = fold(f"Published List {finding} in the schedule") in fold(pdf_text)
+    assert has_annex == (vote.marks is not None), f"the {edition} annex should say: {finding}"
+    return len(marked)

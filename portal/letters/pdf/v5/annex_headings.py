@@ -8,7 +8,9 @@ from portal.lib.pdf.pagination import TextBlock
 
 
 def get_annex_letters(letter: LayoutContext) -> AnnexLetters:
-    return assign_annex_letters(bool(letter.record.get("exhibits")), letter.has_schedule)
+    return assign_annex_letters(
+        bool(letter.record.get("exhibits")), letter.has_schedule, "published_list" in letter.record
+    )
 
 
 def build_annex_heading(letter: LayoutContext, kind: AnnexKind) -> TextBlock:

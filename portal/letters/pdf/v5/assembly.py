@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.v5.body import layout_signed_text, layout_translations
 from portal.letters.pdf.v5.exhibits import layout_exhibits
+from portal.letters.pdf.v5.list_annex import layout_list_annex
 from portal.letters.pdf.v5.pages import mark_language
 from portal.letters.pdf.v5.schedule import layout_schedule
 from portal.letters.pdf.v5.signatories import layout_signatories
@@ -25,6 +26,7 @@ def layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterat
 
     yield from layout_exhibits(letter, works)
     yield from layout_schedule(letter, works)
+    yield from layout_list_annex(letter, works)
 
     yield from layout_translations(letter)
 

@@ -8,7 +8,6 @@ from datetime import date
 from itertools import chain
 from typing import Any, Final
 
-from portal.core.annexes import assign_annex_letters
 from portal.drafting.text.blocks import split_at_coalition
 from portal.drafting.text.document import Block, BlockKind, Section
 from portal.letters.pdf.labels import get_language_name, label
@@ -20,6 +19,7 @@ from portal.letters.pdf.page_template import (
     build_paragraph,
     build_small_text,
 )
+from portal.letters.pdf.v5.annex_headings import get_annex_letters
 from portal.letters.pdf.v5.conventions import format_date
 from portal.letters.pdf.v5.letter_text import LetterText
 from portal.letters.pdf.v5.opening import layout_opening
@@ -134,7 +134,7 @@ def _layout_translation(letter: LayoutContext, language: str) -> Iterator[FlowBl
 
 
 def _get_translation_annex(letter: LayoutContext, number: int) -> str:
-    first = assign_annex_letters(bool(letter.record.get("exhibits")), letter.has_schedule).translations
+    first = get_annex_letters(letter).translations
     return chr(ord(first) + number)
 
 

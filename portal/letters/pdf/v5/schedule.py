@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
+from portal.core.list_annex import MARK
 from portal.letters.pdf.annexes import build_totals_table, build_works_table
 from portal.letters.pdf.labels import format_count
 from portal.letters.pdf.page_template import LayoutContext, build_paragraph, build_small_text
-from portal.letters.pdf.v5.annex_headings import build_annex_heading
+from portal.letters.pdf.v5.annex_headings import build_annex_heading, get_annex_letters
 from portal.letters.record.schedule import ScheduleRow
 from portal.letters.record.supporters import count_supporters
 from portal.lib.pdf.page_balance import OptionalPageBreak
@@ -27,6 +28,10 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
     "file": {
         "en": "The same list is attached to this PDF as {file}.",
         "ja": "同じ内容の一覧（{file}）を本PDFに添付しています。",
+    },
+    "marks": {
+        "en": "A work marked {mark} appears in the list described in Annex {annex}.",
+        "ja": "{mark}印の作品は、別紙{annex}記載のリストに掲載されています。",
     },
     "empty": {
         "en": "No work is listed by title in this edition.",
@@ -56,9 +61,15 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     groups = _group_by_owners(works)
     keys = ["count" if len(works) > 1 else "count_one"]
     keys += ["joint", "file"] if any(len(group[0].owners_en) > 1 for group in groups) else ["file"]
+    keys += ["marks"] if any(work.in_published_list for work in works) else []
     for language in languages:
         intro = ("" if language == "ja" else " ").join(_LABELS[key][language] for key in keys)
-        text = intro.format(count=format_count(len(works)), file=f"schedule.{letter.file_stem}.csv")
+        text = intro.format(
+            count=format_count(len(works)),
+            file=f"schedule.{letter.file_stem}.csv",
+            mark=MARK,
+            annex=get_annex_letters(letter).published_list,
+        )
         yield build_small_text(text, language, size=9, after=2, keep=True)
     yield build_totals_table(letter, works)
     yield build_works_table(letter, [work for group in groups for work in group])

@@ -1,0 +1,63 @@
+"""The wording of the annex that cites a published list, for the PDF and for the pages that quote it.
+
+Layout 6 prints it, so changing it after a release needs a new layout version. It says only that works appear
+in the list, and must never suggest what anyone did with them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+MARK: Final = "†"
+"""Follows a work's number in the schedule if the work appears in the list."""
+METHOD: Final = "identifier-or-confirmed"
+"""Names the method below in frames and records."""
+
+_WORDING: Final[Mapping[str, Mapping[str, str]]] = {
+    "many": {
+        "en": "{count} works in the schedule appear in the list “{name}”. They are marked {mark}.",
+        "ja": "作品目録のうち{count}点は、リスト「{name}」に掲載されています。"
+        "該当する作品には{mark}印を付しています。",
+    },
+    "one": {
+        "en": "One work in the schedule appears in the list “{name}”. It is marked {mark}.",
+        "ja": "作品目録のうち1点は、リスト「{name}」に掲載されています。"
+        "該当する作品には{mark}印を付しています。",
+    },
+    "none": {
+        "en": "No work in the schedule is marked as appearing in the list “{name}”.",
+        "ja": "作品目録には、リスト「{name}」に掲載されているものとして印を付した作品はありません。",
+    },
+    "method": {
+        "en": "A work is marked if a row of the list has the same identifier (an ISBN-10 and its ISBN-13 are "
+        "the same number), or if a row has a matching title and creator and the work’s owner has confirmed "
+        "the match. A title alone is never a match.",
+        "ja": "識別子がリストの行と一致する作品（ISBN-10と対応するISBN-13は同一の番号として扱います）、"
+        "及び題名と著作者がリストの行と一致し、権利者がこれを確認した作品に印を付しています。"
+        "題名のみの一致は含みません。",
+    },
+    "limits": {
+        "en": "Only the works that this edition lists are counted, and an unmarked work may also appear in "
+        "the list. This annex makes no statement about any use of the list or of the works.",
+        "ja": "点数は、この版に掲げた作品のみを数えたものです。印のない作品がリストに掲載されている"
+        "可能性もあります。本別紙は、リスト又は作品の利用について述べるものではありません。",
+    },
+    "source": {"en": "Source: {source}", "ja": "出典：{source}"},
+    "date": {"en": "Date of the list: {day}", "ja": "リストの日付：{day}"},
+    "rows": {"en": "Rows compared: {rows:,}", "ja": "照合した行数：{rows:,}"},
+    "sha256": {"en": "SHA-256 of the file: {sha256}", "ja": "ファイルのSHA-256：{sha256}"},
+}
+
+
+def word_list_annex(cited: Mapping[str, Any], count: int | None, language: str, day: str) -> dict[str, str]:
+    """Return the annex's ``finding``, ``method``, ``limits``, ``source``, ``date``, ``rows`` and ``sha256``.
+
+    *cited* is the ``published_list`` of a frame or record, and *day* is its date, formatted. *count* is the
+    number of marked works, or None while it is not known. Any *language* but Japanese gets English.
+    """
+    language = "ja" if language == "ja" else "en"
+    values = {**cited, "count": "[…]" if count is None else f"{count:,}", "mark": MARK, "day": day}
+    values["sha256"] = cited["sha256"].removeprefix("sha256:")
+    texts = {key: wording[language].format_map(values) for key, wording in _WORDING.items()}
+    return {**texts, "finding": texts["none" if count == 0 else "one" if count == 1 else "many"]}

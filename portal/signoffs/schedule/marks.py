@@ -1,0 +1,54 @@
+"""Decide which works a letter marks as appearing in a published list. Nothing here checks access.
+
+The frame names the list and holds no result, because every signer gets the frame. The matches that count are
+those that counted when the round opened, less any that a member has taken back since.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+from portal.campaigns.service import CampaignView
+from portal.core.list_annex import METHOD
+from portal.signoffs import tally
+from portal.signoffs.dto import RoundView
+from portal.works import service as works
+from portal.works.published_lists import service as published_lists
+
+
+def describe_current_list(session: Session, campaign: CampaignView) -> dict[str, Any] | None:
+    """Return the frame's ``published_list`` for the campaign's current check, or None if there is none."""
+    check = published_lists.get_current_check(session, campaign.id) if campaign.collects_works else None
+    if check is None:
+        return None
+    return {
+        "check": check.id,
+        "name": check.name,
+        "source": check.source,
+        "date": check.published_on.isoformat(),
+        "sha256": check.file_digest,
+        "rows": check.row_count,
+        "method": METHOD,
+    }
+
+
+def load_marks(session: Session, round_id: str) -> Callable[[str, works.WorkRow], bool]:
+    """Return a test of whether a member's work is marked. The round must cite a list."""
+    row = tally.get_round_row(session, round_id)
+    counted = published_lists.list_counted(session, row.frame["published_list"]["check"], row.opened_at)
+    return lambda member_id, work: published_lists.get_fingerprint(work) in counted.get(member_id, ())
+
+
+def list_marked_titles(session: Session, view: RoundView, submission: works.SubmissionView) -> list[str]:
+    """Return the titles of the submission's works that would be marked. Withheld works are left out."""
+    if "published_list" not in view.frame:
+        return []
+    is_marked = load_marks(session, view.id)
+    return [
+        work.title
+        for work in works.load_submission_rows(session, submission.id)
+        if work.consent is not works.WorkListing.withheld and is_marked(submission.member_id, work)
+    ]

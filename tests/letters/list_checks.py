@@ -1,0 +1,57 @@
+"""Store the results of a check against a published list without comparing anything."""
+
+from collections.abc import Mapping
+from datetime import date
+
+import sqlalchemy as sa
+
+from portal.campaigns import service as campaigns
+from portal.core.ids import new_id
+from portal.works import service as works
+from portal.works.published_lists import service as published_lists
+from portal.works.published_lists.models import ListMatch
+from portal.works.submissions.service import get_latest_submissions
+
+PUBLISHED_LIST = {
+    "name": "Open Shelf",
+    "source": "shelf.example",
+    "date": "2025-03-04",
+    "sha256": "sha256:" + "ab" * 32,
+    "rows": 1200,
+    "method": "identifier-or-confirmed",
+}
+"""How a record describes the list of `record_check`."""
+
+
+def record_check(session, act, *, campaign_id: str, matches: Mapping[str, bool], name="Open Shelf") -> None:
+    """Record a match for each submitted work with one of these titles. True means by identifier."""
+    submitted = {member: view.id for member, view in get_latest_submissions(session, campaign_id).items()}
+    found = [
+        published_lists.FoundWork(
+            member, number, published_lists.get_fingerprint(work), matches[work.title], 2, work.title, "", ""
+        )
+        for member, submission_id in submitted.items()
+        for number, work in enumerate(works.load_submission_rows(session, submission_id), start=1)
+        if work.title in matches
+    ]
+    facts = (name, "shelf.example", date(2025, 3, 4), PUBLISHED_LIST["sha256"], 1200, [])
+    check = published_lists.Check(new_id(), campaign_id, *facts, submitted, act.at)
+    published_lists.save_check(session, act, check=check, found=found)
+
+
+def cite_list(session, act, *, campaign_id: str) -> None:
+    options = campaigns.LetterOptions(cites_list=True)
+    campaigns.set_letter_options(session, act, campaign_id=campaign_id, options=options)
+
+
+def answer_match(session, act, *, campaign_id: str, title: str, confirm: bool) -> None:
+    """Answer the acting member's possible match for this title."""
+    own = sa.select(ListMatch.key).filter_by(member_id=act.member_id, title=title)
+    published_lists.answer_matches(
+        session,
+        act,
+        campaign_id=campaign_id,
+        member_id=act.member_id,
+        keys=set(session.scalars(own)),
+        confirm=confirm,
+    )

@@ -1,0 +1,42 @@
+"""The annex on a published list and the marks in the schedule, in each edition."""
+
+import re
+from dataclasses import replace
+
+import pytest
+
+from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.record.editions import project_record
+from portal.letters.record.schema import EditionKind, build_full_record
+from tests.letters.list_checks import PUBLISHED_LIST
+from tests.letters.record_examples import SALT, SIGNATORIES, WORKS, make_letter_content
+from tests.lib.pdf.poppler import extract_pdf_text
+
+
+def project(edition, marked, **changes):
+    works = [replace(work, in_published_list=index in marked) for index, work in enumerate(WORKS)]
+    content = make_letter_content(4, options={"published_list": PUBLISHED_LIST}, **changes)
+    return project_record(build_full_record(content, SIGNATORIES, works, salt=SALT), edition, works)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("edition", "numbers"), [("public", ["1"]), ("addressee", ["1", "3", "4"])])
+def test_edition_marks_and_counts_only_the_works_that_it_lists(edition, numbers):
+    text = extract_pdf_text(render_letter_pdf(*project(EditionKind(edition), {0, 2, 3, 4, 5, 6})), "-raw")
+    assert re.findall(r"(?m)^(\d+) ?†", text) == numbers
+    assert ("One work" if edition == "public" else "3 works") + " in the schedule appear" in text
+    assert f"作品目録のうち{len(numbers)}点" in text.replace(" ", "")
+    assert all(fact in text for fact in ("shelf.example", "4 March 2025", "ab" * 32, "1,200"))
+    assert not re.search("(?i)train|学習", text)
+
+
+def test_marks_on_hidden_works_leave_no_trace_in_an_edition():
+    (record, schedule), (plain, plain_schedule) = (project(EditionKind.public, m) for m in ({3, 4, 6}, ()))
+    assert (record | {"commitment": ""}, schedule) == (plain | {"commitment": ""}, plain_schedule)
+
+
+@pytest.mark.integration
+def test_translations_take_the_letter_after_the_annex():
+    text = extract_pdf_text(render_letter_pdf(*project(EditionKind.public, (), annexed=True)), "-raw")
+    assert re.findall(r"(?m)^Annex (\w): (\w+)", text)[2:] == [("C", "Works"), ("D", "Translation")]
+    assert "No work in the schedule is marked" in text

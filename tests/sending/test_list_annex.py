@@ -1,0 +1,128 @@
+"""The annex that cites a published list: the option, what signers see, and which works are marked."""
+
+import json
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from portal import db
+from portal.campaigns import service as campaigns
+from portal.core.permissions import Role
+from portal.letters.issuance.snapshot import build_round_record
+from portal.letters.record.disclosure import find_disclosures
+from portal.signoffs.rounds import closing
+from portal.signoffs.rounds.frame import restrict_to_supporter
+from portal.works import service as works
+from tests.conftest import make_actor
+from tests.letters.list_checks import PUBLISHED_LIST, answer_match, cite_list, record_check
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.sending.test_link_stages import Visitor, letter  # noqa: F401 - a fixture
+from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
+from tests.sending.test_terms import list_rounds
+
+LINES = "ACME, Jane Smith, jane@acme.example\nDelta GmbH, Dirk Roth, dirk@delta.example"
+MATCHES = {"Found": True, "Early": False, "Late": False, "Regretted": False, "Rival": True, "Shared": False}
+
+
+def submit(office, company, *titles):
+    """Submit a works list for the company, and return its signer."""
+    scope = {"campaign_id": office.letter.campaign_id, "member_id": office.members[company]}
+    signer = make_actor(
+        Role.signatory, member_id=scope["member_id"], person_id=office.staff.person_id, at=office.staff.at
+    )
+    ids = [scope["member_id"]]
+    db.run(campaigns.invite_members, office.staff, campaign_id=scope["campaign_id"], member_ids=ids)
+    db.run(campaigns.answer_invitation, signer, join=True, **scope)
+    rows = [works.WorkRow(title, kind=works.WorkKind.book, published="2020") for title in titles]
+    db.run(works.replace_rows, signer, rows=rows, **scope)
+    db.run(works.submit_list, signer, consent="public", **scope)
+    return signer
+
+
+def check(office, **changes):
+    db.run(record_check, office.staff, campaign_id=office.letter.campaign_id, matches=MATCHES, **changes)
+
+
+def send(office):
+    db.run(cite_list, office.staff, campaign_id=office.letter.campaign_id)
+    return office.send(LINES)
+
+
+def answer(office, signer, title, confirm=True, minutes=0):
+    later = replace(signer, at=signer.at + timedelta(minutes=minutes))
+    db.run(answer_match, later, campaign_id=office.letter.campaign_id, title=title, confirm=confirm)
+
+
+def build_record(app, office, view):
+    def build(session, act):
+        frozen = closing.preview_issuance(session, act, round_id=view.id)
+        return build_round_record(session, act, frozen, None, app.extensions["rensho-house"])
+
+    return db.read(build, office.staff)
+
+
+@pytest.mark.integration
+def test_review_offers_annex_after_a_check_and_freezes_the_list_that_it_showed(letter, site):  # noqa: F811
+    before = open_review(site)
+    assert 'name="cites_list"' not in before
+    check(letter)
+    page = press(site, before, 409, send="1")
+    page = press(site, page, 200, save_options="1", cites_list="y")
+    preview = site.client(letter.staff).get(f"/drafts/{letter.letter.id}/preview.pdf").data
+    assert "[…] works in the schedule appear in the list “Open Shelf”" in extract_pdf_text(preview)
+    edit = site.get(letter.staff, f"/campaigns/{letter.letter.campaign_id}/edit")
+    assert '<input type="hidden" name="cites_list" value="y">' in edit
+    press(site, page, 303, send="1", cites_list="y")
+    check(letter, name="Another Shelf")
+    (view,) = list_rounds(letter)
+    assert view.frame["published_list"].items() > PUBLISHED_LIST.items()
+    assert "presentation" not in view.frame
+    assert "published_list" not in restrict_to_supporter(view).frame
+
+
+def test_check_adds_no_annex_without_the_option(letter):  # noqa: F811
+    check(letter)
+    assert "published_list" not in letter.send().frame
+
+
+@pytest.mark.integration
+def test_signer_sees_own_marks_and_only_matches_that_counted_at_sending_are_marked(app, letter):  # noqa: F811
+    acme = submit(letter, "Acme, Inc.", "Found", "Early", "Late", "Regretted", "Absent")
+    submit(letter, "Delta GmbH", "Rival")
+    check(letter)
+    answer(letter, acme, "Early")
+    answer(letter, acme, "Regretted")
+    view = send(letter)
+    answer(letter, acme, "Late", minutes=1)
+    jane = Visitor(app)
+    assert "appear in the list “Open Shelf”" in jane.text
+    assert not any(title in jane.text + json.dumps(view.frame) for title in MATCHES)
+    assert jane.sign().page.xpath("//*[@id='list-annex']//li//text()") == ["Found", "Early", "Regretted"]
+    jane.press("Confirm and sign")
+    answer(letter, acme, "Regretted", confirm=False, minutes=2)
+    record, listed = build_record(app, letter, view)
+    assert record["published_list"] == PUBLISHED_LIST
+    assert [work.title for work in listed if work.in_published_list] == ["Found", "Early"]
+
+
+@pytest.mark.parametrize("owners", [["Acme, Inc."], ["Acme, Inc.", "Delta GmbH"]])
+def test_joint_work_is_marked_only_if_it_counts_for_every_owner(letter, owners):  # noqa: F811
+    signers = [submit(letter, company, "Shared") for company in ("Acme, Inc.", "Delta GmbH")]
+    campaign_id, counted = letter.letter.campaign_id, {letter.members[name] for name in owners}
+    db.run(works.settle_claims, letter.staff, campaign_id=campaign_id, reason="Co-published.")
+
+    def build(session, _act):
+        ids = {
+            s.member_id: works.get_latest_submission(session, campaign_id, s.member_id).id for s in signers
+        }
+        return works.build_works_schedule(session, campaign_id, ids, is_marked=lambda who, _: who in counted)
+
+    (row,) = db.read(build, letter.staff)
+    assert row.in_published_list is (len(owners) == 2)
+
+
+def test_withheld_company_in_name_of_list_is_reported(app, letter):  # noqa: F811
+    check(letter, name="The Delta GmbH catalogue")
+    (found, *_) = find_disclosures(*build_record(app, letter, send(letter)))
+    assert (found.part, found.term) == ("published_list", "Delta GmbH")
