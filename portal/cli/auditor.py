@@ -17,6 +17,7 @@ EVIDENCE_TABLES: Final = (
     *("campaign", "participation", "seat", "exhibit"),
     *("letter", "revision", "revision_reading", "clause_version", "clause_release"),
     *("works_submission", "works_submitted_row", "works_claim"),
+    *("works_check", "works_check_match", "works_check_answer"),
     *("round", "roll_entry", "deadline_change", "reminder", "signoff", "reservation"),
     *("heard_answer", "heard_outcome", "correction", "amendment", "objection"),
     *("countersigning", "countersignature", "round_snapshot"),

@@ -44,6 +44,7 @@ KIND_LABELS: dict[str, LazyMessage] = {
     "campaigns/invited": msg("Invitation to take part"),
     "works/returned": msg("Works list returned"),
     "works/claimed": msg("Notice of works claimed by several members"),
+    "works/possible_matches": msg("Possible matches in a published list"),
     "drafting/published": msg("Draft published"),
     "drafting/digest": msg("Digest of new comments"),
     "drafting/answered": msg("Reply to a comment"),

@@ -35,10 +35,18 @@ PROBE_ENDPOINTS = frozenset({"healthz", "readyz", "metrics"})
 
 
 def route(
-    bp: Blueprint, rule: str, permission: Permission, methods: Sequence[str] = ("GET",)
+    bp: Blueprint,
+    rule: str,
+    permission: Permission,
+    methods: Sequence[str] = ("GET",),
+    *,
+    most_bytes: int | None = None,
 ) -> Callable[[View], View]:
-    """Register a view that requires a seat with *permission*. `check_access` enforces it."""
-    return _make_route_decorator(bp, rule, permission, methods)
+    """Register a view that requires a seat with *permission*. `check_access` enforces it.
+
+    *most_bytes* replaces its request body size limit.
+    """
+    return _make_route_decorator(bp, rule, permission, methods, most_bytes)
 
 
 def public(

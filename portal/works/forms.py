@@ -10,6 +10,7 @@ from flask_babel import gettext as _
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField, FileRequired
 from wtforms import (
+    DateField,
     HiddenField,
     IntegerField,
     RadioField,
@@ -18,12 +19,12 @@ from wtforms import (
     StringField,
     TextAreaField,
 )
-from wtforms.validators import InputRequired, Length, Optional, ValidationError
+from wtforms.validators import DataRequired, InputRequired, Length, Optional, ValidationError
 from wtforms.widgets import CheckboxInput, HiddenInput, ListWidget
 
 from portal.lib.spreadsheets.formulas import escape_formula
 from portal.web.context import current_language
-from portal.web.forms import Form
+from portal.web.forms import Form, validate_year
 from portal.web.imports import TABLE_FILE_TYPES
 from portal.works.claim_rules import NOT_OURS, ClaimAnswer
 from portal.works.dto import OwnClaim
@@ -60,6 +61,14 @@ class UploadForm(Form):
     file = FileField(
         _l("File"), validators=[FileRequired(_l("Choose a file."))], render_kw={"accept": TABLE_FILE_TYPES}
     )
+
+
+class PublishedListForm(UploadForm):
+    """A published list to check works against, and how a letter cites it."""
+
+    name = StringField(_l("Name of the list"), [DataRequired(), Length(max=200)])
+    source = StringField(_l("Source"), [DataRequired(), Length(max=500)])
+    published_on = DateField(_l("Date of the list"), [InputRequired(), validate_year])
 
 
 class WorksFileForm(Form):

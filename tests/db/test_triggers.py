@@ -42,6 +42,7 @@ APPEND_ONLY_TABLES = {
     *("amendment", "objection", "correction", "heard_answer", "heard_outcome", "prepared_answer"),
     # what was voted on, and what was issued
     *("revision", "revision_reading", "works_submission", "works_submitted_row", "exhibit"),
+    *("works_check", "works_check_match"),
     *("letter_number", "letter_issue", "letter_edition", "letter_archival_copy", "delivery", "response"),
     # follow-up
     *("letter_notice", "stage_move", "inquiry_exhibit", "negotiation_mandate", "negotiation_opinion"),

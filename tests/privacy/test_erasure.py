@@ -43,6 +43,7 @@ _NON_PERSONAL_COLUMNS = """
     log_attestation.name status_record.name
     member.legal_name roll_entry.legal_name
     member.names oidc_provider.name reminder.people response.from_text response.file_name roll_entry.names
+    works_check.name works_check_match.title
     works_column.name works_row.title works_row.title_ja works_row.title_en works_staged_row.title
     works_staged_row.title_ja works_staged_row.title_en works_submitted_row.title works_submitted_row.title_ja
     works_submitted_row.title_en works_upload.file_name delivery.slip_name inquiry_exhibit.file_name

@@ -16,7 +16,7 @@ from portal.drafting.text.inline import to_plain_text
 from portal.signoffs.forms.links import CodeForm, LinkTask
 
 _EXCERPT_LENGTH: Final = 60
-_TASKS: Final = frozenset({LinkTask.comment, LinkTask.works, LinkTask.delegate})
+_TASKS: Final = frozenset({LinkTask.comment, LinkTask.works, LinkTask.matches, LinkTask.delegate})
 
 
 class DraftForm(CodeForm):

@@ -20,6 +20,7 @@ class LinkTask(StrEnum):
 
     sign = "sign"
     works = "works"
+    matches = "matches"
     logo = "logo"
     comment = "comment"
     delegate = "delegate"

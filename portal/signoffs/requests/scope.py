@@ -40,7 +40,7 @@ _ENDPOINTS: Final[Mapping[str, str]] = {
         "show template files export own_work submitted_work own_changes upload paste preview read_again "
         "remarks confirm submit new_row edit_row delete_row undo to_mend mend take_out readings show_doubles "
         "decide_double look_for_doubles staff submission_files export_submission submitted_changes claims "
-        "claim mark answer_claim"
+        "claim mark answer_claim published_list answer_matches"
     ),
     "drafting": (
         "letters letter revision read changes changes_paper word_file discussion passage comment propose "

@@ -119,6 +119,8 @@ def _redirect_to_task(opened: LinkView, task: LinkTask) -> ResponseReturnValue:
     is_offered = is_open and not opened.for_supporter
     if task is LinkTask.logo and is_offered:
         return redirect(url_for("members.logo", member_id=opened.member_id, round=opened.round_id), 303)
+    if task is LinkTask.matches and opened.round is not None and not opened.for_supporter:
+        return redirect(url_for("works.published_list", campaign_id=opened.round.campaign_id), 303)
     endpoint = endpoints.get(task) if is_offered else None
     return redirect(url_for(endpoint or "signoffs.sign", round_id=opened.round_id), 303)
 

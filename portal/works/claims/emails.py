@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns.member_emails import list_link_holders, notify_people
+from portal.campaigns.member_emails import LinkHolder, list_link_holders, notify_people
 from portal.core.actor import Actor
 from portal.core.permissions import POLICY, Permission
 from portal.members import service as members
@@ -45,16 +45,23 @@ def _find_new_claims(session: Session, _act: Actor, *, submission_id: str) -> tu
     return campaign_id, _count_new_claims(session, submission, claims, latest)
 
 
+def list_answering_people(
+    session: Session, campaign_id: str, member_id: str
+) -> list[members.SeatView | LinkHolder]:
+    """Return the users and link holders who can make declarations about a member's works."""
+    seats = members.list_active_seats(session, member_id, *POLICY[Permission.claim_mark].roles)
+    holders = list_link_holders(session, campaign_id, [member_id])
+    return [*seats, *(holder for holder in holders if not holder.for_works)]
+
+
 def _queue_emails(
     session: Session, act: Actor, *, submission_id: str, campaign_id: str, asked: Mapping[str, int]
 ) -> None:
     for member_id, count in asked.items():
-        seats = members.list_active_seats(session, member_id, *POLICY[Permission.claim_mark].roles)
-        holders = list_link_holders(session, campaign_id, [member_id])
         notify_people(
             session,
             act,
-            [*seats, *(holder for holder in holders if not holder.for_works)],
+            list_answering_people(session, campaign_id, member_id),
             template="works/claimed",
             about=submission_id,
             context={"campaign_id": campaign_id, "count": count},

@@ -61,8 +61,7 @@ def get_fingerprint(work: WorkRow) -> str:
     """Return a digest of what identifies a work. Its consent, rights and owners are not part of it."""
     titles = [work.title, work.title_ja, work.title_en, work.romanised, *map(str, work.other_titles)]
     identifiers = sorted([item.scheme.value, item.value] for item in work.identifiers)
-    creators = work.as_json().get("details", {}).get("creators", [])
-    return digest_of([titles, list(creators), identifiers, work.kind.value, work.published])
+    return digest_of([titles, list(work.creators), identifiers, work.kind.value, work.published])
 
 
 @db.cached_query
@@ -89,6 +88,13 @@ def list_counted(session: Session, check_id: str, as_of: datetime) -> dict[str, 
     ):
         counted.setdefault(member_id, set()).add(fingerprint)
     return counted
+
+
+def count_unanswered(session: Session, check_id: str) -> dict[str, int]:
+    """Count the possible matches that await an answer, by member ID. The caller checks access."""
+    query = sa.select(ListMatch.member_id, sa.func.count()).outerjoin(MatchAnswer, ANSWER_OF_MATCH)
+    query = query.where(ListMatch.check_id == check_id, ListMatch.key.is_not(None), MatchAnswer.key.is_(None))
+    return dict(session.execute(query.group_by(ListMatch.member_id)).all())
 
 
 def save_check(session: Session, act: Actor, *, check: Check, found: Sequence[FoundWork]) -> None:

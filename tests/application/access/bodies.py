@@ -483,6 +483,11 @@ BODIES: Mapping[str, BodySource] = {
     "signoffs.upload_works": lambda _world: {"file": _file(_CSV, "works.csv")},
     "signoffs.withdraw": lambda _world: {"key": new_id(), "shown": "undoes"},
     "works.answer_claim": {"whose": "joint", "share": "1/2"},
+    "works.answer_matches": {"do": "confirm"},
+    "works.check_list": lambda _world: {
+        "file": _file(b"Title,Author\nHarbour Lights,Ann Reed\n", "list.csv"),
+        "name": "Index", "source": "lists.example", "published_on": "2026-01-05",
+    },
     "works.accept": lambda world: {"submission": world.things["own"]["submission_id"]},
     "works.accept_several": lambda world: {"submission": world.things["own"]["submission_id"]},
     "works.confirm": lambda world: {"do": "replace", "shown": _upload_digest(world)},

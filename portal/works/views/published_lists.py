@@ -1,0 +1,141 @@
+"""The page on which staff check works against a published list, and members answer possible matches."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Final
+
+from flask import request
+from flask.typing import ResponseReturnValue
+
+from portal import db
+from portal.core.actor import Actor
+from portal.core.errors import Conflict, FieldError, PortalError
+from portal.core.i18n.messages import get_localized_text, message_from_json, msg
+from portal.core.permissions import Permission
+from portal.members import service as members
+from portal.web.access import route
+from portal.web.components.table_view import get_table_listing
+from portal.web.components.tables import TableColumn, TableFilter, TableSpec, paginate_rows
+from portal.web.context import current_actor, current_language
+from portal.web.responses import flash_and_redirect
+from portal.works.fields.columns import WorkField
+from portal.works.formats.spreadsheet_export import work_to_cells, write_safe_csv
+from portal.works.forms import PublishedListForm
+from portal.works.published_lists import reading, service, tasks
+from portal.works.published_lists.results import Outcome, Result, list_results
+from portal.works.views.base import (
+    bp,
+    download_response,
+    get_temp_file_store,
+    member_scope,
+    redirect_to_task,
+    render_page,
+)
+
+_PATH: Final = "/campaigns/<campaign_id>/works/published-list"
+_TABLE: Final = TableSpec(
+    columns=(TableColumn("result", msg("Result")),),
+    sort="result",
+    choices=(TableFilter("result", msg("Result"), tuple((item.name, item.label) for item in Outcome)),),
+)
+_CSV_HEADER: Final = (
+    *(msg("Member"), msg("Work title"), msg("Creators"), msg("Identifiers"), msg("Result")),
+    *(msg("Line in the list"), msg("Title in the list"), msg("Creators in the list")),
+    msg("Identifier in the list"),
+)
+
+
+@bp.app_template_global()
+def current_check(campaign_id: str) -> service.Check | None:
+    """Return the campaign's latest check against a published list, if any."""
+    return db.read(lambda session, _act: service.get_current_check(session, campaign_id), current_actor())
+
+
+@route(bp, _PATH, Permission.works_read)
+def published_list(campaign_id: str) -> ResponseReturnValue:
+    """Show the acting member's results or, for staff, every member's. ``?format=csv`` exports them."""
+    return _render_results(current_actor(), campaign_id, PublishedListForm())
+
+
+def _render_results(
+    act: Actor, campaign_id: str, form: PublishedListForm, problems: Sequence[FieldError] = ()
+) -> ResponseReturnValue:
+    check = current_check(campaign_id)
+    results = db.read(list_results, act, check=check) if check else []
+    names = db.read(lambda s, _a: members.member_names(s, {result.member_id for result in results}), act)
+    if check and request.args.get("format") == "csv":
+        return download_response(_write_csv(results, names), "text/csv", "published-list-results.csv")
+    table = get_table_listing(_TABLE)
+    shown = [result for result in results if table.wanted.of("result") in {"", result.outcome.name}]
+    page = paginate_rows(_TABLE, table.wanted, shown)
+    return render_page(
+        "published_list",
+        act,
+        campaign_id,
+        check=check,
+        reading=map(message_from_json, check.reading if check else ()),
+        counts=Counter(result.outcome for result in results),
+        results=page.rows,
+        table=table.of(page),
+        names=names,
+        for_staff=act.is_staff,
+        form=form,
+        problems=problems,
+    ), 422 if form.errors or problems else 200
+
+
+def _write_csv(results: Sequence[Result], names: Mapping[str, Mapping[str, str]]) -> bytes:
+    language = current_language()
+    rows: list[Sequence[str | int]] = [[heading.render(language) for heading in _CSV_HEADER]]
+    for result in results:
+        cells, match = work_to_cells(result.work), result.match
+        rows.append(
+            [
+                get_localized_text(names[result.member_id], language),
+                *(
+                    cells[field]
+                    for field in (WorkField.title_main, WorkField.creators, WorkField.identifiers)
+                ),
+                result.outcome.label.render(language),
+                *((match.line, match.title, match.creators, match.identifier) if match else ("",) * 4),
+            ]
+        )
+    return write_safe_csv(rows)
+
+
+@route(
+    bp, f"{_PATH}/check", Permission.works_accept, ("POST",), most_bytes=reading.MAX_LIST_BYTES + (1 << 20)
+)
+def check_list(campaign_id: str) -> ResponseReturnValue:
+    """Start comparing the submitted works with an uploaded list."""
+    act, form = current_actor(), PublishedListForm()
+    if not form.validate_on_submit():
+        return _render_results(act, campaign_id, form)
+    data = form.file.data.read()
+    try:
+        reading.read_list(data)
+    except PortalError as error:
+        return _render_results(act, campaign_id, form, [FieldError("file", error.sentence)])
+    upload = tasks.ListUpload(
+        campaign_id=campaign_id,
+        name=form.name.data,
+        source=form.source.data,
+        published_on=form.published_on.data.isoformat(),
+        file_digest=get_temp_file_store().put(data),
+    )
+    return redirect_to_task(db.run(tasks.enqueue_check, act, upload=upload))
+
+
+@route(bp, f"{_PATH}/answer", Permission.claim_mark, methods=("POST",))
+def answer_matches(campaign_id: str) -> ResponseReturnValue:
+    """Confirm or reject the selected possible matches."""
+    act, keys = current_actor(), request.form.getlist("key")
+    confirm = request.form.get("do") == "confirm"
+    message = msg("Answer saved.") if keys else msg("Select at least one work.")
+    try:
+        db.run(service.answer_matches, act, **member_scope(act, campaign_id), keys=keys, confirm=confirm)
+    except Conflict as error:
+        return _render_results(act, campaign_id, PublishedListForm(), [FieldError("", error.sentence)])
+    return flash_and_redirect(message, ".published_list", campaign_id=campaign_id)

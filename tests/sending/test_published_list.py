@@ -1,0 +1,165 @@
+"""Checking works against a published list, as staff and as signers who have no account."""
+
+import csv
+import email
+import io
+import re
+from dataclasses import replace
+from datetime import timedelta
+from email.policy import default
+
+import lxml.html
+import pytest
+
+from portal import db
+from portal.core.errors import Conflict, Forbidden, NotFound
+from portal.drafting.imports.reader import import_text
+from portal.sending import service as sending
+from portal.works import service as works
+from portal.works.fields.identifiers import Identifier, IdentifierScheme
+from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.published_lists import service
+from portal.works.published_lists.results import list_results
+from tests.application.small_app import client_of, submit
+from tests.dashboard.test_stats import record_statements
+from tests.sending.conftest import LETTER
+from tests.sending.test_link_holders import JANE, LINES, YUI, Holder, read_emails
+
+pytestmark = pytest.mark.integration
+
+LIST = (
+    b"Title,Author,ISBN\nTide Tables,Bo Chen,0306406152\n"
+    b'Harbour Lights,"Reed, Ann",\nNight Ferry,Kai Mori,\n<b>Salt</b>,Ida Voss,\n'
+)
+CITATION = {"name": "Open Shelf", "source": "shelf.example", "published_on": "2026-01-05"}
+ISBN = Identifier(IdentifierScheme.isbn, "9780306406157", True)
+TIDES = WorkRow("Tides", kind=WorkKind.book, identifiers=(ISBN,))
+LIGHTS = WorkRow("Harbour Lights", kind=WorkKind.book, creators=("Ann Reed",))
+UNLISTED = WorkRow("=Unlisted", kind=WorkKind.book, creators=("Ann Reed",))
+FERRY = WorkRow("Night Ferry", kind=WorkKind.book, creators=("Kai Mori",))
+
+
+class Site:
+    """A letter out for signature, whose two companies' works have been checked against `LIST`."""
+
+    def __init__(self, app, office):
+        values = {"addressee": {"names": {"en": "Ministry"}}, "imported": import_text(LETTER, markdown=True)}
+        office.letter = db.run(sending.create_letter, office.staff, **values, collects_works=True)
+        office.send(LINES)
+        self.app, self.office, self.staff = app, office, client_of(app, office.staff)
+        tokens = {to: token for to, (_, token) in read_emails("signoffs/request").items()}
+        self.jane, self.yui = Holder(app, office, tokens[JANE]), Holder(app, office, tokens[YUI])
+        self.path = f"{self.jane.home}/published-list"
+        self.submit(self.jane, TIDES, LIGHTS, UNLISTED)
+        self.submit(self.yui, FERRY)
+        self.run_check()
+
+    def submit(self, holder, *rows):
+        if previous := db.read(works.get_works_list, holder.act, **holder.scope).submission:
+            scope = {**holder.scope, "submission_id": previous.id}
+            db.run(works.return_submission, self.office.staff, **scope, reason="Incomplete.")
+        db.run(works.replace_rows, holder.act, **holder.scope, rows=rows)
+        shown = db.read(works.get_works_list, holder.act, **holder.scope).version
+        db.run(works.submit_list, holder.act, **holder.scope, consent="public", shown=shown)
+
+    def upload(self, data):
+        file = io.BytesIO(data), "list.csv"
+        return submit(self.staff, f"{self.path}/check", on=self.path, file=file, **CITATION)
+
+    def run_check(self):
+        assert self.upload(LIST).status_code == 303
+        self.app.extensions["rensho-worker"]().drain()
+        campaign_id = self.office.letter.campaign_id
+        self.check = db.read(lambda s, _a: service.get_current_check(s, campaign_id), self.office.staff)
+        assert self.check is not None
+
+    def export(self, client):
+        _header, *rows = csv.reader(io.StringIO(client.get(f"{self.path}?format=csv").text))
+        return {row[1]: row[4] for row in rows}
+
+    def get_key(self, holder):
+        return db.read(list_results, holder.act, check=self.check)[0].match.key
+
+    def list_counted(self, as_of):
+        return db.read(lambda s, _a: service.list_counted(s, self.check.id, as_of), self.office.staff)
+
+
+@pytest.fixture
+def site(app, office):
+    return Site(app, office)
+
+
+def test_member_sees_and_exports_only_its_own_results(site):
+    own = {"Harbour Lights": "Possible match", "Tides": "Identifier match", "'=Unlisted": "Not found"}
+    assert site.export(site.jane.client) == own
+    assert site.export(site.staff) == {**own, "Night Ferry": "Possible match"}
+    page = site.yui.client.get(site.path).text
+    assert "Night Ferry" in page
+    assert not [text for text in ("Harbour Lights", "Tide", "Acme", "Start check") if text in page]
+
+
+def test_signer_confirms_possible_match_from_emailed_link(site, tmp_path):
+    emails = [email.message_from_bytes(path.read_bytes(), policy=default) for path in tmp_path.rglob("*.eml")]
+    (sent,) = (item for item in emails if JANE in item["To"] and "published list" in item["Subject"])
+    text = " ".join(sent.get_body(("plain",)).get_content().split())
+    token = re.search(r"/sign/([\w-]+)", text)[1]
+    assert "1 work in your company’s list may appear in “Open Shelf”" in text
+    assert 'name="task" value="matches"' in site.app.test_client().get(f"/sign/{token}").text
+    client = site.jane.client
+    assert submit(client, f"/sign/{token}", on=site.path, task="matches").location == site.path
+    (key,) = lxml.html.fromstring(client.get(site.path).text).xpath("//input[@name='key']/@value")
+    submit(client, f"{site.path}/answer", on=site.path, key=key, do="confirm")
+    assert site.export(client)["Harbour Lights"] == "Confirmed match"
+
+
+def test_possible_match_counts_only_while_confirmed_by_its_owner(site):
+    jane, key, hour = site.jane, site.get_key(site.jane), timedelta(hours=1)
+    opened = jane.act.at + hour
+
+    def answer(act, *, confirm, scope=jane.scope):
+        db.run(service.answer_matches, act, **scope, keys=[key], confirm=confirm)
+        return site.list_counted(opened)
+
+    without = {jane.act.member_id: {service.get_fingerprint(TIDES)}}
+    assert site.list_counted(opened) == without
+    with pytest.raises(Forbidden):
+        answer(site.office.staff, confirm=True)
+    with pytest.raises(NotFound):
+        answer(site.yui.act, confirm=True)
+    with pytest.raises(Conflict):
+        answer(site.yui.act, confirm=True, scope=site.yui.scope)
+    both = {jane.act.member_id: set(map(service.get_fingerprint, (TIDES, LIGHTS)))}
+    later = replace(jane.act, at=opened + hour)
+    assert answer(jane.act, confirm=True) == answer(later, confirm=True) == both
+    assert answer(later, confirm=False) == answer(later, confirm=True) == without
+
+
+def test_resubmitting_and_checking_again_keep_answers_to_unchanged_works(site):
+    jane = site.jane
+    db.run(service.answer_matches, jane.act, **jane.scope, keys=[site.get_key(jane)], confirm=True)
+    site.submit(jane, replace(TIDES, title="Tides II"), replace(LIGHTS, notice="© Acme"))
+    assert site.export(jane.client) == {"Harbour Lights": "Confirmed match", "Tides II": "Not yet checked"}
+    site.run_check()
+    assert site.export(jane.client) == {"Harbour Lights": "Confirmed match", "Tides II": "Identifier match"}
+    emailed = site.office.column("SELECT recipient FROM message WHERE template = 'works/possible_matches'")
+    assert sorted(emailed) == [JANE, YUI, YUI]
+
+
+def test_unusable_list_is_rejected_and_typed_values_are_kept(site):
+    response = site.upload(b"Title\nHarbour Lights\n")
+    assert response.status_code == 422
+    assert "needs a column of identifiers" in response.text
+    assert 'value="shelf.example"' in response.text
+
+
+def test_statements_do_not_grow_with_the_works(site):
+    def count_statements(size):
+        site.submit(site.yui, *(replace(FERRY, published=str(1900 + n)) for n in range(size)))
+        site.app.extensions["rensho-worker"]().drain()
+        with record_statements() as statements:
+            site.run_check()
+            for client in (site.staff, site.yui.client):
+                client.get(site.path)
+        return sum("works_" in statement for statement in statements)
+
+    assert count_statements(2) == count_statements(40)
