@@ -30,11 +30,11 @@ _WORDING: Final[Mapping[str, Mapping[str, str]]] = {
         "ja": "作品目録には、リスト「{name}」に掲載されているものとして印を付した作品はありません。",
     },
     "method": {
-        "en": "A work is marked if a row of the list has the same identifier (an ISBN-10 and its ISBN-13 are "
-        "the same number), or if a row has a matching title and creator and the work’s owner has confirmed "
-        "the match. A title alone is never a match.",
+        "en": "A work is marked only if a row of the list has the same identifier (an ISBN-10 and its "
+        "ISBN-13 are the same number), or if a row has a matching title and creator and the work’s owner has "
+        "confirmed the match. A title alone is never a match.",
         "ja": "識別子がリストの行と一致する作品（ISBN-10と対応するISBN-13は同一の番号として扱います）、"
-        "及び題名と著作者がリストの行と一致し、権利者がこれを確認した作品に印を付しています。"
+        "及び題名と著作者がリストの行と一致し、権利者がこれを確認した作品に限り、印を付しています。"
         "題名のみの一致は含みません。",
     },
     "limits": {

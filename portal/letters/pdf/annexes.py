@@ -92,8 +92,8 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
     languages = letter.languages
     identified = any(work.identifiers for work in works)
     credited = any(work.creators for work in works)
-    number_width = 44.0 if any(work.in_published_list for work in works) else 34.0
-    widths = [number_width, 0.0, 0.0, 62.0, 32.0, 96.0 if identified else 0.0]
+    marked = any(work.in_published_list for work in works)
+    widths = [44.0 if marked else 34.0, 0.0, 0.0, 62.0, 32.0, 96.0 if identified else 0.0]
     rest = WIDTH - sum(widths)
     widths[1] = rest * (0.6 if credited else 0.47)
     widths[2] = rest - widths[1]
@@ -101,7 +101,10 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
     heads = ["number", "title", "creators" if credited else "title_other", kind, "year", "identifiers"]
     columns = [
         PdfColumn(
-            multilingual_label(head, languages, "\n"), width, "left", GREY if head == "number" else BLACK
+            multilingual_label(head, languages, "\n"),
+            width,
+            "left",
+            GREY if head == "number" and not marked else BLACK,
         )
         for head, width in zip(heads, widths, strict=True)
         if width

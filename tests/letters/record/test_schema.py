@@ -339,6 +339,7 @@ plain = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="|\x
             kind=plain,
             year=st.none() | st.integers(1800, 2100),
             identifiers=st.lists(plain, max_size=3).map(tuple),
+            creators=st.lists(plain, max_size=3).map(tuple),
         ),
         max_size=6,
     )
@@ -347,7 +348,9 @@ def test_schedule_csv_round_trips(rows):
     data = write_schedule(rows)
     assert read_schedule(data) == tuple(rows)
     assert write_schedule(read_schedule(data)) == data
-    assert next(csv.reader(io.StringIO(data.decode(), newline=""))) == list(COLUMNS)
+    further = ["creators"] if any(row.creators for row in rows) else []
+    further = ["creators", "in_published_list"] if any(row.in_published_list for row in rows) else further
+    assert next(csv.reader(io.StringIO(data.decode(), newline=""))) == [*COLUMNS, *further]
 
 
 @pytest.mark.parametrize(

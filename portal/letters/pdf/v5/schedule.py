@@ -30,7 +30,7 @@ _LABELS: Final[Mapping[str, Mapping[str, str]]] = {
         "ja": "同じ内容の一覧（{file}）を本PDFに添付しています。",
     },
     "marks": {
-        "en": "A work marked {mark} appears in the list described in Annex {annex}.",
+        "en": "A work marked {mark} appears in the list described in Annex\u00a0{annex}.",
         "ja": "{mark}印の作品は、別紙{annex}記載のリストに掲載されています。",
     },
     "empty": {
