@@ -1,0 +1,105 @@
+"""From works lists and a published list to a sealed letter with the annex, by signers without accounts."""
+
+import hashlib
+import io
+import json
+import re
+
+import pytest
+
+from tests.journeys.test_campaign_over_http import (
+    PASSWORD,
+    User,
+    installation,  # noqa: F401 - a fixture
+    run_worker,
+    set_up_association,
+)
+from tests.journeys.test_joint_issuers import LETTER, press
+from tests.lib.pdf.poppler import extract_pdf_text
+from tests.upgrade.client import CODE_PATTERN, Browser, find_in_outbox
+
+pytestmark = pytest.mark.integration
+
+SIGNERS = {
+    "sam@northgate.example": "Northgate Books Ltd, Sam Okafor",
+    "aiko@quay.example": "Quay Press Ltd, Aiko Mori",
+}
+HEADER = "Title,Author,ISBN,Type\n"
+SAMS_WORKS = "Salt Meadow,Ann Reed,9780306406157,book\nCopper Moon,Bo Lind,,book\nWinter Ferry,Cy Hale,,book"
+AIKOS_WORKS = "Glass Sparrow,Di Moss,9781861972712,book"
+PUBLISHED = (
+    b"Title,Author,ISBN\nUntitled,,0306406152\n"
+    b'COPPER MOON,"Lind, Bo",\nWinter Ferry,Someone Else,\nGlass Sparrow,Di Moss,1861972717\n'
+)
+
+
+def enter_code(signer: User) -> User:
+    run_worker(signer.app)
+    outbox = signer.app.extensions["rensho-settings"].outbox_dir
+    return signer.submit_form(email_code=find_in_outbox(outbox, signer.email, CODE_PATTERN))
+
+
+def upload_works(signer: User, rows: str) -> None:
+    press(signer.follow_mail("/sign/"), "Upload your works list")
+    enter_code(signer).submit_form(file=(io.BytesIO((HEADER + rows).encode()), "works.csv"))
+    press(signer, "Submit this list")
+
+
+def check_against_list(staff: User, campaign: str) -> None:
+    staff.open_page(f"{campaign}/works").follow_link("/published-list$")
+    facts = {"name": "Open Shelf", "source": "shelf.example", "published_on": "2025-03-04"}
+    staff.submit_form(file=(io.BytesIO(PUBLISHED), "shelf.csv"), **facts)
+    run_worker(staff.app)
+
+
+def sign_from_new_browser(signer: User, **fields: str) -> str:
+    """Sign with the link and a code, and return the text of the confirmation page."""
+    signer = User(signer.app, signer.email).follow_mail("/sign/")
+    assert "appear in the list “Open Shelf”" in signer.text
+    shown = enter_code(signer.submit_form(title="Counsel", **fields)).text
+    press(signer, "Confirm and sign")
+    assert signer.path.startswith("/signoffs/")
+    return shown
+
+
+def test_letter_cites_published_list_with_confirmed_matches_of_named_members(installation):  # noqa: F811
+    app, first_invitation = installation
+    staff = User(app, "sakura@alliance.example").open_page(first_invitation).accept_invitation()
+    officer = set_up_association(staff)
+    staff.open_page("/settings/assurance").submit_form(level="standard", password=PASSWORD)
+    staff.open_page("/letters/new").submit_form(addressee="Port Authority", text=LETTER, collects_works="y")
+    staff.submit_form(lines="\n".join(f"{signer}, {email}" for email, signer in SIGNERS.items()))
+    review, campaign = staff.path, re.search(r"/campaigns/\w+(?=/edit)", staff.response.text)[0]
+    staff.submit_form(circulate="1")
+    sam, aiko = (User(app, email) for email in SIGNERS)
+    upload_works(sam, SAMS_WORKS)
+    upload_works(aiko, AIKOS_WORKS)
+
+    check_against_list(staff, campaign)
+    sam = User(app, sam.email).follow_mail("/sign/")
+    press(sam, "View matches")
+    enter_code(sam)
+    assert "Glass Sparrow" not in sam.text
+    (key,) = re.findall(r'name="key" value="([^"]+)"', sam.response.text)
+    sam.submit_form(key=key, do="confirm")
+
+    status = staff.open_page(review).submit_form(cites_list="y", send="1").path
+    shown = sign_from_new_browser(sam)
+    assert re.search("2 of your works will be marked.* Salt Meadow Copper Moon Only", shown)
+    assert "1 of your works will be marked" in sign_from_new_browser(aiko, naming="unnamed")
+    press(officer.open_page(status), "Countersign and issue")
+    run_worker(app)
+
+    issue = press(staff.open_page(status), "Publish letter").removesuffix("/publish")
+    for edition in ("addressee", "public"):
+        pdf = staff.download_file(f"{issue}/{edition}/letter.pdf")
+        text = extract_pdf_text(pdf, "-raw")
+        assert "2 works in the schedule appear in the list “Open Shelf”" in text
+        assert re.findall(r"(?m)^\d ?† ?(\w+ \w+)", text) == ["Salt Meadow", "Copper Moon"]
+        assert hashlib.sha256(PUBLISHED).hexdigest() in text
+        assert "Glass Sparrow" not in text
+    assert "is genuine" in Browser(app).open_page("/verify").submit_form(file=(io.BytesIO(pdf), "a.pdf")).text
+    reference = json.loads(staff.download_file(f"{issue}/public/record.json"))["reference"]
+    public = Browser(app).open_page(f"/letters/{reference}").text
+    assert "2 works in the schedule appear" in public
+    assert public.count("Appears in the published list") == 2
