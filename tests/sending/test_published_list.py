@@ -15,6 +15,7 @@ from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.drafting.imports.reader import import_text
 from portal.sending import service as sending
+from portal.sending.signers import parse_signers
 from portal.works import service as works
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import WorkKind, WorkRow
@@ -22,7 +23,8 @@ from portal.works.published_lists import service
 from portal.works.published_lists.results import list_results
 from tests.application.small_app import client_of, submit
 from tests.dashboard.test_stats import record_statements
-from tests.sending.conftest import LETTER
+from tests.identity.pages import small_app
+from tests.sending.conftest import LETTER, create_office
 from tests.sending.test_link_holders import JANE, LINES, YUI, Holder, read_emails
 
 pytestmark = pytest.mark.integration
@@ -40,14 +42,19 @@ FERRY = WorkRow("Night Ferry", kind=WorkKind.book, creators=("Kai Mori",))
 
 
 class Site:
-    """A letter out for signature, whose two companies' works have been checked against `LIST`."""
+    """A letter whose two companies' works have been checked against `LIST`."""
 
-    def __init__(self, app, office):
+    def __init__(self, app, office, *, for_comments=False):
         values = {"addressee": {"names": {"en": "Ministry"}}, "imported": import_text(LETTER, markdown=True)}
         office.letter = db.run(sending.create_letter, office.staff, **values, collects_works=True)
-        office.send(LINES)
+        if for_comments:
+            signers = parse_signers(LINES)[0]
+            db.run(sending.circulate_letter, office.staff, letter_id=office.letter.id, signers=signers)
+        else:
+            office.send(LINES)
         self.app, self.office, self.staff = app, office, client_of(app, office.staff)
-        tokens = {to: token for to, (_, token) in read_emails("signoffs/request").items()}
+        requests = read_emails("signoffs/request")
+        tokens = {to: token for to, (_, token) in requests.items()}
         self.jane, self.yui = Holder(app, office, tokens[JANE]), Holder(app, office, tokens[YUI])
         self.path = f"{self.jane.home}/published-list"
         self.submit(self.jane, TIDES, LIGHTS, UNLISTED)
@@ -98,7 +105,9 @@ def test_member_sees_and_exports_only_its_own_results(site):
     assert not [text for text in ("Harbour Lights", "Tide", "Acme", "Start check") if text in page]
 
 
-def test_signer_confirms_possible_match_from_emailed_link(site, tmp_path):
+@pytest.mark.parametrize("for_comments", [True, False])
+def test_signer_confirms_possible_match_from_emailed_link(app, office, tmp_path, for_comments):
+    site = Site(app, office, for_comments=for_comments)
     emails = [email.message_from_bytes(path.read_bytes(), policy=default) for path in tmp_path.rglob("*.eml")]
     (sent,) = (item for item in emails if JANE in item["To"] and "published list" in item["Subject"])
     text = " ".join(sent.get_body(("plain",)).get_content().split())
@@ -134,7 +143,9 @@ def test_possible_match_counts_only_while_confirmed_by_its_owner(site):
     assert answer(later, confirm=False) == answer(later, confirm=True) == without
 
 
-def test_resubmitting_and_checking_again_keep_answers_to_unchanged_works(site):
+@pytest.mark.both_databases
+def test_resubmitting_and_checking_again_keep_answers_to_unchanged_works(tmp_path, database):
+    site = Site(small_app(tmp_path / "data"), create_office())
     jane = site.jane
     db.run(service.answer_matches, jane.act, **jane.scope, keys=[site.get_key(jane)], confirm=True)
     site.submit(jane, replace(TIDES, title="Tides II"), replace(LIGHTS, notice="© Acme"))
@@ -150,6 +161,7 @@ def test_unusable_list_is_rejected_and_typed_values_are_kept(site):
     assert response.status_code == 422
     assert "needs a column of identifiers" in response.text
     assert 'value="shelf.example"' in response.text
+    assert f'<form method="get" action="{site.path}"' in response.text
 
 
 def test_statements_do_not_grow_with_the_works(site):

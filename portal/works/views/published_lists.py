@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 from flask import request
@@ -67,7 +68,7 @@ def _render_results(
     names = db.read(lambda s, _a: members.member_names(s, {result.member_id for result in results}), act)
     if check and request.args.get("format") == "csv":
         return download_response(_write_csv(results, names), "text/csv", "published-list-results.csv")
-    table = get_table_listing(_TABLE)
+    table = replace(get_table_listing(_TABLE), endpoint="works.published_list")
     shown = [result for result in results if table.wanted.of("result") in {"", result.outcome.name}]
     page = paginate_rows(_TABLE, table.wanted, shown)
     return render_page(
@@ -133,9 +134,12 @@ def answer_matches(campaign_id: str) -> ResponseReturnValue:
     """Confirm or reject the selected possible matches."""
     act, keys = current_actor(), request.form.getlist("key")
     confirm = request.form.get("do") == "confirm"
-    message = msg("Answer saved.") if keys else msg("Select at least one work.")
+    if not keys:
+        return flash_and_redirect(
+            msg("Select at least one work."), ".published_list", campaign_id=campaign_id
+        )
     try:
         db.run(service.answer_matches, act, **member_scope(act, campaign_id), keys=keys, confirm=confirm)
     except Conflict as error:
         return _render_results(act, campaign_id, PublishedListForm(), [FieldError("", error.sentence)])
-    return flash_and_redirect(message, ".published_list", campaign_id=campaign_id)
+    return flash_and_redirect(msg("Answer saved."), ".published_list", campaign_id=campaign_id)

@@ -485,7 +485,7 @@ BODIES: Mapping[str, BodySource] = {
     "works.answer_claim": {"whose": "joint", "share": "1/2"},
     "works.answer_matches": {"do": "confirm"},
     "works.check_list": lambda _world: {
-        "file": _file(b"Title,Author\nHarbour Lights,Ann Reed\n", "list.csv"),
+        "file": _file("Title,Author\nHarbour Lights,Ann Reed\n", "list.csv"),
         "name": "Index", "source": "lists.example", "published_on": "2026-01-05",
     },
     "works.accept": lambda world: {"submission": world.things["own"]["submission_id"]},
