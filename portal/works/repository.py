@@ -43,9 +43,12 @@ STORED_COLUMNS: Final = (
 def build_work_search_texts(works: WorkColumns) -> list[str]:
     """Return the normalized search text of each work."""
     fields = works.fields
-    numbers = [" ".join(identifier.value for identifier in of_work) for of_work in fields["identifiers"]]
+    details = [
+        " ".join((*(identifier.value for identifier in identifiers), *creators))
+        for identifiers, creators in zip(fields["identifiers"], fields["creators"], strict=True)
+    ]
     return normalization.build_search_texts(
-        [*(fields[name] for name in SEARCH_FIELDS), _join_other_titles(works), numbers]
+        [*(fields[name] for name in SEARCH_FIELDS), _join_other_titles(works), details]
     )
 
 

@@ -19,7 +19,6 @@ from portal.letters import supplements
 from portal.letters.record.schedule import ScheduleRow, write_schedule
 from portal.members import service as members
 from portal.rehearsal import scenario as steps
-from portal.rehearsal.inputs import build_works_csv
 from portal.signoffs import service as signoffs
 from tests.application.small_app import small_app
 from tests.correspondence.issued_letter import IssuedLetterFixture
@@ -62,7 +61,9 @@ class LetterWithWorks(IssuedLetterFixture):
                 self.member(number), roles=frozenset({Role.signatory, Role.manager, Role.contributor})
             )
             db.run(members.set_member_logo, act, member_id=act.member_id, png=make_logo(number), files=files)
-            works = build_works_csv([[title, "", "", "film", 2001] for title in titles])
+            # Company 1 is named to the recipient only, and the others may remove their names later.
+            rows = [f"{title},film,2001,Ann Lee; Company 1; Company 2; Company 3" for title in titles]
+            works = "\n".join(["Title,Type,Year,Author", *rows]).encode()
             steps.submit_works_file(act, scenario.campaign_id, works, "works.csv")
             steps.approve_round(act, scenario.round.id, naming=naming, listing=listing)
         scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
@@ -133,6 +134,7 @@ def test_public_page_shows_only_what_each_company_currently_allows(site):
     ]
     sealed = issued.installation.files.get(issued.letter.editions[1].schedule_digest)
     assert visitor.client.get(f"{visitor.path}/works.csv").data == sealed
+    assert "Harbour Lights" in visitor.titles(q="Ann Lee")
     (image_url,) = visitor.open().xpath("//meta[@property='og:image']/@content")
     assert "immutable" in visitor.client.get(image_url).headers["Cache-Control"]
 

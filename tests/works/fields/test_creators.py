@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from portal.core.normalization import matches_search, parse_search_query
 from portal.works.claims.restrictions import _compare_works, restrict_work
 from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import (
@@ -15,6 +16,7 @@ from portal.works.fields.work import HolderRole, WorkListing, WorkRow, work_from
 from portal.works.formats.spreadsheet import WorksImportOptions, read_works_file, write_csv
 from portal.works.matching.keys import find_repeated_rows
 from portal.works.matching.merge import merge_work_rows
+from portal.works.repository import build_work_search_texts
 
 
 def read(text, **options):
@@ -104,3 +106,8 @@ def test_creator_changed_after_signing_is_neither_added_nor_kept(current, printe
     assert (
         restrict_work(signed, _compare_works(signed, replace(signed, creators=current))).creators == printed
     )
+
+
+def test_creators_are_searchable():
+    (text,) = build_work_search_texts(read("Title,Author\nMist,Ann Lee").rows)
+    assert matches_search(text, parse_search_query("ann lee"))

@@ -51,3 +51,9 @@ def test_changing_column_mapping_or_answers_preserves_the_other(member):
     assert (first.published, first.code) == ("2019-04-03", "B7")
     member.post_preview("/read", **columns)
     assert member.preview().sample[0].published == "2019-04-03"
+
+
+def test_preview_accepts_several_columns_of_creators(member):
+    member.upload(b"Title,Words,Tune\nQuiet Pier,Ann Lee,Bo Ek\n")
+    member.post_preview("/read", **{"column-0": "title", "column-1": "creators", "column-2": "creators"})
+    assert "Ann Lee; Bo Ek" in member.page_text("/preview")
