@@ -43,6 +43,7 @@ from portal.signoffs.rounds.roll import (
     parse_rule_for_roll,
 )
 from portal.signoffs.schedule.marks import describe_current_list
+from portal.works.published_lists.service import count_unanswered
 
 
 @dataclass(frozen=True)
@@ -203,6 +204,7 @@ def check_review(
         *preflight.check_planned_letter(session, act, review.plan(bound)),
         *_check_accounts(session, review),
         *_check_locations(session, review),
+        *_check_possible_matches(session, review),
         *(_check_email(session, act, review, mail) if mail else ()),
     )
     return tuple(result for result in results if result.standing is not readiness.Severity.good)
@@ -251,6 +253,21 @@ def _check_locations(session: Session, review: Review) -> Iterator[readiness.Che
             ),
         )
         yield readiness.CheckResult("locations", readiness.Severity.mind, message)
+
+
+def _check_possible_matches(session: Session, review: Review) -> Iterator[readiness.CheckResult]:
+    """Warn if the annex would leave out possible matches that nobody has answered yet."""
+    cited = review.frame.get("published_list")
+    waiting = count_unanswered(session, cited["check"]) if cited else {}
+    if count := sum(waiting.get(line.member_id, 0) for line in review.lines):
+        message = msg_plural(
+            "%(n)s possible match has not been confirmed or rejected. If you send the letter for signature "
+            "now, the annex will not count it.",
+            "%(n)s possible matches have not been confirmed or rejected. If you send the letter for "
+            "signature now, the annex will not count them.",
+            count,
+        )
+        yield readiness.CheckResult("possible_matches", readiness.Severity.mind, message)
 
 
 def render_preview(

@@ -64,11 +64,13 @@ def build_record(app, office, view):
 
 @pytest.mark.integration
 def test_review_offers_annex_after_a_check_and_freezes_the_list_that_it_showed(letter, site):  # noqa: F811
+    submit(letter, "Acme, Inc.", "Found", "Late")
     before = open_review(site)
     assert 'name="cites_list"' not in before
     check(letter)
     page = press(site, before, 409, send="1")
     page = press(site, page, 200, save_options="1", cites_list="y")
+    assert "1 possible match has not been confirmed" in page
     preview = site.client(letter.staff).get(f"/drafts/{letter.letter.id}/preview.pdf").data
     assert "[…] works in the schedule appear in the list “Open Shelf”" in extract_pdf_text(preview)
     edit = site.get(letter.staff, f"/campaigns/{letter.letter.campaign_id}/edit")

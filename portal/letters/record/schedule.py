@@ -74,7 +74,7 @@ def write_schedule(rows: Iterable[ScheduleRow], *, escaped: bool = False) -> byt
     text = io.StringIO(newline="")
     writer = csv.writer(text, lineterminator="\r\n")
     rows = list(rows)
-    columns = _COLUMNS_WITH_CREATORS if any(row.creators for row in rows) else COLUMNS
+    columns: tuple[str, ...] = _COLUMNS_WITH_CREATORS if any(row.creators for row in rows) else COLUMNS
     columns = _COLUMNS_WITH_MARKS if any(row.in_published_list for row in rows) else columns
     writer.writerow(columns)
     for row in rows:

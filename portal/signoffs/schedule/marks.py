@@ -35,10 +35,15 @@ def describe_current_list(session: Session, campaign: CampaignView) -> dict[str,
     }
 
 
-def load_marks(session: Session, round_id: str) -> Callable[[str, works.WorkRow], bool]:
-    """Return a test of whether a member's work is marked. The round must cite a list."""
+def load_marks(
+    session: Session, round_id: str, only: str | None = None
+) -> Callable[[str, works.WorkRow], bool]:
+    """Return a test of whether a member's work is marked. The round must cite a list.
+
+    With *only*, the test knows the works of just the member with that id.
+    """
     row = tally.get_round_row(session, round_id)
-    counted = published_lists.list_counted(session, row.frame["published_list"]["check"], row.opened_at)
+    counted = published_lists.list_counted(session, row.frame["published_list"]["check"], row.opened_at, only)
     return lambda member_id, work: published_lists.get_fingerprint(work) in counted.get(member_id, ())
 
 
@@ -46,7 +51,7 @@ def list_marked_titles(session: Session, view: RoundView, submission: works.Subm
     """Return the titles of the submission's works that would be marked. Withheld works are left out."""
     if "published_list" not in view.frame:
         return []
-    is_marked = load_marks(session, view.id)
+    is_marked = load_marks(session, view.id, only=submission.member_id)
     return [
         work.title
         for work in works.load_submission_rows(session, submission.id)

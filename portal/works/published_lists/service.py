@@ -75,18 +75,22 @@ def get_current_check(session: Session, campaign_id: str) -> Check | None:
     return None if row is None else Check(*row)
 
 
-def list_counted(session: Session, check_id: str, as_of: datetime) -> dict[str, set[str]]:
+def list_counted(
+    session: Session, check_id: str, as_of: datetime, member_id: str | None = None
+) -> dict[str, set[str]]:
     """Return the fingerprints of the works that count, by member ID. The caller checks access.
 
     These are the identifier matches, and the possible matches that have been confirmed ever since *as_of*.
+    *member_id* limits the result to one member.
     """
     is_confirmed = MatchAnswer.is_confirmed & (MatchAnswer.answered_at <= as_of)
     query = sa.select(ListMatch.member_id, ListMatch.fingerprint).outerjoin(MatchAnswer, ANSWER_OF_MATCH)
+    query = query.where(ListMatch.member_id == member_id) if member_id else query
     counted: dict[str, set[str]] = {}
-    for member_id, fingerprint in session.execute(
+    for owner_id, fingerprint in session.execute(
         query.where(ListMatch.check_id == check_id, ListMatch.key.is_(None) | is_confirmed)
     ):
-        counted.setdefault(member_id, set()).add(fingerprint)
+        counted.setdefault(owner_id, set()).add(fingerprint)
     return counted
 
 
