@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from tests.application.small_app import submit
 from tests.works.lists.test_uploads import WorksListPage
 from tests.works.sample_lists import make_works_scenario
 from tests.works.workbooks import build_xlsx
@@ -57,3 +58,13 @@ def test_preview_accepts_several_columns_of_creators(member):
     member.upload(b"Title,Words,Tune\nQuiet Pier,Ann Lee,Bo Ek\n")
     member.post_preview("/read", **{"column-0": "title", "column-1": "creators", "column-2": "creators"})
     assert "Ann Lee; Bo Ek" in member.page_text("/preview")
+
+
+def test_imported_creators_can_be_edited(member):
+    member.upload(b"Title,Author\nQuiet Pier,Ann Lee\n")
+    member.post_preview("/confirm", do="add")
+    path = f"{member.home}/rows/1"
+    assert "Ann Lee</textarea>" in member.client.get(path).text
+    fields = {"title": "Quiet Pier", "kind": "book", "consent": "", "creators": "Lee, Ann\r\nBo Ek"}
+    submit(member.client, path, on=path, version=member.version(), **fields)
+    assert "Lee, Ann; Bo Ek" in member.page_text()
