@@ -55,6 +55,11 @@ from portal.core.gc_pause import collect_rarely, pause_gc
     type=click.Path(path_type=Path),
     help="a TOML file with letter options: numbered, signatories, contact",
 )
+@click.option(
+    "--check-against",
+    type=click.Path(path_type=Path),
+    help="a published list to look the works up in; an annex counts the identifier matches",
+)
 def rehearse(
     members: Path,
     works: str,
@@ -68,6 +73,7 @@ def rehearse(
     signatories: str | None = None,
     logos: Path | None = None,
     options: Path | None = None,
+    check_against: Path | None = None,
 ) -> None:
     """Rehearse a whole campaign from files.
 
@@ -108,6 +114,7 @@ def rehearse(
                 signatories=signatories,
                 logos=logos,
                 options=options,
+                check_against=check_against,
                 make_worker=make_worker,
                 language=get_terminal_language(),
                 workspace=workspace,

@@ -34,6 +34,7 @@ from portal.sending.drafts import build_default_title
 from portal.signoffs.quorum import evaluation
 from portal.works.fields.columns import TITLE_FIELDS, WorkField
 from portal.works.formats import spreadsheet
+from portal.works.published_lists.reading import read_list
 
 EXAMPLE: Final = Path(__file__).resolve().parent / "example"
 SUFFIXES: Final = (".csv", ".xlsx", ".ods", ".tsv", ".xls", ".txt")
@@ -73,6 +74,8 @@ class RehearsalInput:
     notices: Sequence[LazyMessage] = ()
     parsed_lists: dict[str, ParsedList] = field(default_factory=dict)
     """The content of ``lists``. The rehearsal removes each entry once it is submitted, to free memory."""
+    published_list: tuple[Path, bytes] | None = None
+    """The file that the works are checked against, and its content."""
 
 
 def read_rehearsal_input(
@@ -88,6 +91,7 @@ def read_rehearsal_input(
     signatories: str | None = None,
     logos: Path | None = None,
     options: Path | None = None,
+    check_against: Path | None = None,
 ) -> RehearsalInput:
     """Read and validate all input. *works_folder* is None for a campaign without works lists.
 
@@ -112,10 +116,23 @@ def read_rehearsal_input(
     notices = (*letter_notices, *describe_import(members_file, registry.report), *list_notices)
     chosen = _read_options(options)
     style = signatories or (chosen.signatories.value if logos is None else "logos")
-    chosen = replace(chosen, signatories=campaigns.SignatoryStyle(style))
+    published = None if check_against is None else _read_published_list(check_against, works_folder)
+    chosen = replace(chosen, signatories=campaigns.SignatoryStyle(style), cites_list=published is not None)
     images = {} if logos is None else _read_logos(logos, codes)
     return RehearsalInput(
-        facts, rule, registry, lists, approve, order, addressee, imported, images, chosen, notices, parsed
+        facts,
+        rule,
+        registry,
+        lists,
+        approve,
+        order,
+        addressee,
+        imported,
+        images,
+        chosen,
+        notices,
+        parsed,
+        published,
     )
 
 
@@ -257,6 +274,17 @@ def _read_quorum_rule(text: str, codes: list[str]) -> dict[str, Any]:
 
 
 # --- Members and works ---
+
+
+def _read_published_list(path: Path, works_folder: Path | None) -> tuple[Path, bytes]:
+    if works_folder is None:
+        raise _build_input_error(path, msg("--check-against needs works lists. Give a folder as WORKS."))
+    data = _read_bytes(path)
+    try:
+        read_list(data)
+    except spreadsheet.ReadError as error:
+        raise _build_input_error(path, error.sentence) from error
+    return path, data
 
 
 def _read_members(path: Path, *, needs_codes: bool = True) -> members.ParsedMembersFile:

@@ -22,7 +22,7 @@ from portal.config import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.digest import canonical_json
 from portal.core.errors import Conflict, PortalError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LazyMessage, message_from_json, msg
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.imports.service import create_imported_letter, drop_removal_notice
@@ -38,11 +38,13 @@ from portal.members.registry.branding import load_branding
 from portal.notifications import delivery, mailer
 from portal.rehearsal import inputs, output, scenario, schema
 from portal.rehearsal.edition_verifier import EditionVerifier
+from portal.rehearsal.import_notices import prefix_with_path
 from portal.rehearsal.inputs import ParsedList, RehearsalInput
 from portal.rehearsal.progress import ProgressReporter
 from portal.signoffs import service as signoffs
 from portal.signoffs import signatures
 from portal.signoffs.quorum import evaluation
+from portal.works.published_lists import service as published_lists
 
 MakeWorker = Callable[[Installation], Worker]
 T = TypeVar("T")
@@ -86,6 +88,7 @@ def run_rehearsal(
     signatories: str | None = None,
     logos: Path | None = None,
     options: Path | None = None,
+    check_against: Path | None = None,
     workspace: schema.Workspace | None = None,
 ) -> bool:
     """Run the campaign, write its files to *out*, and return True if the letters pass verification.
@@ -93,6 +96,7 @@ def run_rehearsal(
     *works_folder* is None for a campaign without works lists. *recipients* replace the brief's addressee.
     *letter* is a file to import instead of composing the letter from a brief. *signatories* is the style of
     the members' list, and *logos* a folder of their logos. *options* is a TOML file of letter options.
+    *check_against* is a published list, whose identifier matches the letter cites in an annex.
     *workspace* is an unused one that the caller has opened early; by default, a new one is opened.
 
     Invalid input raises `ValidationError` (with file, line, column and reason) before anything runs, leaving
@@ -118,6 +122,7 @@ def run_rehearsal(
             signatories=signatories,
             logos=logos,
             options=options,
+            check_against=check_against,
         )
         report, verifier = ProgressReporter(language), stack.enter_context(EditionVerifier())
         _print_notices(report, rehearsal_input)
@@ -146,10 +151,14 @@ def run_rehearsal(
 def _print_notices(report: ProgressReporter, rehearsal_input: RehearsalInput) -> None:
     language = report.language
     for message in rehearsal_input.notices:
-        # Notices quote cells, which may hold line breaks or terminal escape sequences.
-        report.say(re.sub(r"[\x00-\x1f\x7f-\x9f]", " ", message.render(language)))
+        _print_notice(report, message)
     for notice in drop_removal_notice(rehearsal_input.letter).notices if rehearsal_input.letter else ():
         report.say(" ".join([notice.message.render(language), *(f"“{text}”" for text in notice.examples)]))
+
+
+def _print_notice(report: ProgressReporter, message: LazyMessage) -> None:
+    # Notices quote cells, which may hold line breaks or terminal escape sequences.
+    report.say(re.sub(r"[\x00-\x1f\x7f-\x9f]", " ", message.render(report.language)))
 
 
 # --- Installation ---
@@ -309,6 +318,23 @@ def _submit_works_lists(
         step(scenario.settle_claims(map(context.member, member_ids.values()), campaign_id))
 
 
+def _check_against_list(context: _RehearsalContext, campaign_id: str, path: Path, data: bytes) -> None:
+    """Run the check as a background task. No member confirms a possible match, so none counts."""
+    scenario.enqueue_list_check(context.staff(), context.house, campaign_id, path.name, data)
+    context.worker.drain()
+    staff = context.staff()
+    check = db.read(lambda session, _act: published_lists.get_current_check(session, campaign_id), staff)
+    assert check is not None, "the list was validated with the other input"
+    counted = db.read(lambda session, act: published_lists.list_counted(session, check.id, act.at), staff)
+    summary = msg(
+        "Rows: %(rows)s. Identifier matches: %(count)s.",
+        rows=check.row_count,
+        count=sum(map(len, counted.values())),
+    )
+    for message in (*map(message_from_json, check.reading), summary):
+        _print_notice(context.report, prefix_with_path(path, message))
+
+
 def _upload_logos(context: _RehearsalContext, logos: Mapping[str, bytes], member_ids: dict[str, str]) -> None:
     for code, png in logos.items():
         act = context.member(member_ids[code])
@@ -329,6 +355,8 @@ def _run_campaign(
         db.run(campaigns.answer_invitation, act, campaign_id=campaign_id, member_id=member_id, join=True)
     if rehearsal_input.lists is not None:
         _submit_works_lists(context, campaign_id, rehearsal_input.parsed_lists, member_ids)
+    if rehearsal_input.published_list is not None:
+        _check_against_list(context, campaign_id, *rehearsal_input.published_list)
     staff = context.staff()
     round_ = db.run(
         signoffs.open_round,

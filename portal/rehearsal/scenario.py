@@ -40,6 +40,7 @@ from portal.signoffs import signatures
 from portal.signoffs.answers.entry import build_own_entry
 from portal.works import service as works
 from portal.works.formats.spreadsheet import ReadResult
+from portal.works.published_lists.tasks import ListUpload, enqueue_check
 
 PASSWORD = "lanterns over a quiet harbour"  # noqa: S105 - for fictional users in temporary installations
 USER_AGENT = "Rensho rehearsal"
@@ -284,6 +285,14 @@ def submit_works_file(
     )
     db.run(works.confirm_upload, act, campaign_id=campaign_id, member_id=member_id, shown=upload.id)
     return db.run(works.submit_list, act, campaign_id=campaign_id, member_id=member_id, consent="public")
+
+
+def enqueue_list_check(
+    act: Actor, house: Installation, campaign_id: str, file_name: str, data: bytes
+) -> None:
+    """Upload a published list for the worker to compare. It is named after its file, and dated today."""
+    upload = ListUpload(campaign_id, file_name, file_name, act.at.date().isoformat(), house.passing.put(data))
+    db.run(enqueue_check, act, upload=upload)
 
 
 def settle_claims(acts: Iterable[Actor], campaign_id: str) -> int:

@@ -20,7 +20,7 @@ from portal.models import load_models
 from tests.bench import table
 from tests.bench.measurement import Result
 
-PARTS = ("pages", "sending", "rehearsal", "catalogue", "letters", "votes", "memory")
+PARTS = ("pages", "sending", "rehearsal", "catalogue", "letters", "published_list", "votes", "memory")
 OPTIONAL_PARTS = ("works", "seals")
 PAGE = ROOT / "docs" / "performance.md"
 

@@ -19,6 +19,7 @@ class Goal(StrEnum):
     catalogue = "Whole `rehearse`, the 36 real lists"
     short_letter = "Letter of 36 members, warm"
     long_letter = "Letter with 10,000 rows"
+    published_list = "100,000 works against a list of 1,000,000 rows: time and memory"
     votes = "Sign-offs a second under load, PostgreSQL"
     memory = "Web worker's resident memory after the crawl"
 

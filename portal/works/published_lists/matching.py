@@ -75,13 +75,19 @@ class _WorkIndex:
     def __init__(self, works: Iterable[WorkRow]) -> None:
         self.identifiers: dict[str, list[int]] = defaultdict(list)
         self._titles: dict[str, dict[tuple[str, bool], list[tuple[int, str]]]] = defaultdict(dict)
+        registered: dict[str, set[str]] = defaultdict(set)
         for number, work in enumerate(works):
             for identifier in work.identifiers:
                 self.identifiers[_get_identifier_key(identifier)].append(number)
+                if identifier.scheme is IdentifierScheme.registration:
+                    registered[identifier.key].add(_fold(work.title))
             if names := _parse_names(work.creators):
                 titles = _get_title_keys([work.title, work.title_ja, work.title_en, work.romanised])
                 for (key, is_whole), (family, given) in product(titles.items(), names):
                     self._titles[key].setdefault((family, is_whole), []).append((number, given))
+        # A registration that covers several works does not show which of them the list has.
+        for key in (key for key, covered in registered.items() if len(covered) > 1):
+            del self.identifiers[key]
 
     def find_by_title_and_creator(self, row: ListRow) -> Iterator[tuple[int, bool]]:
         """Yield the index of each work that *row* may be, and whether no subtitle had to be left out.

@@ -86,6 +86,13 @@ def test_identifier_outranks_whole_title_which_outranks_main_title():
     assert compare([work], rows) == {0: Match(MatchKind.identifier, 4, "Sel", "", str(ISBN))}
 
 
+def test_registration_number_that_covers_several_titles_matches_none():
+    numbers = [parse_prefixed_identifier(f"Copyright Reg. TX {n}") for n in (1234567, 7654321)]
+    works = [("Salt", 0), ("Tide", 0), ("Dusk", 1), ("DUSK", 1)]
+    rows = [ListRow(2, [], [], numbers)]
+    assert set(compare([WorkRow(title, identifiers=(numbers[n],)) for title, n in works], rows)) == {2, 3}
+
+
 def test_progress_is_reported_with_the_total():
     reports = []
     compare([], [ListRow(2, [])] * 10_001, lambda *report: reports.append(report))
