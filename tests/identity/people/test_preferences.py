@@ -231,14 +231,7 @@ def test_email_greets_recipient_at_most_once(browser, person):
     for template, extra in {
         "signoffs/complete": {},
         "works/returned": {"reason": "One title.", "campaign_id": "c"},
-        "works/possible_matches": {
-            "count": 3,
-            "campaign_id": "c",
-            "name": "Index",
-            "member": {},
-            "reader": "",
-            "by_link": False,
-        },
+        "works/possible_matches": {"count": 3, "campaign_id": "c", "name": "Index"},
         "works/claimed": {"count": 3, "campaign_id": "c"},
         "letters/issued": {"reference": "FCA-2026-0001", "issue_id": "i"},
     }.items():
