@@ -43,7 +43,14 @@ def test_an_unprintable_work_stops_the_vote_unless_it_is_withheld(portal, monkey
     def make_row(title):
         kind, listing = SimpleNamespace(value="film"), WorkListing(consent)
         return SimpleNamespace(
-            title=title, title_ja="", title_en="", kind=kind, year=None, identifiers=(), consent=listing
+            title=title,
+            title_ja="",
+            title_en="",
+            kind=kind,
+            year=None,
+            identifiers=(),
+            creators=(),
+            consent=listing,
         )
 
     rows = [*(make_row(f"A longer title {number}") for number in range(40)), make_row(title)]
