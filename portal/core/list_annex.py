@@ -50,7 +50,9 @@ _WORDING: Final[Mapping[str, Mapping[str, str]]] = {
 }
 
 
-def word_list_annex(cited: Mapping[str, Any], count: int | None, language: str, day: str) -> dict[str, str]:
+def build_list_annex_text(
+    cited: Mapping[str, Any], count: int | None, language: str, day: str
+) -> dict[str, str]:
     """Return the annex's ``finding``, ``method``, ``limits``, ``source``, ``date``, ``rows`` and ``sha256``.
 
     *cited* is the ``published_list`` of a frame or record, and *day* is its date, formatted. *count* is the

@@ -129,6 +129,7 @@ def test_source_builds_no_regex_from_unescaped_input() -> None:
         "portal/works/fields/identifier_cleanup.py",  # Interpolates the names of its own schemes.
         # These combine constant parts of a pattern.
         "portal/drafting/imports/conventions.py",
+        "portal/works/published_lists/matching.py",
         "portal/letters/pdf/v5/conventions.py",
         "portal/letters/pdf/v5/letter_text.py",
         "portal/lib/pdf/text/line_breaks.py",

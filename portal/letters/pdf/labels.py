@@ -114,7 +114,6 @@ WORDS: Mapping[str, Mapping[str, str]] = {
     "kind": {"en": "Kind", "ja": "種別"},
     "year": {"en": "Year", "ja": "年"},
     "identifiers": {"en": "Identifiers", "ja": "識別子"},
-    "creators": {"en": "Creators", "ja": "著作者"},
     "exhibit": {"en": "Exhibit {n}", "ja": "証拠{n}"},
     "captured": {"en": "Captured {at}", "ja": "取得日時　{at}"},
     "proof": {
@@ -330,6 +329,7 @@ _LAYOUT_6_WORDS: Mapping[str, Mapping[str, str]] = {
     "deadline": {"en": "Deadline: {date}", "ja": "期限：{date}"},
     "edition_recipient": {"en": "Recipient edition", "ja": "宛先送付版"},
     "statement_title": {"en": "Statement {reference}", "ja": "{reference}"},
+    "creators": {"en": "Creators", "ja": "著作者"},
     "supporters": {"en": "Supporters (outside the quorum)", "ja": "賛同団体（定足数の対象外）"},
     "verdict_no_minimum": {"en": "no quorum required", "ja": "定足数の定めなし"},
 }

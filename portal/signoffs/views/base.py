@@ -13,7 +13,7 @@ from portal.core.actor import Actor
 from portal.core.assurance import ASSURANCE_LABELS
 from portal.core.errors import DatabaseBusyError, FieldError, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage
-from portal.core.list_annex import word_list_annex
+from portal.core.list_annex import build_list_annex_text
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.service import order_languages
@@ -37,7 +37,7 @@ bp = Blueprint("signoffs", __name__)
 bp.add_app_template_filter(render_coalition_paragraph, "behalf")  # Used by the published letter's page.
 bp.add_app_template_filter(reword_rule)
 bp.add_app_template_test(has_schedule, "with_schedule")
-bp.add_app_template_global(word_list_annex)
+bp.add_app_template_global(build_list_annex_text)
 
 
 @bp.context_processor

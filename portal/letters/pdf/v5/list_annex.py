@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from datetime import date
 
-from portal.core.list_annex import word_list_annex
+from portal.core.list_annex import build_list_annex_text
 from portal.letters.pdf.page_template import LayoutContext, build_paragraph, build_small_text
 from portal.letters.pdf.v5.annex_headings import build_annex_heading
 from portal.letters.pdf.v5.conventions import format_date
@@ -23,7 +23,7 @@ def layout_list_annex(letter: LayoutContext, works: Sequence[ScheduleRow]) -> It
     count = None if letter.draft and not works else sum(work.in_published_list for work in works)
     for language in dict.fromkeys("ja" if tag == "ja" else "en" for tag in letter.languages):
         day = format_date(letter, date.fromisoformat(cited["date"]), language)
-        texts = word_list_annex(cited, count, language, day)
+        texts = build_list_annex_text(cited, count, language, day)
         yield build_paragraph(texts["finding"], language, keep=True)
         for key in ("source", "date", "rows", "sha256"):
             yield build_small_text(texts[key], language, after=8 if key == "sha256" else 1, keep=True)
