@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import nullcontext
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any
 from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
@@ -27,7 +27,6 @@ from portal.audit.signed_note import NoteError
 from portal.campaigns import views as campaigns
 from portal.cli.base import refuse_to_start
 from portal.config import Settings
-from portal.core.actor import system_actor
 from portal.core.extras import MissingExtraError
 from portal.core.i18n.messages import msg
 from portal.core.paths import PACKAGE_DIR, STATIC_DIR, TEMPLATES_DIR
@@ -156,10 +155,7 @@ def _open_installation(settings: Settings) -> Installation:
             refuse_to_start(problem)
         installation = stored_settings.use_stored_settings(open_installation(settings))
         if not db.is_schema_behind(db.get_database()):
-            db.read(
-                lambda session, _act: log.require_consistent(session, installation.log_key),
-                system_actor(datetime.now(UTC)),
-            )
+            db.fetch(log.require_consistent, installation.log_key)
     except (
         NoteError,
         SealKeyError,

@@ -231,9 +231,7 @@ def find_seat_names(seat_id: str, person_id: str) -> tuple[bool, Mapping[str, st
     The names are None for one of the association's own seats, and for a seat that is not the user's.
     """
     try:
-        seat = db.read(
-            lambda session, _act: members.load_seat(session, seat_id), system_actor(datetime.now(UTC))
-        )
+        seat = db.fetch(members.load_seat, seat_id)
     except NotFound:
         return False, None
     return (True, seat.member_names) if seat.person_id == person_id else (False, None)

@@ -172,7 +172,7 @@ def attested(position: int) -> ResponseReturnValue:
 
 
 def _get_checkpoint_or_404() -> SignedCheckpoint:
-    signed = db.read(lambda session, _act: log.get_latest_checkpoint(session), _public_reader())
+    signed = db.fetch(log.get_latest_checkpoint)
     if signed is None:
         raise NotFound(msg("No checkpoint has been signed yet."))
     return signed
@@ -194,16 +194,14 @@ def tile(level: int, tile: str) -> ResponseReturnValue:
     first, width = parse_tile(tile)
     if level > 63 or str(level) != request.path.split("/")[3]:
         raise NotFound
-    return _immutable_response(
-        db.read(_load_tile_hashes, _public_reader(), level=level, first=first, width=width)
-    )
+    return _immutable_response(db.fetch(_load_tile_hashes, level=level, first=first, width=width))
 
 
 @public(bp, "/log/tile/entries/<path:tile>")
 def bundle(tile: str) -> ResponseReturnValue:
     """Serve an entry bundle: up to 256 consecutive entries, each with a two-byte length prefix."""
     first, width = parse_tile(tile)
-    entries = db.read(_load_tile_entries, _public_reader(), first=first, width=width)
+    entries = db.fetch(_load_tile_entries, first=first, width=width)
     return _immutable_response([len(data).to_bytes(2, "big") + data for data in entries])
 
 
@@ -223,9 +221,7 @@ def parse_tile(path: str) -> tuple[int, int]:
     return number * TILE_WIDTH, int(width) if width else TILE_WIDTH
 
 
-def _load_tile_hashes(
-    session: Session, _act: Actor, *, level: int, first: int, width: int
-) -> Sequence[bytes]:
+def _load_tile_hashes(session: Session, *, level: int, first: int, width: int) -> Sequence[bytes]:
     # Serve only what the latest checkpoint covers: tiles of an unsigned tree MUST NOT be served.
     signed = log.get_latest_checkpoint(session)
     height = 8 * level
@@ -239,7 +235,7 @@ def _load_tile_hashes(
     return list(session.scalars(query))
 
 
-def _load_tile_entries(session: Session, _act: Actor, *, first: int, width: int) -> Sequence[bytes]:
+def _load_tile_entries(session: Session, *, first: int, width: int) -> Sequence[bytes]:
     signed = log.get_latest_checkpoint(session)
     if signed is None or first + width > signed.size:
         raise NotFound

@@ -120,9 +120,7 @@ def show(campaign_id: str) -> ResponseReturnValue:
     return render_template(
         "campaigns/show.html",
         campaign=campaign,
-        own=db.read(
-            lambda session, _act: service.get_participant(session, campaign_id, act.member_id or ""), act
-        ),
+        own=db.fetch(service.get_participant, campaign_id, act.member_id or ""),
         may_answer=service.may_answer_invitation(act),
         form=InvitationResponseForm(),
         leave_form=LeaveForm(),
@@ -168,15 +166,8 @@ def invite(campaign_id: str) -> ResponseReturnValue:
     """Invite members to this campaign."""
     act = current_actor()
     campaign = db.read(service.get_campaign, act, campaign_id)
-    invited_ids = {
-        participant.member_id
-        for participant in db.read(lambda s, _a: service.list_participants(s, campaign_id), act)
-    }
-    candidates = [
-        member
-        for member in db.read(lambda s, _a: members.list_members(s, act), act)
-        if member.id not in invited_ids
-    ]
+    invited_ids = {participant.member_id for participant in db.fetch(service.list_participants, campaign_id)}
+    candidates = [member for member in db.read(members.list_members, act) if member.id not in invited_ids]
     form = InviteForm()
     form.members.choices = [
         (member.id, " · ".join(dict.fromkeys(member.names.values()))) for member in candidates
@@ -198,7 +189,7 @@ def ask() -> ResponseReturnValue:
     """Invite the members selected in the registry to a campaign chosen on this page."""
     act = current_actor()
     ids = request.values.getlist("member")[:_MAX_BULK_INVITES]
-    chosen = db.read(lambda s, _a: members.load_members(s, ids), act)
+    chosen = db.fetch(members.load_members, ids)
     form = BulkInviteForm()
     form.campaign.choices = [
         (campaign.id, select_translation(campaign.title)) for campaign in db.read(service.list_campaigns, act)

@@ -78,7 +78,7 @@ def _run_for_person(email: str, use_case: Callable[..., Any]) -> Any:
     require_database()
     act = system_actor(datetime.now(UTC))
     try:
-        user = db.read(lambda session, _act: identity.find_person(session, email), act)
+        user = db.fetch(identity.find_person, email)
         if user is None:
             raise NotFound(msg("No account found for %(email)s.", email=email))
         return db.run(use_case, act, person_id=user.id)

@@ -1,7 +1,8 @@
 """Database access: engines, column types, locks and transactions.
 
 `run` executes one use case in a write transaction and commits it. `read` executes one query in a read-only
-transaction. Code outside this package does not start or commit transactions itself.
+transaction, and `fetch` does so for a query that takes no actor. Code outside this package does not start or
+commit transactions itself.
 
 On SQLite, every write transaction uses ``BEGIN IMMEDIATE``. ``FOR UPDATE`` has no effect there, so two
 transactions that read before writing could otherwise act on the same count. On PostgreSQL, a use case locks
@@ -48,6 +49,7 @@ from portal.db.statements import (
 )
 from portal.db.transactions import (
     before_commit,
+    fetch,
     guard_use_cases,
     has_committed,
     read,
@@ -80,6 +82,7 @@ __all__ = [
     "disable_timeouts",
     "enum_type",
     "fenced_subquery",
+    "fetch",
     "first_or_none",
     "get_action_time",
     "get_database",

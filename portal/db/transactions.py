@@ -1,4 +1,4 @@
-"""Run use cases and queries in transactions (`run` and `read`), with retries and error translation."""
+"""Run use cases and queries in transactions (`run`, `read`, `fetch`), with retries and error translation."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from sqlalchemy.exc import DBAPIError, IntegrityError, InterfaceError, OperationalError
@@ -265,10 +266,25 @@ def read(
     query: Callable[Concatenate[Session, Actor, P], T], act: Actor, /, *args: P.args, **kw: P.kwargs
 ) -> T:
     """Run *query* in a read-only transaction: its own, or that of `shared_read_transaction`."""
+    with _reading(act.at) as session:
+        return query(session, act, *args, **kw)
+
+
+def fetch(query: Callable[Concatenate[Session, P], T], /, *args: P.args, **kw: P.kwargs) -> T:
+    """Run a *query* that takes no actor, like `read`. The caller is responsible for checking permissions.
+
+    `get_action_time` returns the current time in such a query.
+    """
+    with _reading(datetime.now(UTC)) as session:
+        return query(session, *args, **kw)
+
+
+@contextmanager
+def _reading(at: datetime) -> Iterator[ReadOnlySession]:
     page = _shared_read.get()
     with _translate_errors(writing=False), page.reading() if page else _open_read_session() as session:
-        session.info[ACTION_TIME_KEY] = act.at
-        return query(session, act, *args, **kw)
+        session.info[ACTION_TIME_KEY] = at
+        yield session
 
 
 @contextmanager

@@ -323,7 +323,7 @@ def _check_against_list(context: _RehearsalContext, campaign_id: str, path: Path
     scenario.enqueue_list_check(context.staff(), context.house, campaign_id, path.name, data)
     context.worker.drain()
     staff = context.staff()
-    check = db.read(lambda session, _act: published_lists.get_current_check(session, campaign_id), staff)
+    check = db.fetch(published_lists.get_current_check, campaign_id)
     assert check is not None, "the list was validated with the other input"
     counted = db.read(lambda session, act: published_lists.list_counted(session, check.id, act.at), staff)
     summary = msg(
@@ -418,8 +418,8 @@ def _join_messages(messages: tuple[LazyMessage, ...]) -> LazyMessage:
 def _collect_results(context: _RehearsalContext, issue: IssueView) -> dict[str, bytes]:
     """Return both editions, the log's checkpoint and key, and the seal's certificate, by file name."""
     staff, files = context.staff(), context.house.files
-    proof = db.read(lambda session, _act: verification.get_log_proof(session, issue.id), staff)
-    checkpoint = db.read(lambda session, _act: log.get_latest_checkpoint(session), staff)
+    proof = db.fetch(verification.get_log_proof, issue.id)
+    checkpoint = db.fetch(log.get_latest_checkpoint)
     assert checkpoint is not None, "one is signed after sealing"
     written = {
         "checkpoint": checkpoint.text.encode(),

@@ -57,7 +57,7 @@ def find_demo_secretary() -> demo.DemoUser | None:
 @bp.app_template_global()
 def find_demo_sample() -> letters.PublicLetter | None:
     """Return the demo's first published letter. Outside the demo there is no sample."""
-    published = db.read(lambda s, _a: letters.list_public_letters(s), current_actor())
+    published = db.fetch(letters.list_public_letters)
     return published[-1] if published and is_demo_available() else None
 
 
@@ -114,6 +114,6 @@ def verify_sample() -> ResponseReturnValue:
     if (sample := find_demo_sample()) is None:
         raise NotFound
     house = current_installation()
-    page = db.read(lambda s, _a: letters.get_public_letter(s, sample.reference), current_actor())
+    page = db.fetch(letters.get_public_letter, sample.reference)
     checked = verification.check_upload(house.files.get(page.edition.file_digest), house=house)
     return render_template("letters/verify.html", form=VerifyForm(), lookup=ReferenceForm(), checked=checked)

@@ -200,6 +200,13 @@ def test_foreign_keys_are_enforced(database):
         )
 
 
+def test_fetch_shares_the_page_transaction_but_not_the_previous_actors_time(database):
+    with db.shared_read_transaction():
+        session = db.read(lambda session, _act: session, system_actor(AT))
+        assert db.fetch(lambda session: session) is session
+        assert abs(db.fetch(db.get_action_time) - datetime.now(UTC)) < timedelta(minutes=1)
+
+
 def test_cached_query_is_cached_only_within_one_read_transaction(database):
     @db.cached_query
     def people(session):

@@ -198,9 +198,7 @@ def _render_delivery_page(
 ) -> ResponseReturnValue:
     view = db.read(service.get_delivery, current_actor(), delivery_id=delivery_id)
     issue = db.read(service.get_correspondence_issue, current_actor(), issue_id=view.issue_id)
-    senders = db.read(
-        lambda s, _a: identity.get_people(s, filter(None, [view.dispatched_by])), current_actor()
-    )
+    senders = db.fetch(identity.get_people, filter(None, [view.dispatched_by]))
     now = current_actor().at.astimezone(get_user_timezone())
     submitted = [form for form in (dispatch_form, confirm_form, fail_form) if form is not None]
     page = render_template(
@@ -362,7 +360,7 @@ def _render_inquiry_page(inquiry_id: str, form: forms.InquiryAnswerForm) -> Resp
         tones=STATE_TONES,
         words=STATE_LABELS,
         exhibits=db.read(service.get_inquiry_exhibits, current_actor(), inquiry_id=inquiry_id),
-        member=db.read(lambda s, _a: members.roll_members(s, [view.member_id])[0], current_actor()),
+        member=db.fetch(members.roll_members, [view.member_id])[0],
         handles=current_actor().may(Permission.inquiry_handle),
     )
     return page, _get_form_status(form)

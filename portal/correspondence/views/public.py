@@ -47,7 +47,7 @@ bp.add_app_template_filter(ISSUE_LABELS.get, "public_state")
 @public(bp, "/letters")
 def published() -> ResponseReturnValue:
     """List the published letters, newest first."""
-    public_letters = db.read(lambda session, _act: letters.list_current_letters(session), current_actor())
+    public_letters = db.fetch(letters.list_current_letters)
     return render_template("correspondence/published.html", letters=public_letters)
 
 
@@ -195,7 +195,7 @@ def cancel_embargo(issue_id: str) -> ResponseReturnValue:
 
 
 def _get_published_letter(reference: str) -> letters.PublicLetterPage:
-    return db.read(lambda session, _act: letters.get_public_letter(session, reference), current_actor())
+    return db.fetch(letters.get_public_letter, reference)
 
 
 def _select_language(page: letters.PublicLetterPage) -> str:
@@ -208,7 +208,7 @@ def _load_schedule(page: letters.PublicLetterPage) -> PublicSchedule:
 
 
 def _find_sign_on_link(page: letters.PublicLetterPage) -> SignOnLinkView | None:
-    link = db.read(lambda session, _act: find_public_link(session, page.issue.letter_id), current_actor())
+    link = db.fetch(find_public_link, page.issue.letter_id)
     return link if link and link.path and page.sequel.stands else None
 
 

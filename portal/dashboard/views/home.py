@@ -41,7 +41,7 @@ def home() -> ResponseReturnValue:
     """Show the home page for an anonymous user, a member or staff."""
     act = current_actor()
     if not current_user.is_authenticated:
-        published = db.read(lambda s, _a: letters.list_current_letters(s, limit=5), act)
+        published = db.fetch(letters.list_current_letters, limit=5)
         return render_template(
             "desk/stranger.html",
             letters=published,

@@ -29,7 +29,7 @@ def _query_optional_tabs(campaign_id: str) -> sa.Executable:
 @bp.app_template_global()
 def optional_tabs(campaign_id: str) -> Any:
     """Return whether the campaign has the ``delivery`` and ``exhibits`` tabs. The caller checks access."""
-    return db.read(lambda session, _act: _query_optional_tabs(session, campaign_id)[0], current_actor())
+    return db.fetch(_query_optional_tabs, campaign_id)[0]
 
 
 @route(bp, "/campaigns/<campaign_id>/letter", Permission.letter_read)

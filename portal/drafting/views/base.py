@@ -11,7 +11,6 @@ from portal.drafting.text.inline import parse_inline, to_plain_text
 from portal.drafting.text.lists import format_label
 from portal.drafting.text.numbering import number_text
 from portal.drafting.text.plain_text import remove_ids
-from portal.web.context import current_actor
 
 bp = Blueprint("drafting", __name__)
 # These are used by every page that shows a letter's text.
@@ -31,4 +30,4 @@ bp.add_app_template_filter(number_text, "number_text")
 @bp.app_template_global()
 def is_letter_numbered(letter_id: str) -> bool:
     """Return True if a letter that the user may read is shown with section and paragraph numbers."""
-    return db.read(lambda session, _act: is_numbered(session, letter_id), current_actor())
+    return db.fetch(is_numbered, letter_id)

@@ -46,7 +46,7 @@ def changes_paper(revision_id: str, since: str) -> ResponseReturnValue:
     act = current_actor()
     old, new, lines = db.read(service.compare_revisions, act, old_id=since, new_id=revision_id)
     printed = RedlinePdfContent(
-        association=db.read(lambda session, _act: members.get_association(session), act).names,
+        association=db.fetch(members.get_association).names,
         subject=new.subject,
         old=ComparedRevision(old.number, old.digest, old.published_at),
         new=ComparedRevision(new.number, new.digest, new.published_at),

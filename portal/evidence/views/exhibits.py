@@ -152,7 +152,7 @@ def notice(campaign_id: str, member_id: str, submission_id: str) -> ResponseRetu
             )
         except ValidationError as error:
             problems = error.problems
-    names = db.read(lambda s, _a: members.member_names(s, [member_id]), act)[member_id]
+    names = db.fetch(members.member_names, [member_id])[member_id]
     page = render_template(
         "evidence/notice.html",
         campaign=db.read(campaigns.get_campaign, act, campaign_id),

@@ -155,11 +155,9 @@ def reset_password(act: Actor, *, token: str, new: str) -> None:
     and `ValidationError` for a weak password, in which case the link stays valid.
     """
     view = db.read(read_reset_link, act, token=token)
-    has_second_factor = db.read(
-        lambda session, _act: enrolled_factors(session, view.person_id).has_second, act
-    )
+    has_second_factor = db.fetch(enrolled_factors, view.person_id).has_second
     problem = passwords.get_password_error(new, (view.email, view.name), second_factor=has_second_factor)
-    if problem is None and _is_current_password(act, view, new):
+    if problem is None and _is_current_password(view, new):
         problem = msg("Your new password must be different from your current one.")
     if problem is not None:
         raise ValidationError([FieldError("new", problem)])
@@ -183,6 +181,6 @@ def reset_password(act: Actor, *, token: str, new: str) -> None:
     db.run(store, act)
 
 
-def _is_current_password(act: Actor, view: ResetView, new: str) -> bool:
-    current_hash = db.read(lambda s, _act: s.get_one(Person, view.person_id).password_hash, act)
+def _is_current_password(view: ResetView, new: str) -> bool:
+    current_hash = db.fetch(lambda session: session.get_one(Person, view.person_id).password_hash)
     return passwords.verify_password(current_hash, new)

@@ -222,9 +222,7 @@ def change_password(act: Actor, *, token: str, old: str, new: str) -> SessionGra
     """
     current_person(act)
     view = check_own_password(token, old, act)
-    has_second_factor = db.read(
-        lambda session, _act: enrolled_factors(session, view.person_id).has_second, act
-    )
+    has_second_factor = db.fetch(enrolled_factors, view.person_id).has_second
     problem = passwords.get_password_error(
         new, (view.email, view.person_name), second_factor=has_second_factor
     )

@@ -314,9 +314,7 @@ def seal_if_quick(act: Actor, *, issue_id: str, house: Installation) -> None:
         if is_online or db.read(_count_works, system, issue_id=issue_id) > MAX_INLINE_WORKS:
             return
         seal_issue(system, issue_id=issue_id, house=house)
-        if task := db.read(
-            lambda session, _act: tasks.find_task_by_key(session, get_seal_job_key(issue_id)), act
-        ):
+        if task := db.fetch(tasks.find_task_by_key, get_seal_job_key(issue_id)):
             db.run(tasks.mark_task_seen, act, errand_id=task.id)  # The next page shows the letter itself.
     except Exception:  # The letter is issued already, so the request must not report a failure.
         logger.exception("Sealing issue %s within the request failed; the worker will retry.", issue_id)

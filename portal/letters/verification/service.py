@@ -147,7 +147,7 @@ class VerificationResult:
 
 
 def _find_register_entry(digest: str) -> RegisterEntry | None:
-    return db.read(lambda session, _act: service.find_by_digest(session, digest), system_actor_now())
+    return db.fetch(service.find_by_digest, digest)
 
 
 def system_actor_now() -> Actor:
@@ -180,7 +180,7 @@ def look_up_reference(act: Actor, reference: str) -> RegisterEntry | None:
     Lookups of published letters are not rate limited, because they are public and may be in the news. Any
     other lookup counts and may raise `RateLimitExceeded`.
     """
-    entry = db.read(lambda session, _act: service.find_by_reference(session, reference), act)
+    entry = db.fetch(service.find_by_reference, reference)
     if entry is None or not entry.is_published:
         count_verification(act, "reference")
     return entry
@@ -274,7 +274,7 @@ def check_file(
 def _is_registered_reference(reference: str) -> bool:
     if not (reference.isascii() and reference.isprintable()):  # It comes from an untrusted file.
         return False
-    entry = db.read(lambda session, _act: service.find_by_reference(session, reference), system_actor_now())
+    entry = db.fetch(service.find_by_reference, reference)
     return entry is not None and entry.state != "void"
 
 
@@ -338,7 +338,7 @@ def _check_archival_copy(
 
 def _find_proof(issue_id: str) -> str | None:
     try:
-        return db.read(lambda session, _act: get_log_proof(session, issue_id), system_actor_now())
+        return db.fetch(get_log_proof, issue_id)
     except NotFound:
         return None
 

@@ -26,11 +26,7 @@ from portal.web.responses import flash_and_redirect
 def issue_of(letter_id: str) -> service.IssueView | None:
     """Return the letter's issue for the staff pages of its round, or None."""
     act = current_actor()
-    return (
-        db.read(lambda session, _act: service.find_letter_issue(session, letter_id), act)
-        if act.is_staff
-        else None
-    )
+    return db.fetch(service.find_letter_issue, letter_id) if act.is_staff else None
 
 
 @route(bp, "/rounds/<round_id>/issue", Permission.countersignature_place, methods=("POST",))

@@ -62,7 +62,7 @@ def head() -> ResponseReturnValue:
             problems = error.problems
         else:
             return flash_and_redirect(msg("Letterhead saved."), "letters.head")
-    association = db.read(lambda session, _act: members.get_association(session), act)
+    association = db.fetch(members.get_association)
     pictures = association.pictures
     page = render_template(
         "letters/head.html",

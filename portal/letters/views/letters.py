@@ -141,7 +141,7 @@ def reserve(letter_id: str) -> ResponseReturnValue:
                 "letters.show",
                 issue_id=view.id,
             )
-    existing = db.read(lambda s, _a: service.find_letter_issue(s, letter_id), current_actor())
+    existing = db.fetch(service.find_letter_issue, letter_id)
     if existing is not None and request.method == "GET":
         return flash_and_redirect(msg("This letter has been issued."), "letters.show", issue_id=existing.id)
     preview = db.read(issuance.preview_issue, current_actor(), letter_id=letter_id)
@@ -198,7 +198,7 @@ def get_sealing_status(issue_id: str) -> dict[str, object]:
     act = current_actor()
     error = db.read(cancellation.find_sealing_error, act, issue_id=issue_id) if act.is_staff else None
     return {
-        "task": db.read(lambda s, _a: tasks.find_task_by_key(s, issuance.get_seal_job_key(issue_id)), act),
+        "task": db.fetch(tasks.find_task_by_key, issuance.get_seal_job_key(issue_id)),
         "now": act.at,
         "error": error,
         "awaits_timestamp": (error or "").startswith(issuance.TIMESTAMP_WAIT_PREFIX),
@@ -209,7 +209,7 @@ def get_sealing_status(issue_id: str) -> dict[str, object]:
 @bp.app_template_global()
 def get_embargo_end(issue_id: str) -> datetime | None:
     """Return the scheduled publication time of a letter that the page already shows."""
-    return db.read(lambda session, _act: service.get_embargo_end(session, issue_id), current_actor())
+    return db.fetch(service.get_embargo_end, issue_id)
 
 
 def _get_addenda_context(issue_id: str) -> dict[str, object]:
@@ -307,7 +307,7 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
         name = f"{reference}.{edition}.archival.pdf"
     elif kind == "archival.proof" and view.copy:
         number = view.copy.number
-        proof = db.read(lambda s, _a: verification.get_log_proof(s, issue_id, copy=number), current_actor())
+        proof = db.fetch(verification.get_log_proof, issue_id, copy=number)
         data, mime, name = proof.encode(), "text/plain", f"{reference}.{edition}.archival.tlog-proof"
     elif kind == "record.json":
         text = json.dumps(projection, ensure_ascii=False, indent=1)
@@ -327,7 +327,7 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
         mime = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
         name = f"{reference}.schedule.{edition}.xlsx"
     elif kind == "proof":
-        proof = db.read(lambda s, _a: verification.get_log_proof(s, issue_id), current_actor())
+        proof = db.fetch(verification.get_log_proof, issue_id)
         data, mime, name = proof.encode(), "text/plain", f"{reference}.{edition}.tlog-proof"
     else:
         raise NotFound

@@ -35,4 +35,4 @@ def publication_warning_of(issue_id: str) -> LazyMessage | None:
     act = current_actor()
     if not act.may(Permission.letter_publish):
         return None
-    return db.read(lambda session, _act: publication.find_publication_warning(session, issue_id), act)
+    return db.fetch(publication.find_publication_warning, issue_id)

@@ -41,10 +41,7 @@ def letter_withdrawal_of(round_: RoundView, with_reason: bool) -> LetterWithdraw
     """Return the withdrawal of the round's letter, or of the letter that it supplements, if any."""
     if round_.frozen_at is None and not round_.superseded:
         return None
-    return db.read(
-        lambda session, _act: find_letter_withdrawal(session, round_.letter_id, with_reason=with_reason),
-        current_actor(),
-    )
+    return db.fetch(find_letter_withdrawal, round_.letter_id, with_reason=with_reason)
 
 
 @route(bp, "/rounds/<round_id>/preview.pdf", Permission.round_read)
@@ -64,14 +61,10 @@ def link_preview(opened: LinkView, _token: str) -> ResponseReturnValue:
 
 def _send_preview(view: RoundView) -> ResponseReturnValue:
     act = current_actor()
-    revision = db.read(lambda session, _act: drafting.load_revision(session, view.revision_id), act)
+    revision = db.fetch(drafting.load_revision, view.revision_id)
     house = current_installation()
-    zone = db.read(lambda session, _act: members.get_time_zone(session, house.settings), act)
-    roll = (
-        db.read(lambda session, _act: signoffs.get_roll(session, view.id), act)
-        if "issuers" in view.frame
-        else ()
-    )
+    zone = db.fetch(members.get_time_zone, house.settings)
+    roll = db.fetch(signoffs.get_roll, view.id) if "issuers" in view.frame else ()
     pdf = render_signer_preview(view, revision.document, act.at, house, zone, roll)
     return send_file(
         io.BytesIO(pdf),

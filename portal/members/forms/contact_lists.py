@@ -115,7 +115,7 @@ def read_submitted_list(
         file = _decode_carried_file() if was_previewed else None
         is_separate = is_separate and file is not None
     form = request.form if was_previewed else {}
-    saved = db.read(lambda session, _act: members.get_saved_columns(session, schema.name), current_actor())
+    saved = db.fetch(members.get_saved_columns, schema.name)
     previous = read_previous_choices(form, schema, saved)
     source = text if file is None else file
     problems: tuple[FieldError, ...] = ()

@@ -71,5 +71,5 @@ def logo_image(member_id: str) -> ResponseReturnValue:
 def send_logo(member_id: str) -> Response:
     """Respond with a member's logo, which must be the one in ``?of=``. The caller must check access."""
     drawn = request.args.get("of")
-    digest = db.read(lambda session, _act: members.find_logo_file(session, member_id, drawn), current_actor())
+    digest = db.fetch(members.find_logo_file, member_id, drawn)
     return Response(current_app.extensions["rensho-house"].files.get(digest), mimetype="image/png")

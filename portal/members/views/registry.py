@@ -81,7 +81,7 @@ def _load_page(act: Actor, table: TableListing) -> tables.TablePage[members.Memb
         return tables.paginate_rows(table.spec, table.wanted, _query_members(act, table))
     ids = db.read(ordering.list_member_ids, act, language=current_language())
     page = tables.paginate_rows(table.spec, table.wanted, ids)
-    views = db.read(lambda session, _act: members.load_members(session, page.rows), act)
+    views = db.fetch(members.load_members, page.rows)
     return tables.TablePage(
         tuple(views[member_id] for member_id in page.rows), page.page, page.pages, page.found
     )
@@ -149,9 +149,7 @@ def _get_allowed_actions() -> dict[str, bool]:
 @route(bp, "/members/new", Permission.member_edit, methods=["GET", "POST"])
 def new() -> ResponseReturnValue:
     """Create a member."""
-    form = MemberForm(
-        country=db.read(lambda session, _act: members.get_default_country(session), current_actor())
-    )
+    form = MemberForm(country=db.fetch(members.get_default_country))
     problems: tuple[FieldError, ...] = ()
     namesakes: tuple[members.MemberView, ...] = ()
     duplicate = None

@@ -169,7 +169,7 @@ def seat(seat_id: str) -> ResponseReturnValue:
         claims=db.read(members.list_seat_claims, act, seat_id=seat_id),
         kinds=members.KIND_LABELS,
         act=act,
-        last=db.read(lambda session, _act: members.is_last_manager(session, seat_id), act),
+        last=db.fetch(members.is_last_manager, seat_id),
         successor=db.read(members.get_pending_successor, act, seat_id=seat_id),
     )
     return page, 422 if request.method == "POST" else 200

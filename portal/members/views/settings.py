@@ -100,7 +100,7 @@ def officer() -> ResponseReturnValue:
 
 
 def _load_association() -> members.AssociationView:
-    return db.read(lambda session, _act: members.get_association(session), current_actor())
+    return db.fetch(members.get_association)
 
 
 def _handle_settings_group(form_class: type[SettingsForm], template: str) -> ResponseReturnValue:

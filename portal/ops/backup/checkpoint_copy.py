@@ -36,7 +36,7 @@ def is_copy_due(folder: Path, act: Actor) -> bool:
     failure = db.read(records.get_records, act).get(Operation.checkpoint_failure)
     if failure is not None:
         return abs(act.at - failure.at) >= RETRY_DELAY
-    latest = db.read(lambda session, _act: log.get_latest_checkpoint(session), act)
+    latest = db.fetch(log.get_latest_checkpoint)
     try:
         return latest is not None and (folder / CHECKPOINT_FILE).read_bytes() != latest.text.encode()
     except OSError:
@@ -70,7 +70,7 @@ def _write_copy(key: LogKey, path: Path, act: Actor) -> None:
         else:
             db.read(_require_extension, act, checkpoint)
     # Read it last, so that it is at least as new as the one that it replaces.
-    if latest := db.read(lambda session, _act: log.get_latest_checkpoint(session), act):
+    if latest := db.fetch(log.get_latest_checkpoint):
         write_file_atomically(path, latest.text.encode(), 0o600, replace=True)
 
 

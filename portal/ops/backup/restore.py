@@ -106,11 +106,11 @@ def load_backup(
     if problems:
         db.run_migrations(database, "base", down=True)
         raise InconsistentBackupError(problems)
-    needed = db.read(lambda session, _act: list_required_digests(session), act)
+    needed = db.fetch(list_required_digests)
     return RestoreResult(
         made_at=datetime.fromisoformat(backup.manifest["made_at"]),
         entries=backup.manifest["log"]["entries"],
-        letters=db.read(lambda session, _act: register_check.count_sealed_letters(session), act),
+        letters=db.fetch(register_check.count_sealed_letters),
         files=sum(map(len, files.values())),
         missing=tuple(sorted(needed.union(backup.manifest["missing"]).difference(files["files"]))),
         may_sweep=not others,

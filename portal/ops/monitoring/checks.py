@@ -64,7 +64,7 @@ def run_full_checks(installation: Installation, act: Actor) -> Iterator[Finding]
     if trial.is_revoked(installation.sealer):
         yield Finding(Level.error, REVOKED)
     yield from db.read(_verify_log, act, installation)
-    digests = db.read(lambda session, _act: file_refs.list_required_digests(session), act)
+    digests = db.fetch(file_refs.list_required_digests)
     for result in file_refs.verify_stored_files(digests, installation.files):
         yield Finding.from_result(*result)
     if warning := check_demo_accounts(act):

@@ -65,8 +65,8 @@ class HealthCheck:
         return HealthCheckResult(self.name, problem is None, problem or self.well)
 
 
-def _check_database(_house: Installation, act: Actor) -> LazyMessage | None:
-    db.read(lambda session, _act: db.get_server_time(session), act)
+def _check_database(_house: Installation, _act: Actor) -> LazyMessage | None:
+    db.fetch(db.get_server_time)
     if db.get_database().lacks_standby:
         return msg("Changes cannot be saved because the synchronous standby database is not responding.")
     return None
@@ -118,8 +118,8 @@ def _check_clock(_house: Installation, act: Actor) -> LazyMessage | None:
     return None
 
 
-def _check_log(house: Installation, act: Actor) -> None:
-    db.read(lambda session, _act: log.require_consistent(session, house.log_key), act)
+def _check_log(house: Installation, _act: Actor) -> None:
+    db.fetch(log.require_consistent, house.log_key)
 
 
 HEALTH_CHECKS: Final = (

@@ -164,7 +164,4 @@ def _apply_known_revocation(sealer: Sealer) -> Sealer:
 
 
 def _load_sections() -> Mapping[str, StoredSection]:
-    return db.read(
-        lambda session, _act: store.load_sections(session) if store.has_table(session) else {},
-        system_actor(datetime.now(UTC)),
-    )
+    return db.fetch(lambda session: store.load_sections(session) if store.has_table(session) else {})

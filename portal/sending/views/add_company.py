@@ -66,7 +66,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
     act = current_actor()
     view = db.read(signoffs.get_round, act, round_id=round_id)
     form = AddSignerForm().binds("add signer", round_id)
-    needs_step_up = db.read(lambda session, _act: requests.needs_step_up(session, view.campaign_id), act)
+    needs_step_up = db.fetch(requests.needs_step_up, view.campaign_id)
     problems: tuple[FieldError, ...] = ()
     status, question = 422, None
     if form.validate_on_submit():

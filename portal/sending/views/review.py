@@ -55,7 +55,7 @@ def review(letter_id: str) -> ResponseReturnValue:
         current = db.read(service.build_review, act, letter_id=letter_id, signers=signers)
     except ValidationError:
         return _redirect_to_errors(act, letter_id)
-    if (sent := current.sent_round or _find_carried_round(act, letter_id)) is not None:
+    if (sent := current.sent_round or db.fetch(signoffs.find_carried_round, letter_id)) is not None:
         is_held_up = current.letter.supplements and signers and not current.sent_round
         return _explain_already_sent(
             sent, AWAITING_ADDITION_MESSAGE if is_held_up else service.ALREADY_SENT_MESSAGE
@@ -142,10 +142,6 @@ def _save_options(act: Actor, form: ReviewForm, current: service.Review) -> serv
     if form.seen.data == current.digest:  # The user's own change does not make the page stale.
         form.seen.data = saved.digest
     return saved
-
-
-def _find_carried_round(act: Actor, letter_id: str) -> signoffs.RoundView | None:
-    return db.read(lambda session, _act: signoffs.find_carried_round(session, letter_id), act)
 
 
 def _redirect_to_errors(act: Actor, letter_id: str) -> ResponseReturnValue:
@@ -259,7 +255,7 @@ def _render_review(
         sentence=sentence,
         notices=list_import_notices(current.letter),
         is_custom=form.threshold.data == CUSTOM_THRESHOLD,
-        is_strict=db.read(lambda session, _act: requests.needs_step_up(session, campaign_id), act),
+        is_strict=db.fetch(requests.needs_step_up, campaign_id),
         needs_step_up=_needs_step_up(act, form, current),
         newcomers=db.read(service.list_newcomers, act, review=current),
         categories=categories,

@@ -82,8 +82,7 @@ def signers(letter_id: str) -> ResponseReturnValue:
         hidden_fields=form.get_hidden_fields(table, entries),
         preview=_build_preview(entries),
         suggestions=[signer for signer in suggestions if signer.member_id not in listed],
-        offers_link=not letter.supplements
-        and db.read(lambda session, _: not find_obstacle(session, letter_id), act),
+        offers_link=not letter.supplements and not db.fetch(find_obstacle, letter_id),
         all_editable=len(suggestions) <= MAX_EDITABLE_MEMBERS,
     )
     is_rejected = problems or form.errors or (form.is_continuing and any(row.has_error for row in rows))
@@ -129,9 +128,6 @@ def _build_preview(entries: SignerEntries) -> ImportPreview | None:
 def _save_signers(act: Actor, letter: drafting.LetterView, entered: Sequence[Signer]) -> str:
     """Save the list and return the id of the letter to review. Raises `ValidationError`."""
     needs_signers = not entered and "sign_on" not in request.form
-    if needs_signers and (
-        letter.supplements
-        or not db.read(lambda session, _: build_roll(session, letter, include_invited=True), act)
-    ):
+    if needs_signers and (letter.supplements or not db.fetch(build_roll, letter, include_invited=True)):
         raise ValidationError([FieldError("lines", msg("Add at least one signer."))])
     return db.run(service.save_signers, act, letter_id=letter.id, signers=entered)

@@ -238,7 +238,7 @@ def refresh_entry_field(form: SignoffForm, entry: PrintedEntry) -> tuple[FieldEr
 def describe_entry(entry: PrintedEntry, line: RollLine, document: Document) -> dict[str, Any]:
     """Return the values that show how the member will appear in the letter."""
     act, settings = current_actor(), current_app.extensions["rensho-house"].settings
-    zone = db.read(lambda session, _act: members.get_time_zone(session, settings), act)
+    zone = db.fetch(members.get_time_zone, settings)
     titles = (get_localized_text(entry.title, language) for language in document.languages if entry.title)
     return {
         "entry": entry,

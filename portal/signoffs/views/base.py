@@ -66,9 +66,7 @@ def signed_revision(letter_id: str) -> str | None:
 @bp.app_template_global()
 def extensions_of(round_id: str) -> tuple[DeadlineExtension, ...]:
     """Return a round's deadline extensions, which are visible to anyone who can see the round."""
-    by_round = db.read(
-        lambda session, _act: service.get_deadline_extensions(session, [round_id]), current_actor()
-    )
+    by_round = db.fetch(service.get_deadline_extensions, [round_id])
     return by_round.get(round_id, ())
 
 
@@ -84,9 +82,7 @@ def needs_colleague(round_: RoundView, permission: str) -> bool:
 def takes_part(campaign_id: str) -> bool:
     """Return True if the user can see the whole campaign. A member that left sees only its rounds."""
     act = current_actor()
-    return act.is_staff or db.read(
-        lambda session, _act: campaigns.has_joined(session, campaign_id, act.member_id), act
-    )
+    return act.is_staff or db.fetch(campaigns.has_joined, campaign_id, act.member_id)
 
 
 @bp.app_template_global()

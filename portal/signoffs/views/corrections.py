@@ -210,9 +210,7 @@ def _describe_change(
 ) -> dict[str, Any]:
     """Return the template context that shows a change and what confirming it would do."""
     lines = change.lines if change else {}
-    answers = db.read(
-        lambda session, _act: service.current_signoffs(session, view.id, view.displayed_at(act.at)), act
-    )
+    answers = db.fetch(service.current_signoffs, view.id, view.displayed_at(act.at))
     allowed = [answer.consents.corrections for answer in answers.values() if answer.consents]
     return {
         "round": view,
@@ -232,9 +230,7 @@ def correct(round_id: str) -> ResponseReturnValue:
     """Propose a correction in an editor of its own. No page links here: see `edited`."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
-    texts = db.read(
-        lambda session, _act: draft_corrections.load_revision_sources(session, view.revision_id), act
-    )
+    texts = db.fetch(draft_corrections.load_revision_sources, view.revision_id)
     fields = {f"text_{code}": build_letter_field(code) for code in texts}
     form = type("CorrectionForm", (ProposeCorrectionForm,), fields)()
     for code, text in texts.items():
@@ -375,11 +371,8 @@ def object_to(round_id: str) -> ResponseReturnValue:
     )
     old_id = view.revision_id if status is None else status.signed_id
     # Being on the roll gives access to these texts. A supporter takes no other part in the campaign.
-    old, new = db.read(
-        lambda session, _act: [
-            drafting.load_revision(session, one).document for one in (old_id, view.revision_id)
-        ],
-        act,
+    old, new = db.fetch(
+        lambda session: [drafting.load_revision(session, one).document for one in (old_id, view.revision_id)]
     )
     lines = {code: compare_documents(old, new, code) for code in new.languages}
     page = render_template(

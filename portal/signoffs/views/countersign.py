@@ -116,7 +116,7 @@ def build_officer_action(
     if not act.may(Permission.countersignature_place) or view.superseded:
         return None
     if view.countersigning is None:
-        if not db.read(lambda session, _act: progress.can_countersign_open_round(session, view, act.at), act):
+        if not db.fetch(progress.can_countersign_open_round, view, act.at):
             return None
     elif view.countersigning.state != "open":
         return None

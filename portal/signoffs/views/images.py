@@ -32,8 +32,6 @@ def image() -> ResponseReturnValue:
 def link_image(opened: LinkView, _token: str) -> ResponseReturnValue:
     """Return the image with the file digest ``of``, if a revision of the link's letter shows it."""
     file = request.args.get("of", "")
-    if opened.letter_id not in db.read(
-        lambda session, _act: find_letters_with_image(session, file), current_actor()
-    ):
+    if opened.letter_id not in db.fetch(find_letters_with_image, file):
         raise NotFound
     return send_image(file)

@@ -67,9 +67,7 @@ def sign_in_with_code(token: str, code: str) -> None:
     stored, csrf_secret = code_sessions.list_stored(), cookie.get("csrf_token")
     others = [entry for entry in stored if entry.request_id != link.id][: code_sessions.MAX_CODE_SESSIONS - 1]
     start_browser_session(entered, keep=others)
-    campaign_id = db.read(
-        lambda session, _act: drafting.load_letter(session, link.letter_id).campaign_id, act
-    )
+    campaign_id = db.fetch(lambda session: drafting.load_letter(session, link.letter_id).campaign_id)
     new = StoredSession(entered.token, token, link.id, link.member_id, campaign_id, link.letter_id)
     code_sessions.store([new, *others])
     if stored and csrf_secret:  # The browser's first code replaced it, and the other tabs' forms now use it.

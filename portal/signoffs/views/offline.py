@@ -51,12 +51,11 @@ def heard(round_id: str) -> ResponseReturnValue:
     """List a round's offline answers and the members for which one can be recorded."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
-    lines, answers = db.read(
-        lambda session, _act: (
+    lines, answers = db.fetch(
+        lambda session: (
             service.get_roll(session, round_id),
             tally.get_latest_answers(session, round_id),
-        ),
-        act,
+        )
     )
     entered = db.read(offline.list_offline_answers, act, round_id=round_id)
     waiting = {answer.member_id for answer in entered if answer.state == "waiting"}
@@ -93,14 +92,12 @@ def record_withdrawal(round_id: str, member_id: str) -> ResponseReturnValue:
     if redirect:
         return redirect
     view = db.read(service.get_round, act, round_id=round_id)
-    line, refusal = _get_roll_line(act, round_id, member_id), None
+    line, refusal = _get_roll_line(round_id, member_id), None
     try:
-        db.read(lambda session, _act: get_withdrawable_approval(session, view, member_id), act)
+        db.fetch(get_withdrawable_approval, view, member_id)
     except Conflict as error:
         refusal = error.sentence
-    keeps_quorum = db.read(
-        lambda session, _act: tally.is_quorum_met_without(session, round_id, {member_id}, act.at), act
-    )
+    keeps_quorum = db.fetch(tally.is_quorum_met_without, round_id, {member_id}, act.at)
     form.key.data = form.key.data or new_id()
     page = render_template(
         "signoffs/record_withdrawal.html",
@@ -138,8 +135,8 @@ def _submit(
     return flash_and_redirect(sentence, "signoffs.heard_answer", heard_id=entered.id), ()
 
 
-def _get_roll_line(act: Actor, round_id: str, member_id: str) -> service.RollLine:
-    lines = db.read(lambda session, _act: service.get_roll(session, round_id), act)
+def _get_roll_line(round_id: str, member_id: str) -> service.RollLine:
+    lines = db.fetch(service.get_roll, round_id)
     line = next((entry for entry in lines if entry.member_id == member_id), None)
     if line is None:
         raise NotFound(msg("This company was not asked to sign this letter."))
@@ -150,10 +147,8 @@ def _render_record_page(
     act: Actor, round_id: str, member_id: str, form: OfflineAnswerForm, problems: tuple[FieldError, ...]
 ) -> ResponseReturnValue:
     view = db.read(service.get_round, act, round_id=round_id)
-    line = _get_roll_line(act, round_id, member_id)
-    submission = db.read(
-        lambda session, _act: get_current_submission(session, view.campaign_id, member_id), act
-    )
+    line = _get_roll_line(round_id, member_id)
+    submission = db.fetch(get_current_submission, view.campaign_id, member_id)
     revision = db.read(drafting.get_revision, act, revision_id=view.revision_id)
     code = order_languages(revision.document.languages, current_language())[0]
     form.section.choices = list(revision.document.get_section_titles(code).items())
@@ -164,7 +159,7 @@ def _render_record_page(
     )
     problems = merge_form_errors(stale_errors, problems)
     form.key.data = form.key.data or new_id()
-    current = db.read(lambda session, _act: tally.get_latest_answers(session, round_id).get(member_id), act)
+    current = db.fetch(tally.get_latest_answers, round_id).get(member_id)
     page = render_template(
         "signoffs/record.html",
         round=view,

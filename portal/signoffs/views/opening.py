@@ -45,10 +45,9 @@ def rounds(letter_id: str) -> ResponseReturnValue:
     """List a letter's rounds."""
     act = current_actor()
     letter = db.read(drafting.get_letter, act, letter_id=letter_id)
-    views = db.read(lambda session, _act: service.list_letter_rounds(session, letter_id), act)
-    verdicts = db.read(
-        lambda session, _act: {view.id: tally.get_displayed_verdict(session, view, act.at) for view in views},
-        act,
+    views = db.fetch(service.list_letter_rounds, letter_id)
+    verdicts = db.fetch(
+        lambda session: {view.id: tally.get_displayed_verdict(session, view, act.at) for view in views}
     )
     return render_template("signoffs/rounds.html", letter=letter, rounds=views, verdicts=verdicts)
 
@@ -58,9 +57,9 @@ def open_(letter_id: str) -> ResponseReturnValue:
     """Configure, preview and open a round."""
     act = current_actor()
     letter = db.read(drafting.get_letter, act, letter_id=letter_id)
-    lines = db.read(lambda session, _act: build_roll(session, letter, include_invited=True), act)
+    lines = db.fetch(build_roll, letter, include_invited=True)
     form = RoundForm(deadline=get_default_deadline())
-    for last in db.read(lambda session, _act: service.list_letter_rounds(session, letter_id), act)[:1]:
+    for last in db.fetch(service.list_letter_rounds, letter_id)[:1]:
         form.carry(
             last.chosen_rule, service.RoundTerms(last.deadline, last.visibility, last.officers_needed), act.at
         )

@@ -52,7 +52,7 @@ def letter_changes(round_id: str) -> LetterChanges:
     act = current_actor()
     if not act.is_staff:
         return LetterChanges()
-    return db.read(lambda session, _act: get_letter_changes(session, round_id, act.at), act)
+    return db.fetch(get_letter_changes, round_id, act.at)
 
 
 @bp.app_template_global()

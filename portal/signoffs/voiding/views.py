@@ -41,7 +41,7 @@ def get_approval_review(round_: RoundView) -> review.ApprovalReview:
 @bp.app_template_global()
 def find_voiding(signoff: SignoffView) -> SignoffView | None:
     """Return the voiding of a sign-off that the user may read, if it was voided."""
-    return db.read(lambda session, _act: tally.find_voiding(session, signoff), current_actor())
+    return db.fetch(tally.find_voiding, signoff)
 
 
 @route(
@@ -51,7 +51,7 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
     """Void an approval."""
     act, form = current_actor(), VoidApprovalForm().binds(signoff_id)
     view = db.read(signoffs.get_round, act, round_id=round_id)
-    approval = db.read(lambda session, _act: service.get_round_signoff(session, round_id, signoff_id), act)
+    approval = db.fetch(service.get_round_signoff, round_id, signoff_id)
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
@@ -68,13 +68,12 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
             problems = to_form_errors(error)
         else:
             return flash_and_redirect(msg("Signature voided."), "signoffs.show", round_id=round_id)
-    refusal, replaced, keeps_quorum = db.read(
-        lambda session, _act: (
+    refusal, replaced, keeps_quorum = db.fetch(
+        lambda session: (
             service.get_void_error(session, view, approval),
             review.find_replaced_answer(session, approval),
             tally.is_quorum_met_without(session, round_id, {approval.member_id}, act.at),
-        ),
-        act,
+        )
     )
     page = render_template(
         "signoffs/void.html",

@@ -166,7 +166,7 @@ def _render_staff_claims(
     all_claims = db.read(service.list_work_claims, act, campaign_id=campaign_id)
     context = _paginate(sorted(all_claims, key=lambda item: item.settled))
     ids = {member_id for item in context["claims"] for member_id in item.rows}
-    names = db.read(lambda s, _a: members.member_names(s, ids), act)
+    names = db.fetch(members.member_names, ids)
     return render_page(
         "claims",
         act,

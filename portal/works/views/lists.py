@@ -83,11 +83,11 @@ def _render_staff_overview(act: Actor, campaign_id: str) -> ResponseReturnValue:
     db.read(campaigns.get_campaign, act, campaign_id)
     joined = [
         participant.member_id
-        for participant in db.read(lambda s, _a: campaigns.list_participants(s, campaign_id), act)
+        for participant in db.fetch(campaigns.list_participants, campaign_id)
         if participant.state == "joined"
     ]
-    views = db.read(lambda s, _a: members.load_members(s, joined), act)
-    submissions = db.read(lambda s, _a: service.get_latest_submissions(s, campaign_id), act)
+    views = db.fetch(members.load_members, joined)
+    submissions = db.fetch(service.get_latest_submissions, campaign_id)
     lists = [
         filters.MemberListRow(
             key, member.names, member.reading, member.category, member.kind, submissions.get(key)
@@ -103,7 +103,7 @@ def _render_staff_overview(act: Actor, campaign_id: str) -> ResponseReturnValue:
         lists=table_page.rows,
         joined=len(joined),
         table=table.of(table_page),
-        claims=db.read(lambda s, _a: service.count_open_claims(s, campaign_id), act),
+        claims=db.fetch(service.count_open_claims, campaign_id),
     )
 
 

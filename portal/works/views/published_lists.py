@@ -51,7 +51,7 @@ _CSV_HEADER: Final = (
 @bp.app_template_global()
 def current_check(campaign_id: str) -> service.Check | None:
     """Return the campaign's latest check against a published list, if any."""
-    return db.read(lambda session, _act: service.get_current_check(session, campaign_id), current_actor())
+    return db.fetch(service.get_current_check, campaign_id)
 
 
 @route(bp, _PATH, Permission.works_read)
@@ -65,7 +65,7 @@ def _render_results(
 ) -> ResponseReturnValue:
     check = current_check(campaign_id)
     results = db.read(list_results, act, check=check) if check else []
-    names = db.read(lambda s, _a: members.member_names(s, {result.member_id for result in results}), act)
+    names = db.fetch(members.member_names, {result.member_id for result in results})
     if check and request.args.get("format") == "csv":
         return download_response(_write_csv(results, names), "text/csv", "published-list-results.csv")
     table = replace(get_table_listing(_TABLE), endpoint="works.published_list")

@@ -53,7 +53,7 @@ def _render_review(
         if chosen is not None
         else {"table": get_table_listing(filters.WORKS_TABLE)}
     )
-    names = db.read(lambda s, _a: members.member_names(s, [member_id]), act).get(member_id)
+    names = db.fetch(members.member_names, [member_id]).get(member_id)
     page = render_page(
         "staff",
         act,

@@ -90,7 +90,7 @@ def start_import(
     scope = member_scope(act, campaign_id)
     # Check access first, so that unauthorized users cannot make the server parse a file. Parse outside a
     # transaction, because it can take seconds.
-    db.read(lambda s, _a: campaigns.require_joined(s, **scope), act)
+    db.fetch(campaigns.require_joined, **scope)
     if not spreadsheet.is_small_file(data) and len(data) <= spreadsheet.MAX_BYTES:
         digest = get_temp_file_store().put(data)
         return redirect_to_task(
