@@ -20,18 +20,21 @@ References = Mapping[type, Json]
 
 _TEXT: Final = {"type": "string"}
 _ERROR_DESCRIPTIONS: Final = {
-    400: "The request is not as this document describes it.",
-    401: "There is no token, or it is unknown, revoked or past its time.",
-    403: "The token lacks the scope, or its seat the role.",
-    404: "There is no such thing.",
-    409: "The state of things does not allow it.",
-    412: "The thing has changed since its ETag was read.",
+    400: "The request does not match this specification.",
+    401: "The access token is missing, unknown, revoked or expired.",
+    403: "The token lacks the required scope, or its user lacks the required role.",
+    404: "Not found.",
+    409: "The request conflicts with the current state of the resource.",
+    412: "The resource has changed since the ETag in If-Match was read.",
     413: "The request is too large.",
     415: "The body is not application/json.",
-    422: "The request is well formed, and breaks a rule: a check digit, a time to come, a used key.",
-    428: "If-Match is missing.",
-    429: "Too many attempts; see Retry-After.",
-    503: "The database or the files do not answer at the moment.",
+    422: (
+        "The request is well-formed but invalid: for example, a wrong check digit, a time in "
+        "the future or a reused idempotency key."
+    ),
+    428: "The If-Match header is required.",
+    429: "Too many requests. See the Retry-After header.",
+    503: "The database or the file store is temporarily unavailable.",
 }
 
 
@@ -45,10 +48,10 @@ class Fault(ResponseModel):
 class Problem(ResponseModel):
     """An error response (RFC 9457), in the language of Accept-Language."""
 
-    type: Annotated[str, Field(description="What follows `#` is a code that programs can rely on.")]
+    type: Annotated[str, Field(description="A URI whose fragment, after `#`, is a stable error code.")]
     status: int
     title: str
-    request: Annotated[str, Field(description="The id of the request in the server's log.")]
+    request: Annotated[str, Field(description="The request's ID in the server log.")]
     problems: list[Fault] = Field(default_factory=list)
 
 
@@ -90,7 +93,12 @@ def build_openapi_document() -> Json:
         "info": {
             "title": "Rensho",
             "version": "1",
-            "description": "What a secretariat automates. Nobody signs by it.",
+            "description": (
+                "Manage members, letters and signing rounds. Signing is not available through the API. "
+                "A vote, or round, collects the members' signatures on one revision of a letter, and "
+                "its roll is the list of members that may sign. A seat is a user's roles at one member "
+                "or at the association."
+            ),
         },
         "servers": [{"url": API_PREFIX}],
         "tags": [{"name": group.name, "description": str(group.title)} for group in GROUPS],
@@ -138,7 +146,9 @@ def _describe_operation(operation: Operation, references: References) -> Json:
             "content": {"application/json": {"schema": references[operation.body]}},
         }
     if operation.method == "GET" and operation.answer:
-        spec["responses"]["304"] = {"description": "It is still what If-None-Match names."}
+        spec["responses"]["304"] = {
+            "description": "Not modified. The ETag in If-None-Match is still current."
+        }
     return spec
 
 
@@ -156,7 +166,7 @@ def _describe_parameters(operation: Operation) -> Iterator[Json]:
         ].items():
             yield {"name": name, "in": "query", "schema": schema}
     if operation.edits:
-        description = "The ETag of a GET of this address; `*` changes whatever is there."
+        description = "The ETag from a GET of this URL, or `*` to overwrite any version."
         yield {
             "name": "If-Match",
             "in": "header",
@@ -166,7 +176,8 @@ def _describe_parameters(operation: Operation) -> Iterator[Json]:
         }
     if operation.writes:
         description = (
-            "Sent again with the same request within 24 hours, it gets the first answer and does nothing."
+            "Makes retries safe. Repeating a request with the same key within 24 hours returns the "
+            "original response and changes nothing."
         )
         yield {
             "name": "Idempotency-Key",
@@ -178,7 +189,7 @@ def _describe_parameters(operation: Operation) -> Iterator[Json]:
 
 def _describe_success(operation: Operation, references: References) -> Json:
     if operation.status == 204:
-        return {"description": "It is done."}
+        return {"description": "Success. The response has no body."}
     if operation.answer is None:
         return {
             "description": "The file.",
@@ -188,7 +199,10 @@ def _describe_success(operation: Operation, references: References) -> Json:
     if operation.creates:
         headers["Location"] = {"required": True, "schema": _TEXT}
     if operation.writes:
-        headers["Idempotent-Replayed"] = {"description": "`true` on an answer given before.", "schema": _TEXT}
+        headers["Idempotent-Replayed"] = {
+            "description": "`true` if this is the stored response to an earlier request.",
+            "schema": _TEXT,
+        }
     return {
         "description": inspect.getdoc(operation.answer),
         "headers": headers,

@@ -28,7 +28,7 @@ WARN_BEFORE: Final = timedelta(days=30)
 
 
 class AuthorityKind(StrEnum):
-    """The kind of basis for an authority."""
+    """The source of a user's signing authority."""
 
     representative = "representative"
     power_of_attorney = "power_of_attorney"

@@ -64,7 +64,7 @@ LocalizedLongText = Annotated[
     dict[_Language, Annotated[str, Field(max_length=4_000)]],
     _build_language_map_schema({"type": "string", "maxLength": 4_000}),
 ]
-Texts = Annotated[dict[str, str], Field(description="By language (BCP 47).")]
+Texts = Annotated[dict[str, str], Field(description="Keyed by language tag (BCP 47).")]
 
 
 class RequestModel(BaseModel):
@@ -96,7 +96,9 @@ class Upload(RequestModel):
     """An uploaded file."""
 
     name: Annotated[str, Field(min_length=1, max_length=200)]
-    content: Annotated[str, Field(description="Its bytes in base64 (RFC 4648 §4).", examples=["UmVuc2hv"])]
+    content: Annotated[
+        str, Field(description="The file's content in base64 (RFC 4648 §4).", examples=["UmVuc2hv"])
+    ]
 
     @property
     def safe_name(self) -> str:
@@ -130,15 +132,19 @@ class Page(ResponseModel, Generic[S]):
     """One page of a list."""
 
     items: list[S]
-    next_cursor: Annotated[str | None, Field(description="The `cursor` of the next page; null on the last.")]
+    next_cursor: Annotated[
+        str | None, Field(description="The `cursor` for the next page, or null on the last page.")
+    ]
 
 
 class Paging(RequestModel):
     """Cursor pagination. The cursor is the last item's key, so insertions do not shift pages."""
 
-    limit: Annotated[int, Field(ge=1, le=MAX_PAGE_SIZE, description="Items at most.")] = 100
+    limit: Annotated[
+        int, Field(ge=1, le=MAX_PAGE_SIZE, description="The maximum number of items to return.")
+    ] = 100
     cursor: Annotated[
-        str, Field(pattern=r"^[0-9A-Za-z-]{0,64}$", description="`next_cursor` of the page before.")
+        str, Field(pattern=r"^[0-9A-Za-z-]{0,64}$", description="The `next_cursor` of the previous page.")
     ] = ""
 
     def page(self, items: Iterable[S], key: Callable[[Any], str] = lambda item: item.id) -> Page[S]:
@@ -155,7 +161,7 @@ class Counting(Paging):
     """Pagination by item number, for long lists of which only one page is read from the database."""
 
     cursor: Annotated[
-        str, Field(pattern=r"^[0-9]{0,9}$", description="The number of the last item seen.")
+        str, Field(pattern=r"^[0-9]{0,9}$", description="Return the items after this number.")
     ] = ""
 
     @property

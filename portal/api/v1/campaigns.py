@@ -46,10 +46,10 @@ class AddresseeEntry(RequestModel):
     person: LocalizedShortText = Field(default_factory=dict)
     address: LocalizedAddress = Field(default_factory=dict)
     email: Annotated[str, Field(max_length=320)] | None = None
-    recipients: Annotated[list[ShortText], Field(description="Further recipients. Unchanged if omitted.")] = (
-        Field(default_factory=list)
-    )
-    cc: Annotated[list[ShortText], Field(description="Who gets a copy. Unchanged if omitted.")] = Field(
+    recipients: Annotated[
+        list[ShortText], Field(description="Additional recipients. Unchanged if omitted.")
+    ] = Field(default_factory=list)
+    cc: Annotated[list[ShortText], Field(description="Copy recipients. Unchanged if omitted.")] = Field(
         default_factory=list
     )
     statement: Annotated[
@@ -75,7 +75,7 @@ class CampaignEntry(RequestModel):
     addressee: AddresseeEntry
     order_rule: members.OrderRule = members.OrderRule.gojuon
     collects_works: Annotated[
-        bool, Field(description="Whether members submit works lists. An update that omits it keeps it.")
+        bool, Field(description="Whether members submit works lists. Unchanged if an update omits it.")
     ] = True
 
     def values(self) -> dict[str, Any]:
@@ -96,11 +96,13 @@ class Addressee(ResponseModel):
     email: str | None
     recipients: list[str]
     cc: list[str]
-    statement: Annotated[bool, Field(description="Whether there is no recipient, and only a public edition.")]
+    statement: Annotated[
+        bool, Field(description="True for a statement, which has no recipient and only a public edition.")
+    ]
 
 
 class Campaign(ResponseModel):
-    """A matter on which the association writes to an addressee."""
+    """A matter about which the association writes one or more letters."""
 
     id: str
     title: Texts
@@ -137,7 +139,7 @@ class Participant(ResponseModel):
     campaign_id: str
     member_id: str
     names: Texts
-    state: Annotated[str, Field(description="invited, joined, declined or left.")]
+    state: Annotated[str, Field(description="One of: invited, joined, declined, left.")]
     invited_at: datetime
     answered_at: datetime | None
     reason: str | None
@@ -147,7 +149,7 @@ AddresseeOnly = Annotated[bool, Field(description="Whether the public edition sh
 
 
 class ExhibitEntry(RequestModel):
-    """An observed output and its file. Texts are keyed by language."""
+    """A new exhibit and its file. Texts are keyed by language."""
 
     title: LocalizedShortText
     captured_at: Instant
@@ -157,9 +159,9 @@ class ExhibitEntry(RequestModel):
     prompt: Annotated[str, Field(max_length=10_000)] | None = None
     product: ShortText | None = None
     work: Annotated[ShortText | None, Field(description="The title of the work concerned.")] = None
-    pictured: Annotated[bool, Field(description="Whether the letter shows the file, if it is a picture.")] = (
-        True
-    )
+    pictured: Annotated[
+        bool, Field(description="Whether to print the file in the letter, if it is an image.")
+    ] = True
     addressee_only: AddresseeOnly = False
 
 
@@ -176,7 +178,7 @@ class ExhibitChange(RequestModel):
 
 
 class Exhibit(ResponseModel):
-    """An observed output. `size` is in bytes."""
+    """Evidence for a letter, such as a captured output of a product. `size` is in bytes."""
 
     id: str
     campaign_id: str

@@ -163,7 +163,7 @@ class Demand(ResponseModel):
 
 
 class Inquiry(ResponseModel):
-    """A member's own claim about an output."""
+    """A member's own claim about a product's output."""
 
     id: str
     campaign_id: str

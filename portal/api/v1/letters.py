@@ -50,7 +50,9 @@ READ, WRITE = Scope.letters_read, Scope.letters_write
 
 ChosenParts = Annotated[
     list[Part] | None,
-    Field(description="One part for each of the `assignments` that the same text gave, to correct them."),
+    Field(
+        description="Corrects the import: one part for each of the `assignments` returned for the same text."
+    ),
 ]
 
 
@@ -69,7 +71,7 @@ class Briefing(RequestModel):
     parts: ChosenParts = None
     brief: Annotated[
         str | None,
-        Field(description="The template's answers: TOML, as `rensho rehearse --brief` takes it."),
+        Field(description="The questionnaire's answers as TOML, in the format of `rensho rehearse --brief`."),
     ] = None
 
 
@@ -106,7 +108,7 @@ class Assignment(ResponseModel):
 
 
 class NewDraft(Draft):
-    """A new draft, what its import could not keep, and the part that each block of the text became."""
+    """A new draft, with the content that its import lost and the part assigned to each text block."""
 
     notices: list[Notice]
     assignments: list[Assignment]
@@ -138,7 +140,7 @@ class Revision(ResponseModel):
     id: str
     letter_id: str
     number: int
-    kind: Annotated[str, Field(description="material or editorial.")]
+    kind: Annotated[str, Field(description="One of: material, editorial.")]
     subject: Texts
     note: str
     digest: str
@@ -210,7 +212,7 @@ class Clause(ResponseModel):
     review: Annotated[str, Field(description="Who drafted, checked and reviewed the wording, in English.")]
     model_drafted: bool
     verified_on: Annotated[
-        date | None, Field(description="When a model checked the citation. This is not a legal review.")
+        date | None, Field(description="When an AI model checked the citation. This is not a legal review.")
     ]
     released_on: Annotated[
         date | None, Field(description="When the association's counsel marked this wording as reviewed.")
@@ -232,7 +234,9 @@ class Issue(ResponseModel):
 
     id: str
     reference: str
-    state: Annotated[str, Field(description="reserved, sealed, published, superseded, withdrawn or void.")]
+    state: Annotated[
+        str, Field(description="One of: reserved, sealed, published, superseded, withdrawn, void.")
+    ]
     campaign_id: str
     letter_id: str
     round_id: str

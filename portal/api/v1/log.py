@@ -27,7 +27,7 @@ class LogEntry(ResponseModel):
     kind: str
     subject: str
     content: dict[str, Any]
-    leaf: Annotated[str, Field(description="Its hash in the tree (RFC 6962), hexadecimal.")]
+    leaf: Annotated[str, Field(description="The Merkle leaf hash (RFC 6962), in hexadecimal.")]
 
 
 class Message(ResponseModel):
@@ -36,7 +36,7 @@ class Message(ResponseModel):
     id: str
     to: str
     template: str
-    state: Annotated[str, Field(description="queued, sent, bounced or failed.")]
+    state: Annotated[str, Field(description="One of: queued, sent, bounced, failed.")]
     created_at: datetime
     sent_at: datetime | None
     last_error: str | None

@@ -43,12 +43,14 @@ class MemberEntry(RequestModel):
 
     code: ShortText | None = None
     names: Names
-    reading: Annotated[ShortText, Field(description="In katakana; needed with a Japanese name.")] = ""
+    reading: Annotated[
+        ShortText, Field(description="The name in katakana. Required with a Japanese name.")
+    ] = ""
     kind: Literal["company", "association"] = "company"
     category: Annotated[str, Field(max_length=64, examples=["animation"])] = ""
     country: Annotated[
         str | None,
-        Field(pattern="^[A-Z]{2}$", description="ISO 3166-1. Defaults to the association's country."),
+        Field(pattern="^[A-Z]{2}$", description="An ISO 3166-1 code. Defaults to the association's country."),
     ] = None
     weight: Annotated[int, Field(ge=1, le=1_000_000), ACCEPT_WHOLE_FLOAT] = 1
     corporate_number: ShortText | None = None
@@ -94,7 +96,7 @@ class RegistryFile(RequestModel):
 class RegistryImport(RegistryFile):
     """A table of members that has already been compared with the registry."""
 
-    digest: Annotated[ShortText, Field(description="That of the difference.")]
+    digest: Annotated[ShortText, Field(description="The `digest` returned by the import preview.")]
 
 
 class Change(ResponseModel):
@@ -109,7 +111,7 @@ class ImportLine(ResponseModel):
     """One row of the file."""
 
     line: int
-    outcome: Annotated[str, Field(description="new, changed or same.")]
+    outcome: Annotated[str, Field(description="One of: new, changed, same.")]
     member_id: str | None
     names: Texts
     changes: list[Change]
@@ -120,7 +122,9 @@ class Difference(ResponseModel):
 
     digest: str
     lines: list[ImportLine]
-    absent: Annotated[list[str], Field(description="Ids of members that the file lacks; they stay.")]
+    absent: Annotated[
+        list[str], Field(description="The IDs of members missing from the file. They are not removed.")
+    ]
     report: TableReport
 
 
@@ -139,8 +143,11 @@ class Seat(ResponseModel):
     person_name: str
     email: str
     title: Texts
-    roles: Annotated[list[str], Field(description="Those in effect.")]
-    unverified: Annotated[bool, Field(description="Whether a role that binds waits for its authority.")]
+    roles: Annotated[list[str], Field(description="The roles currently in effect.")]
+    unverified: Annotated[
+        bool,
+        Field(description="Whether a signing role is inactive for lack of verified, current authority."),
+    ]
     rests: Annotated[bool, Field(description="Whether the account is disabled.")]
 
 
@@ -163,14 +170,14 @@ class Authority(ResponseModel):
 
 
 class Invitation(ResponseModel):
-    """An invitation to take a seat. Its link is never returned."""
+    """An invitation to become a user. Its link is never returned."""
 
     id: str
     member_id: str | None
     name: str
     email: str
     roles: list[str]
-    state: Annotated[str, Field(description="pending, accepted, declined or redirected.")]
+    state: Annotated[str, Field(description="One of: pending, accepted, declined, redirected.")]
     sent_at: datetime
     expires_at: datetime
     undelivered: bool
@@ -268,20 +275,20 @@ def import_registry(session: Session, act: Actor, body: RegistryImport) -> Impor
 
 @api.at("GET /members/{member_id}/seats", READ, msg("List a member’s users"))
 def list_seats(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Seat]:
-    """List a member's seats, excluding those that have ended."""
+    """List a member's users, excluding those whose seats have ended."""
     members.get_member(session, act, member_id=member_id)
     return paging.page(_list_seat_models(session, act, member_id))
 
 
 @api.at("GET /association/seats", READ, msg("List the association’s users"))
 def list_staff(session: Session, act: Actor, paging: Paging) -> Page[Seat]:
-    """List the association's seats, excluding those that have ended."""
+    """List the association's users, excluding those whose seats have ended."""
     return paging.page(_list_seat_models(session, act, None))
 
 
 @api.at("GET /authorities", READ, msg("List requests to verify signing authority"))
 def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Authority]:
-    """List the claims of authority, oldest first, including those of seats that have ended."""
+    """List the claims of signing authority, oldest first, including those of seats that have ended."""
     authorities = [
         Authority.of(
             claim,

@@ -88,8 +88,12 @@ class PublishedRecord(ResponseModel):
     editions: dict[str, PublicFile]
     withdrawn_since: Withdrawn
     since: Sequel
-    signatories: Annotated[list[Texts], Field(description="Those that are named and stand behind it now.")]
-    record: Annotated[dict[str, Any] | None, Field(description="Null once a name in it was taken off.")]
+    signatories: Annotated[
+        list[Texts], Field(description="The named signatories that still support the letter.")
+    ]
+    record: Annotated[
+        dict[str, Any] | None, Field(description="The record, or null once a name has been removed.")
+    ]
 
 
 class FileDigest(RequestModel):

@@ -74,18 +74,22 @@ class Round(ResponseModel):
     campaign_id: str
     letter_id: str
     number: int
-    state: Annotated[str, Field(description="open, carried, lapsed or cancelled.")]
+    state: Annotated[str, Field(description="One of: open, carried (passed), lapsed (expired), cancelled.")]
     subject: Texts
     revision_id: str
     revision_digest: str
     rule: dict[str, Any]
-    joint_issuers: Annotated[list[str], Field(description="Their member IDs. `rule` requires each to sign.")]
+    joint_issuers: Annotated[
+        list[str], Field(description="The member IDs of the joint issuers. `rule` requires each to sign.")
+    ]
     visibility: signoffs.Visibility
     opened_at: datetime
     deadline: datetime
     closed_at: datetime | None
     close_reason: str | None
-    countersigning: Annotated[str | None, Field(description="open, complete or refused, once it is carried.")]
+    countersigning: Annotated[
+        str | None, Field(description="Once the vote has passed, one of: open, complete, refused.")
+    ]
 
 
 class _OpenedRound(Round):
@@ -95,17 +99,19 @@ class _OpenedRound(Round):
 
 
 class Quorum(ResponseModel):
-    """The tally of a vote, in members. `held` counts approvals that a reservation keeps from counting."""
+    """The tally of a vote, in members. `held` counts approvals suspended by a reservation."""
 
     reached: bool
-    certain: Annotated[bool, Field(description="Reached, whatever the missing answers turn out to be.")]
+    certain: Annotated[
+        bool, Field(description="Whether the quorum is met however the remaining members answer.")
+    ]
     roll: int
     approved: int
     held: int
     declined: int
     abstained: int
     unanswered: int
-    missing: Annotated[list[str], Field(description="In words.")]
+    missing: Annotated[list[str], Field(description="Messages that describe what the quorum still needs.")]
 
 
 class SignoffState(ResponseModel):
@@ -116,13 +122,21 @@ class SignoffState(ResponseModel):
     names: Texts
     category: str
     state: Annotated[
-        str, Field(description="unanswered, counts; after a correction of the text waits or stale.")
+        str,
+        Field(
+            description=(
+                "One of: unanswered, counts (the answer is valid), waits (for the objection period of a"
+                " text correction to end), stale (the member must sign the corrected text)."
+            )
+        ),
     ]
     decision: Annotated[
-        str | None, Field(description="approve, approve_with_reservation, abstain or decline.")
+        str | None, Field(description="One of: approve, approve_with_reservation, abstain, decline.")
     ]
-    naming: Annotated[str | None, Field(description="Where it may be named: public, addressee or unnamed.")]
-    reservation: Annotated[str | None, Field(description="open, answered or lifted.")]
+    naming: Annotated[
+        str | None, Field(description="Where the company may be named: public, addressee or unnamed.")
+    ]
+    reservation: Annotated[str | None, Field(description="One of: open, answered, lifted.")]
     answered_at: datetime | None
 
 
@@ -246,7 +260,7 @@ def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
 
 @api.at("POST /rounds/{round_id}/close", WRITE, msg("Close a vote and declare it passed"))
 def close_round(session: Session, act: Actor, round_id: Id) -> Round:
-    """Declare the vote carried. Returns 409 unless the quorum is reached and certain to stay so."""
+    """Close the vote as passed. Returns 409 unless the quorum is met and certain to remain met."""
     return _serialize_round(signoffs.close_round(session, act, round_id=round_id))
 
 

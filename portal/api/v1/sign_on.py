@@ -26,12 +26,13 @@ class SignOnRequest(ResponseModel):
     name: str
     title: str
     email: str
-    naming: Annotated[str, Field(description="Where it may be named: public, addressee or unnamed.")]
+    naming: Annotated[str, Field(description="Where the company may be named: public, addressee or unnamed.")]
     confirmed_at: datetime
     flags: Annotated[
-        list[str], Field(description="What to check: outdated, duplicate, member, free_mail or logo.")
+        list[str],
+        Field(description="Reasons to check the request: outdated, duplicate, member, free_mail or logo."),
     ]
-    similar_members: Annotated[list[str], Field(description="The IDs of the members that it resembles.")]
+    similar_members: Annotated[list[str], Field(description="The IDs of members that resemble this company.")]
 
 
 class SignOnSelection(RequestModel):

@@ -17,7 +17,9 @@ class TableOptions(RequestModel):
     """How to read a table. Anything that is omitted is detected."""
 
     sheet: ShortText = ""
-    encoding: Annotated[ShortText, Field(description="Of a text file, such as cp932 or cp1252.")] = ""
+    encoding: Annotated[
+        ShortText, Field(description="The encoding of a text file, such as cp932 or cp1252.")
+    ] = ""
     separator: Annotated[str, Field(pattern=r"^[,;\t]?$")] = ""
     header_row: Annotated[
         Annotated[int, Field(ge=-1, lt=100), ACCEPT_WHOLE_FLOAT] | None,
@@ -28,7 +30,8 @@ class TableOptions(RequestModel):
         Field(max_length=1_000, description="The field of each column, in order; null ignores the column."),
     ] = None
     answers: Annotated[
-        dict[str, ShortText], Field(max_length=100, description="An option for each question’s key.")
+        dict[str, ShortText],
+        Field(max_length=100, description="The chosen option for each question, by its key."),
     ] = Field(default_factory=dict)
 
     def to_choices(self, schema: TableSchema) -> ImportChoices:
@@ -56,7 +59,7 @@ class TableColumn(ResponseModel):
 class TableNotice(ResponseModel):
     """A possible misreading that does not stop the import."""
 
-    code: Annotated[str, Field(description="Stable, such as hidden-rows.")]
+    code: Annotated[str, Field(description="A stable code, such as hidden-rows.")]
     message: str
 
 

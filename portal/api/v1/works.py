@@ -27,7 +27,7 @@ class Submission(ResponseModel):
     campaign_id: str
     member_id: str
     number: int
-    state: Annotated[str, Field(description="submitted, accepted or returned.")]
+    state: Annotated[str, Field(description="One of: submitted, accepted, returned.")]
     count: int
     digest: str
     submitted_at: datetime
@@ -58,9 +58,9 @@ class Work(ResponseModel):
     co_owners: list[str]
     territories: list[str]
     url: str
-    consent: Annotated[str, Field(description="Where it may be listed: public, addressee or withheld.")]
+    consent: Annotated[str, Field(description="Where the work may be listed: public, addressee or withheld.")]
     details: Annotated[
-        dict[str, Any], Field(description="What few works have: other titles, rights, shares.")
+        dict[str, Any], Field(description="Optional details: other titles, rights and shares.")
     ]
 
 

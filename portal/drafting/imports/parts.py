@@ -21,7 +21,7 @@ from portal.drafting.text.document import BlockKind
 
 
 class Part(StrEnum):
-    """What a block of an imported letter is. The values are the API's codes."""
+    """The role of a block in an imported letter, such as the date or the salutation."""
 
     legend = auto()
     reference = auto()
