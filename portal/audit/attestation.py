@@ -165,7 +165,7 @@ def request_attestations(
                 _store_attestation, act, Attestation(party.kind, party.name, checkpoint.size, at), evidence
             )
         except PortalError as error:
-            _log.warning("%s has not attested the log: %s", party.name, error.sentence)
+            _log.warning("Log attestation by %s failed: %s", party.name, error.sentence)
             results.append((party.name, error.sentence))
         else:
             results.append((party.name, None))

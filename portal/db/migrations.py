@@ -119,7 +119,9 @@ def run_migrations(database: Database, revision: str = "head", *, down: bool = F
         except OperationalError as error:
             if getattr(error.orig, "sqlstate", None) not in _LOCK_ERROR_STATES:
                 raise
-        logging.getLogger(__name__).warning("a table is in use, perhaps by a backup; the migration waits")
+        logging.getLogger(__name__).warning(
+            "A table is locked, possibly by a backup; retrying the migration."
+        )
         time.sleep(_RETRY_DELAY)
 
 

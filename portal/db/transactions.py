@@ -71,7 +71,7 @@ def _translate_errors(*, writing: bool) -> Iterator[None]:
         if state in _TIMEOUT_STATES:
             raise DatabaseBusyError from error
         if state == _DISK_FULL or getattr(error.orig, "sqlite_errorname", "") == "SQLITE_FULL":
-            _log.error("the database's disk is full")
+            _log.error("The database disk is full.")
             raise DatabaseBusyError(_DISK_FULL_MESSAGE) from error
         silent = state is None and isinstance(error, OperationalError | InterfaceError)
         if (
@@ -80,7 +80,7 @@ def _translate_errors(*, writing: bool) -> Iterator[None]:
             or state in _SERVER_DOWN_STATES
             or (writing and state == _READ_ONLY_STATE)
         ):
-            _log.warning("the database does not answer: %s", error.orig)
+            _log.warning("The database is unavailable: %s", error.orig)
             raise DatabaseUnreachableError from error
         raise
 

@@ -242,7 +242,7 @@ def load_session(session: Session, token: str, at: datetime, *, touch: bool = Tr
         try:
             db.run(_touch, system_actor(at), session_id=row.id)
         except (DBAPIError, DatabaseBusyError):
-            logging.getLogger(__name__).exception("it is not written down that a session was used")
+            logging.getLogger(__name__).exception("Could not update the session's last activity time.")
     return _session_view(row, person=row)
 
 

@@ -158,7 +158,7 @@ class Worker:
                 failures = 0
             except (SQLAlchemyError, PortalError, OSError):
                 failures += 1
-                log.exception("the worker cannot work; trying again")
+                log.exception("Worker loop failed; retrying.")
                 stop.wait(min(failures, 5))  # Keep it short: letters and receipts are waiting.
                 continue
             if not busy:
@@ -179,11 +179,11 @@ class Worker:
             try:
                 self._handlers[taken.kind](system_actor(at), taken.payload)
             except queue.RetryLaterError as exc:
-                log.warning("job %s (%s) will be retried: %s", taken.id, taken.kind, exc)
+                log.warning("Job %s (%s) will be retried: %s", taken.id, taken.kind, exc)
                 error, delay = str(exc), exc.delay
             except Exception as exc:
                 # Do not log the job's key, which may contain a credential.
-                log.exception("job %s (%s) failed, attempt %s", taken.id, taken.kind, taken.attempts)
+                log.exception("Job %s (%s) failed on attempt %s.", taken.id, taken.kind, taken.attempts)
                 error = f"{type(exc).__name__}: {exc}"
         if error is None:
             still_leased = db.run(queue.finish_job, system_actor(now()), taken=taken, owner=self.owner)
@@ -198,7 +198,7 @@ class Worker:
                 delay=delay,
             )
         if not still_leased:
-            log.warning("job %s (%s) was taken over by another worker meanwhile", taken.id, taken.kind)
+            log.warning("Job %s (%s) was reclaimed by another worker while it ran.", taken.id, taken.kind)
         facts = {
             "event": "job",
             "kind": taken.kind,
@@ -219,7 +219,7 @@ class Worker:
                 try:
                     db.run(queue.extend_lease, system_actor(now()), taken=taken, owner=self.owner)
                 except (SQLAlchemyError, PortalError):
-                    log.exception("no heartbeat for job %s (%s)", taken.id, taken.kind)
+                    log.exception("Could not record the heartbeat of job %s (%s).", taken.id, taken.kind)
 
         thread = threading.Thread(target=beat, name=f"heartbeat {taken.kind}", daemon=True)
         thread.start()

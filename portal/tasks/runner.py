@@ -93,7 +93,7 @@ class TaskProgress:
                 total=total,
             )
         except (SQLAlchemyError, Conflict, DatabaseBusyError):
-            log.warning("progress could not be written", exc_info=True)  # Retry on the next call.
+            log.warning("Could not save the task's progress.", exc_info=True)  # Retry on the next call.
             still_owned = True
         self._written = time.monotonic()
         if not still_owned:
@@ -247,7 +247,7 @@ def make_run_handler(works: Mapping[str, TaskHandler]) -> JobHandler:
         except Exception:
             if begun.tries < MAX_TASK_ATTEMPTS:
                 raise  # The queue retries the job.
-            log.exception("errand %s (%s) is given up", begun.id, begun.kind)
+            log.exception("Background task %s (%s) failed permanently.", begun.id, begun.kind)
             _fail_task(begun, progress.now(), _INTERNAL_ERROR)
 
     return do

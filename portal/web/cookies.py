@@ -55,5 +55,5 @@ def _get_token_state(token: str) -> str:
     try:
         return get_hooks().get_token_state(token)
     except (SQLAlchemyError, PortalError):
-        log.exception("the cookie is not written")
+        log.exception("Could not check the session token; the cookie was not written.")
         return "unknown"

@@ -224,14 +224,14 @@ def handle_http_error(error: HTTPException) -> ResponseReturnValue:
 
 
 def _handle_storage_error(error: StorageUnavailableError) -> ResponseReturnValue:
-    log.error("no files, request %s: %s", current_request_id(), error)
+    log.error("The file store is unavailable in request %s: %s", current_request_id(), error)
     return _build_error_response(503, "files-out-of-reach", error.sentence)
 
 
 def _handle_unexpected_error(error: Exception) -> ResponseReturnValue:
     if current_app.testing or current_app.debug:
         raise error
-    log.error("unexpected error, request %s", current_request_id(), exc_info=error)
+    log.error("Unexpected error in request %s", current_request_id(), exc_info=error)
     if db.has_committed(current_request_id()):
         message = msg("A server error occurred. Check whether your action took effect before trying again.")
         return _build_error_response(500, "unexpected", message)

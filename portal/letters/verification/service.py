@@ -171,7 +171,7 @@ def count_verification(act: Actor, limit: str = "verify") -> None:
     try:
         db.run(throttle_verification, act, limit)
     except (DBAPIError, errors.DatabaseBusyError):
-        logging.getLogger(__name__).exception("a check is not counted")
+        logging.getLogger(__name__).exception("Could not update the verification count.")
 
 
 def look_up_reference(act: Actor, reference: str) -> RegisterEntry | None:

@@ -44,20 +44,20 @@ class MetricsRecorder:
         values.ValueClass = values.MultiProcessValue()  # type: ignore[no-untyped-call]  # prometheus_client does not annotate this
         self._requests = Histogram(
             "rensho_request_seconds",
-            "Time until the answer began to be sent.",
+            "Time until the response starts.",
             ["method", "route", "status"],
             buckets=_REQUEST_BUCKETS,
             registry=None,
         )
         self._use_cases = Counter(
             "rensho_use_cases",
-            "What was carried out or refused, by outcome.",
+            "Use cases executed or rejected, by outcome.",
             ["use_case", "outcome"],
             registry=None,
         )
         self._violations = Counter(
             "rensho_policy_violations",
-            "What browsers say that the pages' security policy kept out.",
+            "Content Security Policy violations reported by browsers.",
             ["rule"],
             registry=None,
         )
@@ -122,7 +122,7 @@ class _DatabaseCollector(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics. Called once per scrape."""
-        gauge = GaugeMetricFamily("rensho_check", "1 where a check of /readyz is well.", labels=["check"])
+        gauge = GaugeMetricFamily("rensho_check", "1 if the /readyz check passes.", labels=["check"])
         for name, good in self._checks.items():
             gauge.add_metric([name], float(good))
         yield gauge
@@ -139,16 +139,21 @@ def _read_database_metrics(session: Session, act: Actor) -> Sequence[Metric]:
     entries = {"all": log.get_log_size(session), "signed": signed.size if signed else 0}
     seconds = metrics.list_sealing_durations(session, act)
     return (
-        _build_gauge("rensho_queue_waiting", "What is due and not done.", "queue", waiting),
+        _build_gauge("rensho_queue_waiting", "Items that are due and unfinished.", "queue", waiting),
         _build_gauge(
-            "rensho_queue_oldest_seconds", "For how long the first of it has been due.", "queue", oldest
+            "rensho_queue_oldest_seconds", "How long the oldest item has been due.", "queue", oldest
         ),
-        _build_gauge("rensho_queue_given_up", "What is not tried any more.", "queue", failed),
-        _build_gauge("rensho_rounds", "Votes.", "state", vote_metrics.count_rounds_by_state(session, act)),
+        _build_gauge("rensho_queue_given_up", "Items that failed permanently.", "queue", failed),
         _build_gauge(
-            "rensho_log_entries", "Entries of the log: all, and those signed for.", "which", entries
+            "rensho_rounds",
+            "Signing rounds, by state.",
+            "state",
+            vote_metrics.count_rounds_by_state(session, act),
         ),
-        _build_histogram("rensho_seal_seconds", "From a letter's number to its seal.", seconds),
+        _build_gauge(
+            "rensho_log_entries", "Log entries: all, and those covered by a checkpoint.", "which", entries
+        ),
+        _build_histogram("rensho_seal_seconds", "Time from numbering a letter to sealing it.", seconds),
     )
 
 

@@ -92,7 +92,7 @@ def _register_csp_endpoint(app: Flask, measures: MetricsRecorder | None) -> None
                     "script": violation.script,
                 }
                 log.warning(
-                    "%s kept out %s on %s",
+                    "Content Security Policy directive %s blocked %s on %s",
                     violation.directive,
                     violation.kept_out,
                     violation.page,

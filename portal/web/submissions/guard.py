@@ -135,7 +135,7 @@ def _store_result(submission: Submission, location: str | None) -> None:
             service.delete_expired_submissions(session, datetime.now(UTC))
     except (DatabaseBusyError, DatabaseUnreachableError, SQLAlchemyError) as error:
         # The use case has committed, so its response must still be sent.
-        log.warning("could not store a form's result page: %s", type(error).__name__)
+        log.warning("Could not store a form's result page: %s", type(error).__name__)
 
 
 def _remove_guard(_error: BaseException | None = None) -> None:
