@@ -41,7 +41,8 @@ def get_original_name(module: str, qualname: str) -> str:
 
 
 def _warn(old: str, new: str) -> None:
-    warnings.warn(f"{old} is deprecated; use {new}", DeprecationWarning, stacklevel=_count_own_frames())
+    advice = "the portal no longer uses it" if new.startswith("portal._deprecated.") else f"use {new}"
+    warnings.warn(f"{old} is deprecated; {advice}", DeprecationWarning, stacklevel=_count_own_frames())
 
 
 def _count_own_frames() -> int:

@@ -41,7 +41,6 @@ from portal.identity import views as identity
 from portal.letters import views as letters
 from portal.letters.installation import Installation, open_installation
 from portal.letters.seal.signer import SealKeyError
-from portal.lib.pdf.text.font_files import release_large_fonts
 from portal.members import views as members
 from portal.notifications import mailer
 from portal.notifications import views as notifications
@@ -213,7 +212,6 @@ def _init_request_handling(app: Flask) -> None:
     app.before_request(resume.offer_new_code)
     app.before_request(access.check_access)
     submissions.init(app)
-    app.teardown_request(lambda _error: release_large_fonts())  # Few requests draw a PDF.
 
 
 def _add_middleware(

@@ -4,9 +4,7 @@ import gc
 import os
 
 from portal.core.gc_pause import pause_gc
-from portal.lib.allocator import configure_allocator
 
-configure_allocator()
 with pause_gc():  # Garbage collection slows start-up and finds nothing to free.
     from portal import db
     from portal.app import create_app

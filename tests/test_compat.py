@@ -6,6 +6,7 @@ import sys
 import warnings
 
 import pytest
+from stdnum.exceptions import InvalidChecksum
 
 from portal import _compat
 from portal.core.actor import Actor
@@ -76,3 +77,18 @@ def test_deprecated_module_path_can_still_be_run_as_a_script(monkeypatch, capsys
     with pytest.raises(SystemExit, match="0"):
         runpy.run_module("portal.cli_api", run_name="__main__", alter_sys=True)
     assert "list-members" in capsys.readouterr().out
+
+
+def test_warning_for_an_unused_definition_names_no_replacement():
+    with pytest.warns(DeprecationWarning, match="allocator is deprecated; the portal no longer uses it"):
+        importlib.import_module("portal.lib.allocator")
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_deprecated_identifier_parser_keeps_its_results_and_errors():
+    parse = importlib.import_module("portal.works.fields.identifier_fast_path").parse_identifier_fast
+    assert parse("isbn", "9784088725093") == ("978-4-08-872509-3", True)
+    assert parse("isbn", "none") is parse("doi", "10.1000/1") is None
+    for scheme, text in (("isbn", "9784088725094"), ("iswc", "T-034.524.680-2")):
+        with pytest.raises(InvalidChecksum):
+            parse(scheme, text)

@@ -28,7 +28,6 @@ from portal.web.form_recovery import get_return_path
 from portal.web.forms import render_seat_field
 from portal.web.hooks import get_hooks
 from portal.web.jinja import environment, filters
-from portal.web.jinja.catalogues import SharedCatalogueDomain
 from portal.web.jinja.filters import finalize, get_native_language_name
 from portal.web.jinja.highlight import highlight_company_name, highlight_matches
 from portal.web.local_access import is_demo_available, is_inbox_available
@@ -150,7 +149,7 @@ def init(app: Flask, settings: Settings) -> None:
     """Set up localization, template filters and template globals on *app*."""
     app.config["BABEL_TRANSLATION_DIRECTORIES"] = str(TRANSLATIONS)
     app.config["BABEL_DEFAULT_TIMEZONE"] = settings.timezone
-    Babel(app, locale_selector=select_locale).domain_instance = SharedCatalogueDomain()
+    Babel(app, locale_selector=select_locale)
     app.register_blueprint(bp)
     app.register_blueprint(styleguide.bp)
     assets.init(app)

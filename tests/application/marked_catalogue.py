@@ -20,7 +20,8 @@ from unittest.mock import patch
 from xml.etree.ElementTree import Element
 
 import sqlalchemy as sa
-from babel import Locale
+from babel import Locale, support
+from flask_babel import Domain
 
 from portal import db
 from portal.config import ROOT
@@ -64,9 +65,11 @@ class MarkingTranslations(gettext.NullTranslations):
 @contextmanager
 def mark_translations() -> Iterator[None]:
     """Mark every translated message, in any language."""
-    marks = MarkingTranslations()
+    marks, babel_marks = MarkingTranslations(), support.NullTranslations()
+    babel_marks.add_fallback(marks)
     with (
         patch.object(messages, "load_catalogue", lambda _language: marks),
+        patch.object(Domain, "get_translations", lambda _domain: babel_marks),
         # These build the letter's own text in both languages, without the catalogue.
         patch.object(coalition, "_describe_in_english", _between_marks(coalition._describe_in_english)),
         patch.object(coalition, "_describe_in_japanese", _between_marks(coalition._describe_in_japanese)),

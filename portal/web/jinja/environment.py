@@ -15,7 +15,6 @@ from markupsafe import Markup
 
 from portal.core.i18n import messages
 from portal.core.i18n.numbers import format_parameter
-from portal.lib.allocator import release_free_memory
 from portal.web.context import current_language
 
 _FIXED_URLS: Final = "rensho-fixed-urls"
@@ -30,12 +29,6 @@ class TemplateEnvironment(Environment):
         """Load a template under a lock, so that threads do not all compile the base template at startup."""
         with self._loading:
             return super().get_template(*args, **kw)
-
-    def compile(self, *args: Any, **kw: Any) -> Any:
-        """Compile a template, then release the compiler's working memory: 10 MB for the largest."""
-        code = super().compile(*args, **kw)
-        release_free_memory()
-        return code
 
     def make_globals(self, d: MutableMapping[str, Any] | None) -> MutableMapping[str, Any]:
         """Return the globals as a plain dict. Jinja's ChainMap is slow to copy for every page and import."""

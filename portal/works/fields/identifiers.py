@@ -5,8 +5,7 @@ registered. Only the first two can be checked offline. `IdentifierValidity` repo
 `docs/reference/identifiers.md` describes what each scheme can detect.
 
 python-stdnum validates the schemes it supports. ISWC (ISO 15707), EIDR, DOI, JASRAC codes and catalogue
-numbers are implemented here. `portal.works.fields.identifier_cleanup` strips the text around a number, and
-`portal.works.fields.identifier_fast_path` gives the same results faster for the usual formats.
+numbers are implemented here. `portal.works.fields.identifier_cleanup` strips the text around a number.
 """
 
 from __future__ import annotations
@@ -26,7 +25,6 @@ from stdnum.iso7064 import mod_37_36
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.tables.values.numbers import is_scientific_notation
-from portal.works.fields import identifier_fast_path
 from portal.works.fields.identifier_cleanup import detect_scheme, extract_identifier
 
 
@@ -59,7 +57,6 @@ SCHEME_NAMES: Final[dict[IdentifierScheme, str]] = {
     IdentifierScheme.wikidata: "Wikidata",
     IdentifierScheme.registration: "Copyright Reg.",
 }
-_BY_NAME: Final = {name: scheme for scheme, name in SCHEME_NAMES.items()}
 
 
 class IdentifierValidity(StrEnum):
@@ -167,24 +164,12 @@ def parse_identifier(scheme: IdentifierScheme | str, text: str) -> Identifier:
     Accept full-width characters, spaces, hyphens, the scheme's name or URL as a prefix, and a trailing note
     in brackets.
     """
-    if type(scheme) is not IdentifierScheme:
-        scheme = IdentifierScheme(scheme)
-    if identifier := _try_fast_path(scheme, text):
-        return identifier
-    plain = extract_identifier(scheme, text)
-    return _try_fast_path(scheme, plain) or parse_identifier_slow(scheme, plain)
+    scheme = IdentifierScheme(scheme)
+    return _parse_bare_identifier(scheme, extract_identifier(scheme, text))
 
 
-def _try_fast_path(scheme: IdentifierScheme, text: str) -> Identifier | None:
-    try:
-        parsed = identifier_fast_path.parse_identifier_fast(scheme, text)
-    except InvalidChecksum as error:
-        raise _checksum_error(scheme, text.strip()) from error
-    return Identifier(scheme, *parsed) if parsed else None
-
-
-def parse_identifier_slow(scheme: IdentifierScheme, plain: str) -> Identifier:
-    """Parse the output of `extract_identifier` in any format. This slow path is authoritative."""
+def _parse_bare_identifier(scheme: IdentifierScheme, plain: str) -> Identifier:
+    """Parse the output of `extract_identifier`."""
     if len(plain) > 300:
         raise _format_error(scheme, plain[:40] + "…")
     if is_scientific_notation(plain):
@@ -218,9 +203,6 @@ def parse_prefixed_identifier(text: str) -> Identifier:
 
     Raise `InvalidIdentifierError` if the scheme is unknown or the number is invalid.
     """
-    name, _, number = text.partition(" ")
-    if name in _BY_NAME and (identifier := _try_fast_path(_BY_NAME[name], number)):
-        return identifier  # The format of the portal's own exports.
     plain = unicodedata.normalize("NFKC", text).strip()
     if scheme := detect_scheme(plain):
         return parse_identifier(scheme, plain)
@@ -311,7 +293,7 @@ def _parse_iswc(scheme: IdentifierScheme, text: str) -> Identifier:
     digits = [int(c) for c in compact[1:]]
     total = 1 + sum(place * digit for place, digit in enumerate(digits[:9], start=1))
     if (10 - total % 10) % 10 != digits[9]:
-        raise _checksum_error(scheme, text)
+        raise InvalidChecksum
     n = compact[1:]
     return Identifier(scheme, f"T-{n[:3]}.{n[3:6]}.{n[6:9]}-{n[9]}", checked=True)
 

@@ -9,24 +9,18 @@ from __future__ import annotations
 import gzip
 import hashlib
 import struct
-import threading
 import tomllib
-import weakref
 from array import array
-from bisect import bisect_left
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from functools import cache, cached_property, lru_cache, partial
+from functools import cache, cached_property, lru_cache
 from pathlib import Path
 from typing import Any
 
 import uharfbuzz as hb
 
-from portal.lib.allocator import release_free_memory
-
 FONTS_DIR = Path(__file__).parent / "faces"
-_LARGE_FONT_BYTES = 1_000_000  # The Japanese, Chinese and Korean fonts take up to 8 MB each.
 _NO_LIGATURES = {"liga": False, "clig": False, "dlig": False}
 
 
@@ -64,89 +58,28 @@ class FontMetrics:
     fixed: bool
 
 
-class _CharacterMap(Mapping[int, int]):
-    """The glyph id of each code point. For a Japanese font, a dictionary would be 15 times as large."""
-
-    def __init__(self, font: Any) -> None:
-        self._codes = array("I", sorted(font.face.unicodes))
-        self._gids = array("H", map(font.get_nominal_glyph, self._codes))
-
-    def __getitem__(self, code: int) -> int:
-        at = bisect_left(self._codes, code)
-        if at == len(self._codes) or self._codes[at] != code:
-            raise KeyError(code)
-        gid: int = self._gids[at]
-        return gid
-
-    def __iter__(self) -> Iterator[int]:
-        return iter(self._codes)
-
-    def __len__(self) -> int:
-        return len(self._codes)
-
-
-class _OpenFont:
-    """A font file in memory. Unlike HarfBuzz's objects, it supports weak references."""
-
-    def __init__(self, data: bytes) -> None:
-        self.shaper = hb.Font(hb.Face(hb.Blob(data)))
-
-
-class _HeldFonts(threading.local):
-    """The font files that the current thread keeps in memory."""
-
-    def __init__(self) -> None:
-        self.fonts: set[_OpenFont] = set()
-
-
-_held = _HeldFonts()
-
-
-def release_large_fonts() -> None:
-    """Free the large font files that this thread has used, unless another thread holds them too.
-
-    Their character maps and widths stay, which is enough to check and measure ordinary text.
-    """
-    if _held.fonts:
-        _held.fonts.clear()
-        release_free_memory()
-
-
 class FontFace:
     """A font with TrueType outlines. It is shared between documents, and only its caches change."""
 
-    def __init__(self, name: str, data: bytes, *, reload: Callable[[], bytes] | None = None) -> None:
-        """With *reload*, which returns *data* again, `release_large_fonts` can free a large font's file."""
+    def __init__(self, name: str, data: bytes, *, reload: Callable[[], bytes] | None = None) -> None:  # noqa: ARG002
+        """Open the font file *data*. *reload* is deprecated and ignored."""
         self.name = name
-        font = _OpenFont(data)
-        self._font = weakref.ref(font)
-        self._reload = reload
-        self._permanent = font if reload is None or len(data) < _LARGE_FONT_BYTES else None
+        self._shaper = hb.Font(hb.Face(hb.Blob(data)))
         if "glyf" not in self.outlines.table_tags:
             raise ValueError(f"{name} has no TrueType outlines, which a PDF font of this kind needs")
         self._scale: float = 1000 / self.outlines.upem
-        self.gids: Mapping[int, int] = _CharacterMap(font.shaper)
-        advances = map(font.shaper.get_glyph_h_advance, range(self.outlines.glyph_count))
+        self.gids: Mapping[int, int] = {
+            code: self._shaper.get_nominal_glyph(code) for code in self.outlines.unicodes
+        }
+        advances = map(self._shaper.get_glyph_h_advance, range(self.outlines.glyph_count))
         self.advances = array("i", (round(advance * self._scale) for advance in advances))
         self.postscript = str(self.outlines.get_name(hb.OTNameIdPredefined.POSTSCRIPT_NAME)).replace(" ", "")
         self.metrics = self._metrics()
         self._plain_glyphs: dict[str, Glyph] = {}
 
     @property
-    def _shaper(self) -> Any:
-        if self._permanent:
-            return self._permanent.shaper
-        font = self._font()
-        if font is None:
-            assert self._reload is not None
-            font = _OpenFont(self._reload())
-            self._font = weakref.ref(font)
-        _held.fonts.add(font)
-        return font.shaper
-
-    @property
     def outlines(self) -> Any:
-        """HarfBuzz's face. Do not store it, or `release_large_fonts` cannot free it."""
+        """HarfBuzz's face."""
         return self._shaper.face
 
     def get_plain_glyph(self, char: str) -> Glyph:
@@ -252,7 +185,7 @@ def load_font_catalogue() -> dict[str, dict[str, str]]:
 @cache
 def load_face(name: str) -> FontFace:
     """Load and cache the face *name*. Raises `ValueError` if its file has been modified."""
-    return FontFace(name, _read_font_file(name), reload=partial(_read_font_file, name))
+    return FontFace(name, _read_font_file(name))
 
 
 def _read_font_file(name: str) -> bytes:
