@@ -59,6 +59,7 @@ from portal.web.cookies import SessionCookie
 from portal.web.csrf import FormProtection
 from portal.web.form_parser import LimitedFormRequest
 from portal.web.hooks import EXTENSION_KEY
+from portal.web.installation import INSTALLATION_KEY, SETTINGS_KEY
 from portal.web.jinja.environment import TemplateEnvironment
 from portal.web.layout import NavigationItem
 from portal.web.submissions import guard as submissions
@@ -118,8 +119,8 @@ def create_app(settings: Settings | None = None) -> Flask:
     _configure(app, settings)
     app.extensions |= {
         EXTENSION_KEY: hooks.create_hooks(installation),
-        "rensho-settings": settings,
-        "rensho-house": installation,
+        SETTINGS_KEY: settings,
+        INSTALLATION_KEY: installation,
         "rensho-log-key": installation.log_key,
         "rensho-passing": installation.passing,
         "rensho-worker": partial(make_worker, installation),

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import partial, wraps
 from typing import Any, ClassVar
 
-from flask import Blueprint, Response, current_app, jsonify, request
+from flask import Blueprint, Response, jsonify, request
 from flask.blueprints import BlueprintSetupState
 from sqlalchemy.orm import Session
 
@@ -37,6 +37,7 @@ from portal.core.errors import FieldError, Forbidden, PortalError, StaleDataErro
 from portal.core.i18n.messages import msg
 from portal.web.access import public
 from portal.web.context import current_actor
+from portal.web.installation import current_installation
 from portal.web.responses import build_content_disposition
 
 bp = Blueprint("v1", __name__)
@@ -91,7 +92,7 @@ def _handle_operation(operation: Operation, parts: dict[str, str]) -> Response:
         return _run_write(operation, caller, key, use_case)
     result = db.read(use_case, act)
     if isinstance(result, Download):
-        data = current_app.extensions["rensho-house"].files.get(result.digest)
+        data = current_installation().files.get(result.digest)
         return Response(
             data,
             mimetype="application/octet-stream",
@@ -130,7 +131,7 @@ def _parse_arguments(operation: Operation) -> dict[str, Any]:
             operation.paging, request.args.to_dict(flat=False)
         )
     if "house" in operation.takes:
-        arguments["house"] = current_app.extensions["rensho-house"]
+        arguments["house"] = current_installation()
     return arguments
 
 

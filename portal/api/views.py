@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from datetime import timedelta
 from typing import TypeVar
 
-from flask import Blueprint, Response, current_app, redirect, render_template, request, url_for
+from flask import Blueprint, Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -27,7 +27,6 @@ from portal.api.rest.scopes import Scope
 from portal.api.v1 import GROUPS
 from portal.api.webhooks import delivery
 from portal.api.webhooks import service as webhooks
-from portal.config import Settings
 from portal.core.errors import Conflict, FieldError, NotFound, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
@@ -36,17 +35,13 @@ from portal.identity.views.base import attach_field_errors
 from portal.web.access import public, route
 from portal.web.context import current_actor, override_language
 from portal.web.forms import Form
+from portal.web.installation import current_settings
 from portal.web.parameters import get_int_parameter
 from portal.web.responses import flash_and_redirect
 from portal.web.submissions.guard import set_result_page
 
 bp = Blueprint("api", __name__)
 T = TypeVar("T")
-
-
-def _get_settings() -> Settings:
-    settings: Settings = current_app.extensions["rensho-settings"]
-    return settings
 
 
 def _submit_secret_form(form: Form, make: Callable[[], T]) -> tuple[T | None, Sequence[FieldError], int]:
@@ -69,7 +64,7 @@ def _submit_secret_form(form: Form, make: Callable[[], T]) -> tuple[T | None, Se
 @public(bp, "/api/docs")
 def docs() -> ResponseReturnValue:
     """Show the API reference."""
-    return render_template("api/docs.html", groups=GROUPS, base=_get_settings().base_url + API_PREFIX)
+    return render_template("api/docs.html", groups=GROUPS, base=current_settings().base_url + API_PREFIX)
 
 
 # --- Tokens ---
@@ -98,7 +93,7 @@ def tokens_() -> ResponseReturnValue:
         problems=problems,
         tokens=db.read(tokens.list_tokens, current_actor()),
         revoke=RevokeTokenForm(formdata=None).binds,
-        token_url=_get_settings().base_url + TOKEN_PATH,
+        token_url=current_settings().base_url + TOKEN_PATH,
     ), status
 
 
@@ -124,7 +119,7 @@ def webhooks_() -> ResponseReturnValue:
             form.prove(),
             url=form.url.data,
             kinds=kinds,
-            secret_key=_get_settings().secrets,
+            secret_key=current_settings().secrets,
         )
 
     secret, problems, status = _submit_secret_form(form, make)
@@ -149,7 +144,7 @@ def webhook(endpoint_id: str) -> ResponseReturnValue:
             form.prove(),
             endpoint_id=endpoint_id,
             at_once=form.at_once.data,
-            secret_key=_get_settings().secrets,
+            secret_key=current_settings().secrets,
         )
 
     secret, problems, status = _submit_secret_form(form, make)
@@ -208,7 +203,7 @@ def calendar() -> ResponseReturnValue:
     """Show or create the URL of the seat's calendar feed."""
     act, feed_url = current_actor(), None
     if request.method == "POST":
-        feed_url = _get_settings().base_url + url_for(
+        feed_url = current_settings().base_url + url_for(
             ".feed", token=db.run(tokens.create_calendar_token, act).secret
         )
     return render_template(

@@ -8,7 +8,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
-from flask import current_app
 
 from portal.cli.base import (
     exit_with_error,
@@ -21,6 +20,7 @@ from portal.cli.base import (
 from portal.core.actor import system_actor
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
+from portal.web.installation import current_installation
 
 if TYPE_CHECKING:
     from portal.ops.backup.recovery import RecoveryResult
@@ -51,7 +51,7 @@ def backup(file: Path, keys: Path | None) -> None:
         result = create_backup(
             file,
             act,
-            house=current_app.extensions["rensho-house"],
+            house=current_installation(),
             passphrase=_read_passphrase(keys),
         )
     except PortalError as error:
@@ -106,7 +106,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: boo
 
     require_readable(file, checkpoint)
     newest = extract_checkpoint(checkpoint) if checkpoint else None
-    act, house = system_actor(datetime.now(UTC)), current_app.extensions["rensho-house"]
+    act, house = system_actor(datetime.now(UTC)), current_installation()
     recovered = None
     try:
         passphrase = _read_passphrase(keys) if keys else house.settings.backup_passphrase or None

@@ -8,12 +8,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
 import click
-from flask import current_app, has_app_context
+from flask import has_app_context
 from flask.cli import AppGroup, ScriptInfo
 
 from portal.config import Settings
 from portal.core.errors import PortalError, ValidationError
 from portal.core.i18n.messages import SOURCE_LANGUAGE, LazyMessage, match_language, msg
+from portal.web.installation import current_installation, current_settings
 
 if TYPE_CHECKING:
     from portal.letters.installation import Installation
@@ -29,14 +30,12 @@ def load_installation() -> Installation:
     if not has_app_context():
         context = click.get_current_context()
         context.with_resource(context.ensure_object(ScriptInfo).load_app().app_context())
-    installation: Installation = current_app.extensions["rensho-house"]
-    return installation
+    return current_installation()
 
 
 def get_settings() -> Settings:
     """Return the loaded application's settings."""
-    settings: Settings = current_app.extensions["rensho-settings"]
-    return settings
+    return current_settings()
 
 
 def get_terminal_language() -> str:

@@ -26,6 +26,7 @@ from portal.core.encryption import Secrets, create_cipher
 from portal.core.files import write_file_atomically
 from portal.core.i18n.messages import msg, msg_plural
 from portal.db import Base
+from portal.web.installation import current_installation
 
 ENCRYPTED_TABLES: Final = {
     "totp": "totp",
@@ -161,7 +162,7 @@ def attest() -> None:
     Contacts the configured witnesses and timestamp authorities.
     """
     require_database()
-    installation, act = current_app.extensions["rensho-house"], system_actor(datetime.now(UTC))
+    installation, act = current_installation(), system_actor(datetime.now(UTC))
     if not installation.attesters:
         print_error(
             msg(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from flask import Blueprint, Response, current_app, render_template, request, url_for
+from flask import Blueprint, Response, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from markupsafe import Markup, escape
 
@@ -26,6 +26,7 @@ from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import TableColumn, TableFilter, TableSpec
 from portal.web.context import current_actor
 from portal.web.hooks import get_hooks
+from portal.web.installation import current_settings
 from portal.web.local_access import is_inbox_available
 from portal.web.responses import build_content_disposition, flash_and_redirect
 
@@ -232,7 +233,7 @@ def get_mail_warning() -> warning.MailWarning | None:
 @bp.app_template_global()
 def lacks_mail_server() -> bool:
     """Return True if an installation in real use holds its emails until a server is entered."""
-    settings: Settings = current_app.extensions["rensho-settings"]
+    settings = current_settings()
     if not settings.lacks_mail_server:
         return False
     return not (settings.accepts_stored_mail and get_hooks().has_stored_mail_server())
@@ -245,8 +246,7 @@ def require_inbox_access() -> Settings:
     """Return the settings if this request may read the inbox; raise `NotFound` otherwise."""
     if not is_inbox_available():
         raise NotFound
-    settings: Settings = current_app.extensions["rensho-settings"]
-    return settings
+    return current_settings()
 
 
 def linkify_text(text: str) -> Markup:

@@ -20,13 +20,13 @@ from portal.identity import service as identity
 from portal.identity.views.login import finish_sign_in
 from portal.letters import service as letters
 from portal.letters.verification import service as verification
-from portal.letters.views.base import current_installation
 from portal.letters.views.letters import ReferenceForm, VerifyForm
 from portal.notifications.inbox import read_inbox_message
 from portal.rehearsal import demo, demo_letter, demo_sign_on, scenario
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.forms import Form
+from portal.web.installation import current_installation
 from portal.web.local_access import is_demo_available
 
 bp = Blueprint("demo", __name__)

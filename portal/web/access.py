@@ -11,7 +11,6 @@ from flask.typing import ResponseReturnValue
 from flask_login import current_user
 from werkzeug.exceptions import BadRequest
 
-from portal.config import Settings
 from portal.core.errors import Forbidden, NotFound, PortalError, StaleDataError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import POLICY, SELF_SERVICE_PERMISSIONS, Permission
@@ -27,6 +26,7 @@ from portal.web.forms import (
     SEAT_FIELD,
 )
 from portal.web.hooks import get_hooks
+from portal.web.installation import current_settings
 
 View = TypeVar("View", bound=Callable[..., ResponseReturnValue])
 PUBLIC = "public"
@@ -199,7 +199,7 @@ def reject_malformed_request() -> None:
     This covers an unknown Host header, a body over the route's size limit, NUL characters (which the database
     cannot store) and integers in the URL that exceed 64 bits.
     """
-    settings: Settings = current_app.extensions["rensho-settings"]
+    settings = current_settings()
     if request.endpoint not in PROBE_ENDPOINTS and _get_host_name() not in settings.hosts:
         raise PortalError(msg("This portal is available only at %(address)s.", address=settings.base_url))
     if any(isinstance(value, int) and abs(value) >> 63 for value in (request.view_args or {}).values()):

@@ -9,10 +9,10 @@ from __future__ import annotations
 from ipaddress import ip_address
 from typing import Final
 
-from flask import current_app, request
+from flask import request
 
-from portal.config import Settings
 from portal.web.hooks import get_hooks
+from portal.web.installation import current_settings
 
 # Parts of lowercase header names that proxies, tunnels and CDNs add, such as X-Forwarded-For,
 # X-Original-Forwarded-For, True-Client-IP and CF-Connecting-IP.
@@ -22,25 +22,20 @@ _FORWARDING_NAMES: Final = frozenset({"via", "cdn-loop"})
 
 def is_demo_available() -> bool:
     """Return True if this request may use the demo sign-in and see the demo's one-time codes."""
-    return _get_settings().demo and _is_direct_local_request()
+    return current_settings().demo and _is_direct_local_request()
 
 
 def is_inbox_available() -> bool:
     """Return True if this request may read the inbox: in demo mode, or when no mail server is set."""
-    settings = _get_settings()
+    settings = current_settings()
     if not (settings.demo or settings.shows_inbox) or not _is_direct_local_request():
         return False
     return not settings.accepts_stored_mail or not get_hooks().has_stored_mail_server()
 
 
-def _get_settings() -> Settings:
-    settings: Settings = current_app.extensions["rensho-settings"]
-    return settings
-
-
 def _is_direct_local_request() -> bool:
     # A proxy on the same machine also connects from loopback; only its headers give it away.
-    return _get_settings().is_local_without_proxy and _is_loopback_peer() and not _has_forwarding_header()
+    return current_settings().is_local_without_proxy and _is_loopback_peer() and not _has_forwarding_header()
 
 
 def _is_loopback_peer() -> bool:

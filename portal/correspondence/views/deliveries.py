@@ -24,12 +24,12 @@ from portal.correspondence.views.base import (
 )
 from portal.identity import service as identity
 from portal.letters.service import IssueView
-from portal.letters.views.base import current_installation
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
+from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect

@@ -28,11 +28,11 @@ from portal.letters import embargo
 from portal.letters import service as letters
 from portal.letters.record.schedule import write_schedule
 from portal.letters.verification.service import count_verification
-from portal.letters.views.base import current_installation
 from portal.signoffs.sign_on.links import SignOnLinkView, find_public_link
 from portal.web.access import public, route
 from portal.web.components import tables
 from portal.web.context import current_actor, current_language
+from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 from portal.works.service import KIND_LABELS
 

@@ -6,14 +6,13 @@ from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from flask import Response, current_app, redirect, render_template, url_for
+from flask import Response, redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 from flask_login import current_user
 
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.campaigns.forms import InvitationResponseForm
-from portal.config import Settings
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
@@ -29,6 +28,7 @@ from portal.web.access import public, route
 from portal.web.components.tables import get_page_bounds
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.hooks import get_hooks
+from portal.web.installation import current_settings
 from portal.web.jinja.filters import format_deadline_text
 from portal.web.parameters import get_int_parameter
 from portal.works.formats.spreadsheet_export import write_safe_csv
@@ -313,7 +313,7 @@ def _has_mail_server(act: Actor) -> bool | None:
 
     A local installation does not need one, because it has the test inbox.
     """
-    settings: Settings = current_app.extensions["rensho-settings"]
+    settings = current_settings()
     if settings.shows_inbox or not settings.accepts_stored_mail or not act.may(Permission.association_govern):
         return None
     return get_hooks().has_stored_mail_server()

@@ -16,12 +16,12 @@ from portal.core.i18n.messages import msg, msg_plural
 from portal.core.parsing import parse_instant
 from portal.core.permissions import Permission
 from portal.dashboard.views.base import bp
-from portal.letters.views.base import current_installation
 from portal.sending.sign_on import queue, review
 from portal.signoffs import service as signoffs
 from portal.web.access import route
 from portal.web.components.tables import get_page_bounds
 from portal.web.context import current_actor
+from portal.web.installation import current_installation
 from portal.web.responses import flash_message, flash_problem
 
 _PAGE_SIZE: Final = 50

@@ -39,6 +39,7 @@ from portal.lib.storage.store import FileStore
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
+from portal.web.installation import current_installation
 from portal.web.parameters import get_upload_name
 from portal.web.responses import build_content_disposition, flash_and_redirect
 
@@ -79,7 +80,7 @@ def word_file(revision_id: str) -> ResponseReturnValue:
     revision = db.read(service.get_revision, act, revision_id=revision_id)
     letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
     about = DocxMetadata(letter.number, revision.number, revision.published_at)
-    files = current_app.extensions["rensho-house"].files
+    files = current_installation().files
     body_images = list_body_images(chain(*revision.document.sections.values()))
     images = {body_image.file: files.get(body_image.file) for body_image in body_images}
     data = writer.write_docx(revision.document, about, numbered=is_letter_numbered(letter.id), images=images)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import asdict
 
-from flask import Response, current_app, request
+from flask import Response, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -17,6 +17,7 @@ from portal.drafting.text.document import BodyImage
 from portal.drafting.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.installation import current_installation
 
 
 @route(bp, "/drafts/<letter_id>/images", Permission.text_edit, methods=("POST",))
@@ -40,11 +41,11 @@ def store_uploaded_image() -> BodyImage:
 
 def save_images(prepared: Collection[bytes]) -> None:
     """Store prepared images in the installation's file store."""
-    files = current_app.extensions["rensho-house"].files
+    files = current_installation().files
     db.run(images.store_images, current_actor(), images=prepared, files=files)
 
 
 def send_image(file: str) -> Response:
     """Respond with the body image that has the digest *file*. The caller must check access."""
-    data = current_app.extensions["rensho-house"].files.get(file)
+    data = current_installation().files.get(file)
     return Response(data, mimetype="image/png" if data.startswith(b"\x89PNG") else "image/jpeg")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from flask import current_app, redirect, render_template, url_for
+from flask import redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -22,6 +22,7 @@ from portal.drafting.views.base import bp
 from portal.drafting.views.wizard import redirect_after_compose
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
 _BRIEF_MARK: Final = re.compile(rf"(?m)^\W?format\s*=\s*[\"']{re.escape(FORMAT)}")
@@ -62,7 +63,7 @@ def _create_letter(act: Actor, campaign_id: str, form: NewLetterForm) -> Respons
         return redirect_after_compose(brief_letter)
     if (imported := form.confirm_import(upload)) is None:
         return None
-    files = current_app.extensions["rensho-house"].files
+    files = current_installation().files
     letter = db.run(
         imports.create_imported_letter, act, campaign_id=campaign_id, imported=imported, files=files
     )

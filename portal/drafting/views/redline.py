@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 
-from flask import current_app, render_template, request, send_file
+from flask import render_template, request, send_file
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -17,6 +17,7 @@ from portal.drafting.views.base import bp
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.installation import current_settings
 from portal.web.jinja.filters import get_date_style
 
 
@@ -53,7 +54,7 @@ def changes_paper(revision_id: str, since: str) -> ResponseReturnValue:
         notes=_list_revision_notes(act, old, new),
         lines={code: lines[code] for code in order_languages(tuple(lines), current_language())},
         style=get_date_style(),
-        rehearsal=current_app.extensions["rensho-settings"].rehearsal,
+        rehearsal=current_settings().rehearsal,
     )
     name = f"changes-{old.number}-{new.number}.pdf"
     data = io.BytesIO(render_redline_pdf(printed))

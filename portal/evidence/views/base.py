@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from flask import Blueprint, current_app
+from flask import Blueprint
 
 from portal.lib.storage.store import FileStore
+from portal.web.installation import current_installation
 
 bp = Blueprint("evidence", __name__)
 
 
 def get_exhibit_store() -> FileStore:
     """Return the store that holds the exhibits' files."""
-    store: FileStore = current_app.extensions["rensho-house"].files
-    return store
+    return current_installation().files

@@ -5,7 +5,7 @@ from __future__ import annotations
 import secrets
 from datetime import UTC, datetime
 
-from flask import current_app, redirect, render_template, request, session, url_for
+from flask import redirect, render_template, request, session, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from flask_login import current_user
@@ -13,7 +13,6 @@ from wtforms import HiddenField, StringField
 from wtforms.validators import InputRequired, Length
 
 from portal import db
-from portal.config import Settings
 from portal.core.errors import (
     Conflict,
     FieldError,
@@ -33,6 +32,7 @@ from portal.web.access import public, route
 from portal.web.context import current_actor, get_signed_in_user, store_session_token
 from portal.web.forms import Form, StepUpForm
 from portal.web.hooks import get_hooks
+from portal.web.installation import current_settings
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_and_redirect, handle_portal_error, wants_json
 
@@ -42,8 +42,7 @@ _BROWSER_SECRET_KEY = "oidc"  # noqa: S105 - a key in the session cookie
 
 def current_sso_config() -> identity.SsoConfig:
     """Return the current application's single sign-on settings."""
-    settings: Settings = current_app.extensions["rensho-settings"]
-    return identity.build_sso_config(settings)
+    return identity.build_sso_config(current_settings())
 
 
 def _get_sso_registry() -> identity.SsoRegistry:

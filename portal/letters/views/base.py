@@ -1,16 +1,7 @@
-"""The blueprint for the letter pages, and access to the installation's keys and files."""
+"""The blueprint for the letter pages."""
 
 from __future__ import annotations
 
-from typing import cast
-
-from flask import Blueprint, current_app
-
-from portal.letters.installation import Installation
+from flask import Blueprint
 
 bp = Blueprint("letters", __name__)
-
-
-def current_installation() -> Installation:
-    """Return the keys and file stores that `portal.app` opened."""
-    return cast("Installation", current_app.extensions["rensho-house"])

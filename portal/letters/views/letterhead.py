@@ -16,11 +16,12 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.letters import letterhead
-from portal.letters.views.base import bp, current_installation
+from portal.letters.views.base import bp
 from portal.members import service as members
 from portal.web.access import public, route
 from portal.web.context import current_actor
 from portal.web.forms import Form
+from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
 

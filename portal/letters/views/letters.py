@@ -37,11 +37,12 @@ from portal.letters.record import images
 from portal.letters.record.schedule import build_schedule_workbook, is_schedule_escaped
 from portal.letters.register import certificates, withdrawals
 from portal.letters.verification import service as verification
-from portal.letters.views.base import bp, current_installation
+from portal.letters.views.base import bp
 from portal.tasks import service as tasks
 from portal.web.access import public, route
 from portal.web.context import current_actor
 from portal.web.forms import Form, StepUpForm
+from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
 

@@ -8,9 +8,10 @@ from portal.core.permissions import Permission
 from portal.drafting.readiness.context import CheckResult
 from portal.letters.preflight import publication, service
 from portal.letters.preflight.contents import LetterContents
-from portal.letters.views.base import bp, current_installation
+from portal.letters.views.base import bp
 from portal.signoffs.dto import RoundView
 from portal.web.context import current_actor
+from portal.web.installation import current_installation
 
 
 @bp.app_template_global()

@@ -18,7 +18,7 @@ from portal.letters.signer_summary import (
     find_letter_withdrawal,
     find_signer_summary,
 )
-from portal.letters.views.base import bp, current_installation
+from portal.letters.views.base import bp
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.dto import RoundView
@@ -26,6 +26,7 @@ from portal.signoffs.requests.service import LinkView
 from portal.signoffs.views.links import with_link
 from portal.web.access import public, route
 from portal.web.context import current_actor
+from portal.web.installation import current_installation
 
 
 @bp.app_template_global()

@@ -5,9 +5,8 @@ from __future__ import annotations
 import io
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import cast
 
-from flask import current_app, render_template, request, send_file
+from flask import render_template, request, send_file
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -24,17 +23,13 @@ from portal.members.forms.authority import (
     AuthorityWithdrawalForm,
     read_evidence_uploads,
 )
-from portal.members.seats.authority import EvidenceStore
 from portal.members.seats.service import require_administrator
 from portal.members.views.base import bp, collect_form_errors
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
+from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
-
-
-def _get_evidence_store() -> EvidenceStore:
-    return cast("EvidenceStore", current_app.extensions["rensho-house"].files)
 
 
 @route(bp, "/seats/<seat_id>/authority", Permission.authority_claim, methods=["GET", "POST"])
@@ -54,7 +49,7 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
                 seat_id=seat_id,
                 basis=form.basis,
                 uploads=read_evidence_uploads(form.files),
-                files=_get_evidence_store(),
+                files=current_installation().files,
             )
         except PortalError as error:
             problems = collect_form_errors(form, error)
@@ -214,7 +209,7 @@ def evidence(authority_id: str) -> ResponseReturnValue:
             claim_id=authority_id,
             answer=form.answer.data or "",
             uploads=read_evidence_uploads(form.files),
-            files=_get_evidence_store(),
+            files=current_installation().files,
         )
         return msg("Request updated. The association will be notified.")
 
@@ -258,7 +253,7 @@ def evidence_file(authority_id: str, file_id: str) -> ResponseReturnValue:
         current_actor(),
         claim_id=authority_id,
         file_id=file_id,
-        files=_get_evidence_store(),
+        files=current_installation().files,
     )
     return send_file(
         io.BytesIO(data),

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from flask import current_app, redirect, render_template, request, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.config import Settings
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.identity.people.passwords import MIN_PASSWORD_LENGTH
 from portal.identity.views import login
@@ -16,6 +15,7 @@ from portal.members.forms.first_run import SetupForm
 from portal.members.views.base import bp, collect_form_errors
 from portal.web.access import public
 from portal.web.context import current_actor, current_language
+from portal.web.installation import current_settings
 
 
 @public(bp, "/setup/<token>", methods=["GET", "POST"])
@@ -23,7 +23,7 @@ def setup(token: str) -> ResponseReturnValue:
     """Create the first administrator and the association, then continue to two-step verification."""
     act = current_actor()
     resolve_link_token(act, members.check_setup_link, token)
-    settings: Settings = current_app.extensions["rensho-settings"]
+    settings = current_settings()
     form = SetupForm(
         language=current_language(), timezone=None if settings.is_timezone_fixed else settings.timezone
     )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from flask import Response, current_app, render_template, request, url_for
+from flask import Response, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField
@@ -17,6 +17,7 @@ from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
+from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
 
@@ -45,7 +46,7 @@ def logo(member_id: str) -> ResponseReturnValue:
         except ValidationError as error:
             problems = tuple(error.problems)
         else:
-            files = current_app.extensions["rensho-house"].files
+            files = current_installation().files
             db.run(members.set_member_logo, act, member_id=member_id, png=png, files=files)
             message = msg("Logo removed.") if png is None else msg("Logo saved.")
             if round_id:
@@ -72,4 +73,4 @@ def send_logo(member_id: str) -> Response:
     """Respond with a member's logo, which must be the one in ``?of=``. The caller must check access."""
     drawn = request.args.get("of")
     digest = db.fetch(members.find_logo_file, member_id, drawn)
-    return Response(current_app.extensions["rensho-house"].files.get(digest), mimetype="image/png")
+    return Response(current_installation().files.get(digest), mimetype="image/png")

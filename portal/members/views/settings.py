@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from flask import current_app, render_template, request
+from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -29,6 +29,7 @@ from portal.web.context import current_actor
 from portal.web.form_recovery import preserve_fields
 from portal.web.forms import Form
 from portal.web.hooks import get_hooks
+from portal.web.installation import current_settings
 from portal.web.responses import flash_and_redirect
 
 
@@ -55,7 +56,7 @@ def edit_association() -> ResponseReturnValue:
         db.run(members.set_association, current_actor(), **form.values)
         return msg("Settings saved.")
 
-    is_zone_fixed = current_app.extensions["rensho-settings"].is_timezone_fixed
+    is_zone_fixed = current_settings().is_timezone_fixed
     return _handle_form(form, save, "settings/association.html", fixed_zone=zone if is_zone_fixed else None)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
-from flask import Blueprint, current_app, redirect, render_template, url_for
+from flask import Blueprint, redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import __version__, db
@@ -15,6 +15,7 @@ from portal.ops.monitoring.findings import Level
 from portal.ops.status import service
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.installation import current_installation
 
 bp = Blueprint("status", __name__)
 
@@ -28,7 +29,7 @@ LEVEL_LABELS: Final[Mapping[Level, tuple[LazyMessage, str]]] = {
 @route(bp, "/settings/status", Permission.association_edit)
 def index() -> ResponseReturnValue:
     """Show the version, the results of the checks, the email queue and the last backup."""
-    installation = current_app.extensions["rensho-house"]
+    installation = current_installation()
     return render_template(
         "settings/status.html",
         status=service.get_system_status(installation, current_actor()),

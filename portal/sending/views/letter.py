@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from flask import current_app, redirect, render_template, url_for
+from flask import redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -14,6 +14,7 @@ from portal.sending.forms import LetterForm
 from portal.sending.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.installation import current_installation
 
 
 @route(bp, "/letters/new", Permission.campaign_create, methods=("GET", "POST"))
@@ -51,6 +52,6 @@ def _start_letter(act: Actor, form: LetterForm) -> str | None:
 def _import_letter(act: Actor, form: LetterForm) -> str | None:
     if (imported := form.confirm_import(form.read_file())) is None:
         return None
-    files = current_app.extensions["rensho-house"].files
+    files = current_installation().files
     letter = db.run(service.create_letter, act, imported=imported, files=files, **form.get_campaign_values())
     return url_for("sending.signers", letter_id=letter.id)

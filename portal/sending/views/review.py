@@ -18,7 +18,6 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.imports.service import list_import_notices
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
-from portal.letters.views.base import current_installation
 from portal.notifications.mailer import refresh_mailer
 from portal.sending import service
 from portal.sending.forms import CUSTOM_THRESHOLD, NO_THRESHOLD, THRESHOLD_LABELS, ReviewForm
@@ -43,6 +42,7 @@ from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields,
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.hooks import get_hooks
+from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
 

@@ -18,7 +18,6 @@ from portal.core.errors import FieldError, NotFound, PortalError, StaleDataError
 from portal.drafting.text.document import list_body_images
 from portal.drafting.views.images import send_image
 from portal.identity.views.security import hide_url_from_referrer
-from portal.letters.views.base import current_installation
 from portal.members.service import MAX_LOGO_BYTES
 from portal.sending.sign_on import requests
 from portal.sending.views.base import bp
@@ -30,6 +29,7 @@ from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields,
 from portal.web.access import public
 from portal.web.context import current_actor
 from portal.web.csrf import needs_emailed_code
+from portal.web.installation import current_installation
 
 _TEXT_FIELDS: Final = ("organisation", "location", "name", "title")
 _View = Callable[[str], ResponseReturnValue]

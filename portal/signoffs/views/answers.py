@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from flask import current_app, redirect, render_template, request, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -58,6 +58,7 @@ from portal.signoffs.views.base import (
 )
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 from portal.web.submissions.guard import has_own_key
 
@@ -237,7 +238,7 @@ def refresh_entry_field(form: SignoffForm, entry: PrintedEntry) -> tuple[FieldEr
 @bp.app_template_global()
 def describe_entry(entry: PrintedEntry, line: RollLine, document: Document) -> dict[str, Any]:
     """Return the values that show how the member will appear in the letter."""
-    act, settings = current_actor(), current_app.extensions["rensho-house"].settings
+    act, settings = current_actor(), current_installation().settings
     zone = db.fetch(members.get_time_zone, settings)
     titles = (get_localized_text(entry.title, language) for language in document.languages if entry.title)
     return {

@@ -5,14 +5,13 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Any, Final
 
-from flask import current_app, redirect, render_template, request, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from wtforms import BooleanField, HiddenField, SelectMultipleField, TextAreaField
 from wtforms.validators import InputRequired, Length, Optional
 
 from portal import db
-from portal.config import Settings
 from portal.core.actor import Actor, step_up_binding
 from portal.core.errors import FieldError, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
@@ -39,6 +38,7 @@ from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form, StepUpForm
+from portal.web.installation import current_settings
 from portal.web.responses import flash_and_redirect
 
 _PROPOSED_MESSAGE: Final = msg("Correction proposed. It will take effect once confirmed.")
@@ -201,8 +201,7 @@ def discard_edits(round_id: str) -> ResponseReturnValue:
 
 
 def _get_objection_period() -> timedelta:
-    settings: Settings = current_app.extensions["rensho-settings"]
-    return timedelta(hours=settings.correction_hours)
+    return timedelta(hours=current_settings().correction_hours)
 
 
 def _describe_change(

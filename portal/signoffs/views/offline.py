@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 
-from flask import current_app, render_template, send_file
+from flask import render_template, send_file
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -37,6 +37,7 @@ from portal.signoffs.views.base import (
 )
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
 
@@ -125,7 +126,7 @@ def _submit(
             member_id=member_id,
             **form.entered,
             uploads=read_evidence_uploads(form.files),
-            files=current_app.extensions["rensho-house"].files,
+            files=current_installation().files,
         )
     except NotFound:
         raise
@@ -261,7 +262,7 @@ def heard_file(heard_id: str, number: int) -> ResponseReturnValue:
         current_actor(),
         heard_id=heard_id,
         number=number,
-        files=current_app.extensions["rensho-house"].files,
+        files=current_installation().files,
     )
     return send_file(
         io.BytesIO(data),

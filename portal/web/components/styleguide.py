@@ -11,7 +11,7 @@ from datetime import UTC, date, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any
 
-from flask import Blueprint, current_app, render_template
+from flask import Blueprint, render_template
 from flask.typing import ResponseReturnValue
 from flask_babel import gettext
 from flask_babel import lazy_gettext as _l
@@ -29,7 +29,6 @@ from wtforms import (
 )
 from wtforms.widgets import CheckboxInput, ListWidget
 
-from portal.config import Settings
 from portal.core import normalization
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
@@ -41,6 +40,7 @@ from portal.web.components.charts import ChartFigure, build_chart_table, render_
 from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import TableColumn, TableFilter, TablePage, TableSpec
 from portal.web.forms import Form
+from portal.web.installation import current_settings
 
 bp = Blueprint("styleguide", __name__)
 
@@ -176,8 +176,7 @@ def _build_sample_task(steps: list[LazyMessage]) -> Any:
 @public(bp, "/styleguide")
 def styleguide() -> ResponseReturnValue:
     """Show all components."""
-    settings: Settings = current_app.extensions["rensho-settings"]
-    if not settings.demo:
+    if not current_settings().demo:
         raise NotFound
     now = datetime.now(UTC)
     form = SampleForm(formdata=None, one="JP", which="yes", agreed=True, some=["a"])
