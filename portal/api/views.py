@@ -31,9 +31,9 @@ from portal.core.errors import Conflict, FieldError, NotFound, StepUpRequiredErr
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.dashboard import ical
-from portal.identity.views.base import attach_field_errors
 from portal.web.access import public, route
 from portal.web.context import current_actor, override_language
+from portal.web.form_errors import attach_field_errors
 from portal.web.forms import Form
 from portal.web.installation import current_settings
 from portal.web.parameters import get_int_parameter
@@ -50,7 +50,7 @@ def _submit_secret_form(form: Form, make: Callable[[], T]) -> tuple[T | None, Se
     The caller renders the result instead of redirecting, because the secret is shown only once.
     """
     if not form.validate_on_submit():
-        return None, (), 422 if form.errors else 200
+        return None, (), form.status_code
     try:
         created = make()
     except ValidationError as error:
@@ -191,7 +191,7 @@ def exports() -> ResponseReturnValue:
     """Show the export form, and start a table export."""
     form = ExportForm()
     if not form.validate_on_submit():
-        return render_template("api/exports.html", form=form), 422 if form.errors else 200
+        return render_template("api/exports.html", form=form), form.status_code
     task_id = db.run(
         api_exports.request_table_export, current_actor(), table=form.table.data, kind=form.kind.data
     )

@@ -20,14 +20,13 @@ from portal.campaigns.forms import (
 )
 from portal.campaigns.models import STAGE_TRANSITIONS, ParticipationState, Stage
 from portal.campaigns.service import STAGE_LABELS
-from portal.core.errors import FieldError, NotFound, ValidationError
+from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import names as member_names
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.forms import Form
 from portal.web.jinja.filters import select_translation
 from portal.web.responses import flash_and_redirect
 
@@ -75,21 +74,16 @@ def index() -> ResponseReturnValue:
 def new() -> ResponseReturnValue:
     """Create a campaign."""
     form = CampaignForm()
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             campaign = db.run(service.create_campaign, current_actor(), **form.values())
-        except ValidationError as error:
-            problems = error.problems
-        else:
             return flash_and_redirect(
                 msg("Saved. Next, invite members to take part."),
                 "campaigns.invite",
                 campaign_id=campaign.id,
             )
-    return render_template(
-        "campaigns/edit.html", form=form, campaign=None, problems=problems
-    ), _get_status_code(form, problems)
+    page = render_template("campaigns/edit.html", form=form, campaign=None, problems=form.problems)
+    return page, form.status_code
 
 
 @route(bp, "/campaigns/<campaign_id>/edit", Permission.campaign_edit, methods=("GET", "POST"))
@@ -98,16 +92,12 @@ def edit(campaign_id: str) -> ResponseReturnValue:
     campaign = db.read(service.get_campaign, current_actor(), campaign_id)
     form = CampaignForm(data=_to_form_data(campaign))
     form.show_letter_options(campaign.letter_options)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             db.run(service.update_campaign, current_actor(), campaign_id=campaign_id, **form.values())
-        except ValidationError as error:
-            problems = error.problems
-        else:
             return flash_and_redirect(msg("Letter settings saved."), "desk.status", campaign_id=campaign_id)
-    page = render_template("campaigns/edit.html", form=form, campaign=campaign, problems=problems)
-    return page, _get_status_code(form, problems)
+    page = render_template("campaigns/edit.html", form=form, campaign=campaign, problems=form.problems)
+    return page, form.status_code
 
 
 @route(bp, "/campaigns/<campaign_id>", Permission.campaign_read)
@@ -181,7 +171,7 @@ def invite(campaign_id: str) -> ResponseReturnValue:
         )
         return flash_and_redirect(sentence, "desk.status", campaign_id=campaign_id)
     page = render_template("campaigns/invite.html", campaign=campaign, form=form, candidates=candidates)
-    return page, _get_status_code(form, ())
+    return page, form.status_code
 
 
 @route(bp, "/campaigns/ask", Permission.campaign_invite, methods=("GET", "POST"))
@@ -205,7 +195,7 @@ def ask() -> ResponseReturnValue:
         member.names for member in member_names.sort_members(chosen.values(), member_names.OrderRule.gojuon)
     ]
     page = render_template("campaigns/ask.html", form=form, chosen=chosen, names=names)
-    return page, _get_status_code(form, ())
+    return page, form.status_code
 
 
 @route(bp, "/campaigns/<campaign_id>/answer", Permission.campaign_answer, methods=("POST",))
@@ -225,10 +215,6 @@ def answer(campaign_id: str) -> ResponseReturnValue:
     )
     sentence = msg("Your company is taking part.") if join else msg("Your company is not taking part.")
     return flash_and_redirect(sentence, "desk.campaign", campaign_id=campaign_id)
-
-
-def _get_status_code(form: Form, problems: tuple[Any, ...]) -> int:
-    return 422 if form.errors or problems else 200
 
 
 def _to_form_data(campaign: service.CampaignView) -> dict[str, Any]:

@@ -14,7 +14,6 @@ from wtforms.validators import InputRequired, NumberRange
 from portal import db
 from portal.core.errors import (
     Conflict,
-    FieldError,
     NotFound,
     RateLimitExceeded,
     StepUpRequiredError,
@@ -23,7 +22,6 @@ from portal.core.errors import (
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.dashboard.views.base import bp
-from portal.identity.views.base import attach_field_errors
 from portal.members import service as members
 from portal.privacy import data_export, erasure, retention
 from portal.web.access import public, route
@@ -77,22 +75,18 @@ def periods() -> ResponseReturnValue:
         form[rule.setting].label.text = rule.what.render(current_language())
         if rule.setting not in request.form:  # An older client does not know every period.
             form[rule.setting].raw_data = [str(current_days[rule.setting])]
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         chosen = {name: form[name].data for name in current_days}
-        try:
+        with form.catch_errors(Conflict):
             db.run(
                 members.update_association_settings,
                 current_actor(),
                 choices=chosen,
                 shown=form["shown"].data or "",
             )
-        except Conflict as error:
-            problems = (FieldError("", error.sentence),)
-        else:
             return flash_and_redirect(msg("Retention periods updated."), "desk.privacy")
     page = render_template(
-        "desk/periods.html", form=form, kinds=retention.CONFIGURABLE_RULES, problems=problems
+        "desk/periods.html", form=form, kinds=retention.CONFIGURABLE_RULES, problems=form.problems
     )
     return page, 422 if request.method == "POST" else 200
 
@@ -135,15 +129,9 @@ def erase(person_id: str) -> ResponseReturnValue:
     preview = db.read(erasure.preview_erasure, current_actor(), person_id=person_id)
     form = EraseAccountForm()
     form.binds(person_id, form.shown.data or preview.digest)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded):
             db.run(erasure.erase_account, form.prove(), person_id=person_id, shown=form.shown.data or "")
-        except ValidationError as error:
-            problems = attach_field_errors(form, error)
-        except (Conflict, StepUpRequiredError, RateLimitExceeded) as error:
-            problems = (FieldError("", error.sentence),)
-        else:
             # Restoring a backup loses the database's record of the erasure; this log line survives it.
             facts = {"event": "erased", "person": preview.person.id}
             log.warning("erased person %s", preview.person.id, extra={"facts": facts})
@@ -156,7 +144,7 @@ def erase(person_id: str) -> ResponseReturnValue:
         "desk/erase.html",
         plan=preview,
         form=form,
-        problems=problems,
+        problems=form.problems,
         here=url_for("desk.erase", person_id=person_id),
     )
-    return page, 422 if request.method == "POST" else 200
+    return page, form.status_code

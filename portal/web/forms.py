@@ -5,9 +5,11 @@ from __future__ import annotations
 import gettext
 import re
 import secrets
-from dataclasses import replace
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
 from functools import cache, cached_property
-from typing import Any, Self
+from typing import Any, Self, TypeVar
 
 from flask import g, request, url_for
 from flask_babel import lazy_gettext as _l
@@ -23,6 +25,7 @@ from wtforms.validators import ValidationError
 from wtforms.widgets import HiddenInput
 
 from portal import db
+from portal.core import errors
 from portal.core.actor import Actor, FactorKind, StepUpProof, step_up_binding, step_up_binding_with_input
 from portal.core.permissions import Permission
 from portal.web.context import (
@@ -33,7 +36,10 @@ from portal.web.context import (
     get_signed_in_user,
     store_session_token,
 )
+from portal.web.form_errors import collect_form_errors, to_form_errors
 from portal.web.hooks import get_hooks
+
+_Result = TypeVar("_Result")
 
 SEAT_FIELD = "acting_seat"
 """The hidden field in every form that records the seat under which its page was opened."""
@@ -82,6 +88,9 @@ def _load_wtforms_translations(tag: str) -> gettext.NullTranslations:
 class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
     """The base form: adds the CSRF token and the seat field, and strips control characters."""
 
+    problems: tuple[errors.FieldError, ...] = ()
+    """The errors to show above the form, set by `catch_errors`."""
+
     class Meta(FlaskForm.Meta):  # type: ignore[misc]
         def get_translations(self, _form: Any) -> Any:
             """Return WTForms' translations from a cache. Flask-WTF would reload them for every request."""
@@ -114,6 +123,51 @@ class Form(FlaskForm):  # type: ignore[misc]  # flask-wtf ships no types
     def __init__(self, *args: Any, **kw: Any) -> None:
         super().__init__(*args, **kw)
         g.setdefault("forms", []).append(self)
+
+    @contextmanager
+    def catch_errors(
+        self,
+        *kinds: type[errors.PortalError],
+        excluding: type[errors.PortalError] | tuple[()] = (),
+        inline: bool = True,
+    ) -> Iterator[None]:
+        """Record an error of these *kinds* on the form and leave the block, so that the view redisplays it.
+
+        Errors about a field are attached to that field, unless *inline* is false. The rest go to `problems`.
+        `DatabaseBusyError` and errors of the kind *excluding* propagate.
+        """
+        try:
+            yield
+        except excluding:
+            raise
+        except kinds as error:
+            self.problems = collect_form_errors(self, error) if inline else to_form_errors(error)
+
+    @property
+    def status_code(self) -> int:
+        """The HTTP status of the page that shows the form: 422 if it has errors, otherwise 200."""
+        return 422 if self.errors or self.problems else 200
+
+
+@dataclass(frozen=True)
+class FormRedisplay:
+    """The HTTP status and non-field errors of a form that must be displayed or redisplayed."""
+
+    status: int
+    problems: tuple[errors.FieldError, ...] = ()
+
+
+def submit_form(form: Form, do: Callable[[], _Result]) -> _Result | FormRedisplay:
+    """Return the result of *do* if the form was submitted and accepted, or else a `FormRedisplay`.
+
+    Unlike `Form.status_code`, its status is that of the error, such as 409 for a conflict.
+    """
+    if not form.validate_on_submit():
+        return FormRedisplay(form.status_code)
+    try:
+        return do()
+    except (errors.ValidationError, errors.Conflict, errors.StepUpRequiredError) as error:
+        return FormRedisplay(error.status, collect_form_errors(form, error))
 
 
 def find_form_field(name: str) -> Field | None:

@@ -15,12 +15,10 @@ from portal.correspondence import email_outcomes, forms, service
 from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState, MemberAccess
 from portal.correspondence.service import Attachment
 from portal.correspondence.views.base import (
-    FormRedisplay,
     bp,
     form_time_to_utc,
     get_association_date,
     make_download_response,
-    submit_form,
 )
 from portal.identity import service as identity
 from portal.letters.service import IssueView
@@ -28,7 +26,7 @@ from portal.members import service as members
 from portal.notifications import outbox
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
-from portal.web.forms import Form
+from portal.web.forms import FormRedisplay, submit_form
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.parameters import get_upload_name
@@ -83,10 +81,6 @@ def get_letter_deliveries(issue_id: str) -> service.IssueCorrespondence:
     return db.read(
         service.get_issue_correspondence, current_actor(), issue_id=issue_id, today=get_association_date()
     )
-
-
-def _get_form_status(form: Form, problems: tuple[object, ...] = ()) -> int:
-    return 422 if form.errors or problems else 200
 
 
 def _store_upload(upload: FileStorage | None) -> Attachment | None:
@@ -285,9 +279,8 @@ def respond(issue_id: str) -> ResponseReturnValue:
     issue = db.read(service.get_correspondence_issue, current_actor(), issue_id=issue_id)
     demands = db.read(service.list_issue_demands, current_actor(), issue_id=issue_id)
     form = forms.build_response_form(demands)
-    problems: tuple[object, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             db.run(
                 service.record_response,
                 current_actor(),
@@ -299,12 +292,10 @@ def respond(issue_id: str) -> ResponseReturnValue:
                 file=_store_upload(form.file.data),
             )
             return flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id)
-        except ValidationError as error:
-            problems = error.problems
     page = render_template(
-        "correspondence/respond.html", form=form, issue=issue, demands=demands, problems=problems
+        "correspondence/respond.html", form=form, issue=issue, demands=demands, problems=form.problems
     )
-    return page, _get_form_status(form, problems)
+    return page, form.status_code
 
 
 @route(bp, "/responses/<response_id>/file", Permission.correspondence_read)
@@ -323,9 +314,8 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
         service.get_correspondence, current_actor(), campaign_id=campaign_id, today=get_association_date()
     )  # Raises 404 if the member has no access.
     form = forms.InquiryForm()
-    problems: tuple[object, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             created = db.run(
                 service.raise_inquiry,
                 current_actor(),
@@ -337,12 +327,10 @@ def inquire(campaign_id: str) -> ResponseReturnValue:
             return flash_and_redirect(
                 msg("Enquiry sent to the association."), ".inquiry", inquiry_id=created.id
             )
-        except ValidationError as error:
-            problems = error.problems
     page = render_template(
-        "correspondence/inquire.html", form=form, campaign_id=campaign_id, problems=problems
+        "correspondence/inquire.html", form=form, campaign_id=campaign_id, problems=form.problems
     )
-    return page, _get_form_status(form, problems)
+    return page, form.status_code
 
 
 @route(bp, "/inquiries/<inquiry_id>", Permission.correspondence_read)
@@ -363,7 +351,7 @@ def _render_inquiry_page(inquiry_id: str, form: forms.InquiryAnswerForm) -> Resp
         member=db.fetch(members.roll_members, [view.member_id])[0],
         handles=current_actor().may(Permission.inquiry_handle),
     )
-    return page, _get_form_status(form)
+    return page, form.status_code
 
 
 @route(bp, "/inquiries/<inquiry_id>/exhibits/<int:number>", Permission.correspondence_read)

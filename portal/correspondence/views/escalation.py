@@ -14,16 +14,11 @@ from portal.correspondence.escalation import case_file as escalation_case_file
 from portal.correspondence.escalation import mandates
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
-from portal.correspondence.views.base import (
-    FormRedisplay,
-    bp,
-    get_association_date,
-    make_download_response,
-    submit_form,
-)
+from portal.correspondence.views.base import bp, get_association_date, make_download_response
 from portal.drafting.docx import writer
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.forms import FormRedisplay, submit_form
 from portal.web.responses import flash_and_redirect
 
 

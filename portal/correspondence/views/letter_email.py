@@ -9,10 +9,11 @@ from portal import db
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms, letter_email
-from portal.correspondence.views.base import FormRedisplay, bp, submit_form
+from portal.correspondence.views.base import bp
 from portal.notifications import mailer
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.forms import FormRedisplay, submit_form
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 

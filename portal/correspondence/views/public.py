@@ -15,13 +15,7 @@ from portal.core.permissions import Permission
 from portal.correspondence import forms, preview_image
 from portal.correspondence.escalation import documents, press
 from portal.correspondence.public_schedule import PublicSchedule, load_public_schedule
-from portal.correspondence.views.base import (
-    FormRedisplay,
-    bp,
-    form_time_to_utc,
-    make_download_response,
-    submit_form,
-)
+from portal.correspondence.views.base import bp, form_time_to_utc, make_download_response
 from portal.drafting.text.document import document_from_json, list_body_images
 from portal.drafting.views.images import send_image
 from portal.letters import embargo
@@ -32,6 +26,7 @@ from portal.signoffs.sign_on.links import SignOnLinkView, find_public_link
 from portal.web.access import public, route
 from portal.web.components import tables
 from portal.web.context import current_actor, current_language
+from portal.web.forms import FormRedisplay, submit_form
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 from portal.works.service import KIND_LABELS

@@ -9,12 +9,13 @@ from portal import db
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.correspondence import forms
-from portal.correspondence.views.base import FormRedisplay, bp, submit_form
+from portal.correspondence.views.base import bp
 from portal.letters import service as letters
 from portal.letters import supplements as letter_supplements
 from portal.letters.register.addenda import LetterAddenda
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.forms import FormRedisplay, submit_form
 from portal.web.responses import flash_and_redirect
 
 

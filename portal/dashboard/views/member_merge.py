@@ -7,12 +7,11 @@ from flask.typing import ResponseReturnValue
 from wtforms import HiddenField
 
 from portal import db
-from portal.core.errors import Conflict, FieldError, RateLimitExceeded, StepUpRequiredError, ValidationError
+from portal.core.errors import Conflict, RateLimitExceeded, StepUpRequiredError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.dashboard import member_merge
 from portal.dashboard.views.base import bp
-from portal.identity.views.base import attach_field_errors
 from portal.members import service as members
 from portal.members.views.affiliates import search_other_members
 from portal.web.access import route
@@ -44,9 +43,8 @@ def merge(member_id: str) -> ResponseReturnValue:
     plan = db.read(member_merge.preview_member_merge, act, kept_id=member_id, twin_id=twin_id)
     form = MemberMergeForm()
     form.binds(member_id, twin_id, form.shown.data or plan.digest)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded):
             db.run(
                 member_merge.merge_members,
                 form.prove(),
@@ -54,14 +52,9 @@ def merge(member_id: str) -> ResponseReturnValue:
                 twin_id=twin_id,
                 shown=form.shown.data or "",
             )
-        except ValidationError as error:
-            problems = attach_field_errors(form, error)
-        except (Conflict, StepUpRequiredError, RateLimitExceeded) as error:
-            problems = (FieldError("", error.sentence),)
-        else:
             return flash_and_redirect(msg("Members merged."), "members.show", member_id=member_id)
     plan = db.read(member_merge.preview_member_merge, current_actor(), kept_id=member_id, twin_id=twin_id)
     form.twin.data, form.shown.data = twin_id, plan.digest
     form.binds(member_id, twin_id, plan.digest)
-    page = render_template("desk/merge.html", member=view, plan=plan, form=form, problems=problems)
-    return page, 422 if request.method == "POST" else 200
+    page = render_template("desk/merge.html", member=view, plan=plan, form=form, problems=form.problems)
+    return page, form.status_code

@@ -106,7 +106,7 @@ def _render_clause(clause_id: str, form: ClauseDecisionForm) -> ResponseReturnVa
         form=form,
         **TEMPLATE_LABELS,
     )
-    return page, 422 if form.errors else 200
+    return page, form.status_code
 
 
 def _diff_versions(versions: tuple[ClauseVersionView, ...]) -> dict[int, dict[str, ClauseDiff]]:

@@ -317,4 +317,4 @@ def rules(campaign_id: str) -> ResponseReturnValue:
             ".letters",
             campaign_id=campaign_id,
         )
-    return render_template("drafting/rules.html", campaign=campaign, form=form), 422 if form.errors else 200
+    return render_template("drafting/rules.html", campaign=campaign, form=form), form.status_code

@@ -325,4 +325,4 @@ def publish(letter_id: str) -> ResponseReturnValue:
             item for item in db.read(check_working_copy, act, letter_id=letter_id) if item.standing != "good"
         ],
     )
-    return page, 409 if conflict else 422 if form.errors else 200
+    return page, 409 if conflict else form.status_code

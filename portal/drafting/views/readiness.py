@@ -97,7 +97,7 @@ def decide_wording(hold_id: str) -> ResponseReturnValue:
     page = render_template(
         "drafting/decide_wording.html", hold=hold, form=form, meanings=CONCERN_LABELS, things=HOLD_KIND_LABELS
     )
-    return page, 422 if form.errors else 200
+    return page, form.status_code
 
 
 def _describe_decision(*, clear: bool) -> LazyMessage:

@@ -13,7 +13,7 @@ from wtforms.validators import Length, Optional
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.core.errors import FieldError, ValidationError
+from portal.core.errors import ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.evidence import service, takedown_formats, takedowns
@@ -59,20 +59,16 @@ def new(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     form = ExhibitForm()
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             exhibit = db.run(
                 service.add_exhibit, act, campaign_id=campaign_id, files=get_exhibit_store(), **form.values
             )
-        except ValidationError as error:
-            problems = error.problems
-        else:
             return flash_and_redirect(
                 msg("Exhibit %(n)s added.", n=exhibit.number), "evidence.index", campaign_id=campaign_id
             )
-    page = render_template("evidence/new.html", campaign=campaign, form=form, problems=problems)
-    return page, 422 if form.errors or problems else 200
+    page = render_template("evidence/new.html", campaign=campaign, form=form, problems=form.problems)
+    return page, form.status_code
 
 
 @route(bp, "/exhibits/<exhibit_id>/edit", Permission.exhibit_add, methods=("GET", "POST"))
@@ -81,21 +77,17 @@ def edit(exhibit_id: str) -> ResponseReturnValue:
     act = current_actor()
     exhibit = db.read(service.get_exhibit, act, exhibit_id=exhibit_id)
     form = ExhibitDescriptionForm.for_exhibit(exhibit)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             db.run(service.edit_exhibit, act, exhibit_id=exhibit_id, **form.get_changes(exhibit))
-        except ValidationError as error:
-            problems = error.problems
-        else:
             message = msg(
                 "Exhibit %(n)s saved. Letters already sent for signature still use the earlier version of "
                 "the exhibit.",
                 n=exhibit.number,
             )
             return flash_and_redirect(message, "evidence.index", campaign_id=exhibit.campaign_id)
-    page = render_template("evidence/edit.html", exhibit=exhibit, form=form, problems=problems)
-    return page, 422 if form.errors or problems else 200
+    page = render_template("evidence/edit.html", exhibit=exhibit, form=form, problems=form.problems)
+    return page, form.status_code
 
 
 @route(bp, "/exhibits/<exhibit_id>/remove", Permission.exhibit_add, methods=("POST",))
@@ -135,12 +127,11 @@ def notice(campaign_id: str, member_id: str, submission_id: str) -> ResponseRetu
     scope = {"campaign_id": campaign_id, "member_id": member_id, "submission_id": submission_id}
     suggested = db.read(takedowns.suggest_exhibits, act, **scope)
     form = _build_notice_form(suggested)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         fields = [form[suggestion.exhibit.id] for suggestion in suggested]
         # Ignore prefilled values for exhibits that were not on the submitted page.
         named = {field.name: field.data or "" for field in fields if field.raw_data}
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             return _send_notice(
                 db.read(
                     takedowns.build_takedown_notice,
@@ -150,20 +141,18 @@ def notice(campaign_id: str, member_id: str, submission_id: str) -> ResponseRetu
                     form=request.form.get("do", ""),
                 )
             )
-        except ValidationError as error:
-            problems = error.problems
     names = db.fetch(members.member_names, [member_id])[member_id]
     page = render_template(
         "evidence/notice.html",
         campaign=db.read(campaigns.get_campaign, act, campaign_id),
         form=form,
         suggested=suggested,
-        problems=problems,
+        problems=form.problems,
         names=names,
         left_open=takedown_formats.SENDER_FIELDS,
         **scope,
     )
-    return page, 422 if form.errors or problems else 200
+    return page, form.status_code
 
 
 def _send_notice(file: takedown_formats.TakedownNotice) -> Response:

@@ -16,10 +16,11 @@ from portal.identity import service as identity
 from portal.identity.forms import AccountForm, FactorForm, PasswordForm, RenamePasskeyForm
 from portal.identity.people import passwords
 from portal.identity.views import security
-from portal.identity.views.base import attach_field_errors, bp
+from portal.identity.views.base import bp
 from portal.notifications import delivery, mailer
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user, store_session_token
+from portal.web.form_errors import attach_field_errors
 from portal.web.jinja.filters import get_date_style
 from portal.web.responses import add_retry_after, flash_and_redirect
 

@@ -25,7 +25,7 @@ from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.forms import FactorForm, FactorSetupForm, RenamePasskeyForm, SecondFactorForm
 from portal.identity.mfa import totp
-from portal.identity.views.base import attach_field_errors, bp
+from portal.identity.views.base import bp
 from portal.identity.views.login import (
     attach_second_factor_error,
     get_submitted_credentials,
@@ -38,6 +38,7 @@ from portal.web.context import (
     get_signed_in_user,
     store_session_token,
 )
+from portal.web.form_errors import attach_field_errors
 from portal.web.form_recovery import SavedForm, capture_form, get_return_path, load_saved_form
 from portal.web.hooks import get_hooks
 from portal.web.local_access import is_demo_available

@@ -18,7 +18,6 @@ from portal.core.errors import (
     Conflict,
     FieldError,
     NotFound,
-    PortalError,
     RateLimitExceeded,
     StepUpRequiredError,
     ValidationError,
@@ -27,9 +26,10 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity import rate_limits
 from portal.identity import service as identity
-from portal.identity.views.base import attach_field_errors, bp
+from portal.identity.views.base import bp
 from portal.web.access import public, route
 from portal.web.context import current_actor, get_signed_in_user, store_session_token
+from portal.web.form_errors import collect_form_errors
 from portal.web.forms import Form, StepUpForm
 from portal.web.hooks import get_hooks
 from portal.web.responses import add_retry_after, flash_and_redirect
@@ -69,14 +69,6 @@ class EmailChangeForm(StepUpForm):
     permission = Permission.email_change
 
 
-def _collect_form_errors(form: Form, error: PortalError) -> tuple[FieldError, ...]:
-    return (
-        attach_field_errors(form, error)
-        if isinstance(error, ValidationError)
-        else (FieldError("", error.sentence),)
-    )
-
-
 # --- Password reset ---
 
 
@@ -90,7 +82,7 @@ def ask_reset() -> ResponseReturnValue:
         try:
             identity.request_password_reset(current_actor(), email=form.email.data)
         except (ValidationError, RateLimitExceeded) as error:
-            problems, refusal = _collect_form_errors(form, error), error
+            problems, refusal = collect_form_errors(form, error), error
         else:
             return redirect(url_for("identity.reset_sent"), 303)
     page = render_template("identity/ask_reset.html", form=form, problems=problems)
@@ -110,20 +102,16 @@ def reset(token: str) -> ResponseReturnValue:
     act = current_actor()
     view = _load_reset_link(act, token)
     form = ResetForm()
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError):
             identity.reset_password(act, token=token, new=form.new.data)
-        except ValidationError as error:
-            problems = _collect_form_errors(form, error)
-        else:
             return flash_and_redirect(
                 msg("Password changed. Sign in with your new password."), "identity.sign_in"
             )
     page = render_template(
-        "identity/reset.html", form=form, problems=problems, person=view, shortest=view.shortest
+        "identity/reset.html", form=form, problems=form.problems, person=view, shortest=view.shortest
     )
-    return hide_url_from_referrer((page, 422 if request.method == "POST" else 200))
+    return hide_url_from_referrer((page, form.status_code))
 
 
 def _load_reset_link(act: Actor, token: str) -> identity.ResetView:
@@ -217,7 +205,7 @@ def address() -> ResponseReturnValue:
         try:
             db.run(identity.request_email_change, form.prove(), email=form.email.data)
         except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
-            problems, refusal = _collect_form_errors(form, error), error
+            problems, refusal = collect_form_errors(form, error), error
         else:
             return flash_and_redirect(
                 msg(
@@ -243,7 +231,7 @@ def new_address(token: str) -> ResponseReturnValue:
                 identity.confirm_email_change, act, token=token, session_token=get_signed_in_user().token
             )
         except Conflict as error:
-            problems = _collect_form_errors(form, error)
+            problems = collect_form_errors(form, error)
         else:
             store_session_token(grant.token)
             return flash_and_redirect(msg("Email address changed."), "identity.account")

@@ -26,10 +26,11 @@ from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.identity.sso import login
 from portal.identity.sso.errors import OidcError
-from portal.identity.views.base import attach_field_errors, bp
+from portal.identity.views.base import bp
 from portal.identity.views.login import start_browser_session
 from portal.web.access import public, route
 from portal.web.context import current_actor, get_signed_in_user, store_session_token
+from portal.web.form_errors import collect_form_errors
 from portal.web.forms import Form, StepUpForm
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_settings
@@ -96,7 +97,7 @@ def company() -> ResponseReturnValue:
         refusal=refusal,
         next_page=validate_local_path(form.next.data) or "",
     )
-    return page, refusal.status if refusal else 422 if form.errors else 200
+    return page, refusal.status if refusal else form.status_code
 
 
 @public(bp, "/oidc/<provider_id>/start")
@@ -230,14 +231,6 @@ def company_links() -> ResponseReturnValue:
     return _render_links()
 
 
-def _collect_form_errors(form: LinkForm, error: PortalError) -> tuple[FieldError, ...]:
-    return (
-        attach_field_errors(form, error)
-        if isinstance(error, ValidationError)
-        else (FieldError("", error.sentence),)
-    )
-
-
 @route(bp, "/account/company/<provider_id>/link", Permission.link_change, methods=["POST"])
 def company_link(provider_id: str) -> ResponseReturnValue:
     """Check step-up authentication, then show a link to the provider."""
@@ -251,7 +244,7 @@ def company_link(provider_id: str) -> ResponseReturnValue:
             registry=_get_sso_registry(),
         )
     except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
-        return _render_links(_collect_form_errors(form, error), form, error.status)
+        return _render_links(collect_form_errors(form, error), form, error.status)
     (provider,) = [candidate for candidate in _list_own_providers() if candidate.id == provider_id]
     return render_template("identity/company_go.html", provider=provider, address=url)
 
@@ -263,7 +256,7 @@ def company_unlink(link_id: str) -> ResponseReturnValue:
     try:
         db.run(identity.unlink_account, form.prove(), link_id=link_id)
     except (ValidationError, StepUpRequiredError, RateLimitExceeded, Conflict) as error:
-        return _render_links(_collect_form_errors(form, error), form, error.status)
+        return _render_links(collect_form_errors(form, error), form, error.status)
     act = current_actor()
     if (
         db.read(lambda session, act: identity.load_session(session, get_signed_in_user().token, act.at), act)

@@ -15,10 +15,10 @@ from portal.letters.issuance import service as issuance
 from portal.letters.models import IssueState
 from portal.letters.views.base import bp
 from portal.signoffs.forms.answers import CountersignForm
-from portal.signoffs.views.base import to_form_errors
 from portal.signoffs.views.countersign import render_countersign_page
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 

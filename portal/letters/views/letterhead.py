@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from flask import Response, render_template, request
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
@@ -12,7 +10,7 @@ from wtforms import BooleanField
 
 from portal import db
 from portal.core.digest import digest_bytes
-from portal.core.errors import FieldError, ValidationError
+from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.letters import letterhead
@@ -48,10 +46,9 @@ class LetterheadForm(Form):
 def head() -> ResponseReturnValue:
     """Show and update the logo and stamp that are printed on letters."""
     act, form = current_actor(), LetterheadForm()
-    problems: Sequence[FieldError] = ()
     if form.validate_on_submit():
         uploads = form.given
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             db.run(
                 letterhead.update_letterhead,
                 act,
@@ -59,20 +56,17 @@ def head() -> ResponseReturnValue:
                 removed=form.removed - set(uploads),
                 files=current_installation().files,
             )
-        except ValidationError as error:
-            problems = error.problems
-        else:
             return flash_and_redirect(msg("Letterhead saved."), "letters.head")
     association = db.fetch(members.get_association)
     pictures = association.pictures
     page = render_template(
         "letters/head.html",
         form=form,
-        problems=problems,
+        problems=form.problems,
         pictures=pictures,
         shown=letterhead.describe_letterhead_preview(pictures),
     )
-    return page, 422 if form.errors or problems else 200
+    return page, form.status_code
 
 
 @route(bp, "/association/letterhead.png", Permission.member_read)

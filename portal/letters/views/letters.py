@@ -27,7 +27,6 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.identity.views.base import attach_field_errors
 from portal.identity.views.security import resolve_link_token
 from portal.letters import service, supplements
 from portal.letters.bundles import tasks as bundle_tasks
@@ -41,6 +40,7 @@ from portal.letters.views.base import bp
 from portal.tasks import service as tasks
 from portal.web.access import public, route
 from portal.web.context import current_actor
+from portal.web.form_errors import attach_field_errors
 from portal.web.forms import Form, StepUpForm
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
@@ -271,21 +271,15 @@ def cancel(issue_id: str) -> ResponseReturnValue:
     """Ask for a reason, then cancel a numbered letter that is not sealed."""
     issue = db.read(service.get_issue, current_actor(), issue_id)
     form = CancelForm().binds(issue_id)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, StepUpRequiredError, RateLimitExceeded):
             db.run(cancellation.cancel_issue, form.prove(), issue_id=issue_id, reason=form.reason.data)
-        except ValidationError as error:
-            problems = attach_field_errors(form, error)
-        except (StepUpRequiredError, RateLimitExceeded) as error:
-            problems = (FieldError("", error.sentence),)
-        else:
             message = msg("Letter cancelled. Officers and members have been notified.")
             return flash_and_redirect(message, "letters.show", issue_id=issue_id)
     if issue.state != "reserved":
         return redirect(url_for("letters.show", issue_id=issue_id), 303)
-    page = render_template("letters/cancel.html", issue=issue, form=form, problems=problems)
-    return page, 422 if problems or form.errors else 200
+    page = render_template("letters/cancel.html", issue=issue, form=form, problems=form.problems)
+    return page, form.status_code
 
 
 @route(bp, "/issues/<issue_id>/<edition>/<kind>", Permission.issue_read)
@@ -389,7 +383,7 @@ def verify() -> ResponseReturnValue:
     entry = verification.look_up_reference(current_actor(), reference) if reference else None
     return render_template(
         "letters/verify.html", form=form, lookup=lookup, checked=checked, reference=reference, entry=entry
-    ), 422 if form.errors else 200
+    ), form.status_code
 
 
 @public(bp, "/verify/<reference>")

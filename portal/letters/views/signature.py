@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Sequence
 
 from flask import Response, render_template, request
 from flask.typing import ResponseReturnValue
@@ -13,7 +12,7 @@ from wtforms import HiddenField, StringField
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.errors import FieldError, ValidationError
+from portal.core.errors import ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.letters.views.base import bp
@@ -46,13 +45,9 @@ class SignatureForm(Form):
 def signature() -> ResponseReturnValue:
     """Show, replace or remove the officer's signature. ``?round=`` leads back to countersigning."""
     act, form, round_id = current_actor(), SignatureForm(), request.args.get("round")
-    problems: Sequence[FieldError] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             message = _save(act, form, request.form.get("method", ""))
-        except ValidationError as error:
-            problems = error.problems
-        else:
             if round_id:
                 return flash_and_redirect(message, "signoffs.show", round_id=round_id)
             return flash_and_redirect(message, "letters.signature")
@@ -60,9 +55,9 @@ def signature() -> ResponseReturnValue:
     if not form.name.raw_data:
         form.name.data = (current or {}).get("typed", act.person_name)
     page = render_template(
-        "letters/signature.html", form=form, problems=problems, current=current, round_id=round_id
+        "letters/signature.html", form=form, problems=form.problems, current=current, round_id=round_id
     )
-    return page, 422 if form.errors or problems else 200
+    return page, form.status_code
 
 
 def _save(act: Actor, form: SignatureForm, method: str) -> LazyMessage:

@@ -17,9 +17,10 @@ from portal.identity.views import login
 from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
 from portal.members import service as members
 from portal.members.forms.registry import AcceptInvitationForm, DeclineInvitationForm, ReferralForm
-from portal.members.views.base import bp, collect_form_errors, switch_seat
+from portal.members.views.base import bp, switch_seat
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
+from portal.web.form_errors import collect_form_errors
 from portal.web.forms import Form
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_and_redirect

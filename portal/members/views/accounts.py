@@ -11,7 +11,6 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.errors import (
     Conflict,
-    FieldError,
     Forbidden,
     RateLimitExceeded,
     StepUpRequiredError,
@@ -19,7 +18,6 @@ from portal.core.errors import (
 )
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
-from portal.identity.views.base import attach_field_errors
 from portal.members import service as members
 from portal.members.views.base import bp
 from portal.web.access import route
@@ -50,18 +48,12 @@ def person(person_id: str) -> ResponseReturnValue:
     """Show a person's account, and sign them out, disable or enable it, or reset their second factors."""
     view = db.read(members.get_account, current_actor(), person_id=person_id)
     form = AccountActionForm().binds(person_id)
-    problems: tuple[FieldError, ...] = ()
     action, message = _ACTIONS.get(request.form.get("do", ""), (None, None))
     if action is not None and message is not None and form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
             db.run(action, form.prove(), person_id=person_id)
-        except ValidationError as error:
-            problems = attach_field_errors(form, error)
-        except (Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded) as error:
-            problems = (FieldError("", error.sentence),)
-        else:
             return flash_and_redirect(message, "members.person", person_id=person_id)
     page = render_template(
-        "members/person.html", account=view, form=form, problems=problems, words=members.ROLE_LABELS
+        "members/person.html", account=view, form=form, problems=form.problems, words=members.ROLE_LABELS
     )
     return page, 422 if request.method == "POST" else 200

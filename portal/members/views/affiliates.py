@@ -6,7 +6,7 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import Conflict, FieldError
+from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.members import service as members
@@ -34,13 +34,9 @@ def sisters(member_id: str) -> ResponseReturnValue:
     act = current_actor()
     view = db.read(members.get_member, act, member_id=member_id)
     form = AffiliateForm()
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(Conflict):
             message = _apply_change(member_id)
-        except Conflict as error:
-            problems = (FieldError("", error.sentence),)
-        else:
             return flash_and_redirect(message, "members.sisters", member_id=member_id)
     affiliates = db.read(members.list_affiliates, act, member_id=member_id)
     text, matches = search_other_members(frozenset({member_id, *(affiliate.id for affiliate in affiliates)}))
@@ -51,9 +47,9 @@ def sisters(member_id: str) -> ResponseReturnValue:
         text=text,
         found=matches,
         form=form,
-        problems=problems,
+        problems=form.problems,
     )
-    return page, 422 if request.method == "POST" else 200
+    return page, form.status_code
 
 
 def _apply_change(member_id: str) -> LazyMessage:

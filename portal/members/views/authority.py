@@ -24,7 +24,7 @@ from portal.members.forms.authority import (
     read_evidence_uploads,
 )
 from portal.members.seats.service import require_administrator
-from portal.members.views.base import bp, collect_form_errors
+from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
@@ -40,9 +40,8 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
     require_administrator(act, seat.member_id)
     form = AuthorityClaimForm().binds(seat_id)
     form.offer(staff=seat.member_id is None)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError):
             claim = db.run(
                 members.claim_authority,
                 form.prove(),
@@ -51,13 +50,10 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
                 uploads=read_evidence_uploads(form.files),
                 files=current_installation().files,
             )
-        except PortalError as error:
-            problems = collect_form_errors(form, error)
-        else:
             message = msg("Verification request submitted.")
             return flash_and_redirect(message, "members.authority", authority_id=claim.id)
-    page = render_template("members/claim.html", form=form, seat=seat, problems=problems)
-    return page, 422 if request.method == "POST" else 200
+    page = render_template("members/claim.html", form=form, seat=seat, problems=form.problems)
+    return page, form.status_code
 
 
 @route(bp, "/authority", Permission.authority_verify)
@@ -232,17 +228,11 @@ def _handle_claim_form(
     authority_id: str, form: Form, act_on_it: Callable[[], LazyMessage]
 ) -> ResponseReturnValue:
     """Run a claim form's action and redirect, or redisplay the page with the errors."""
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError, excluding=NotFound):
             message = act_on_it()
-        except NotFound:
-            raise
-        except PortalError as error:
-            problems = collect_form_errors(form, error)
-        else:
             return flash_and_redirect(message, "members.authority", authority_id=authority_id)
-    return _render_claim(current_actor(), authority_id, form, problems)
+    return _render_claim(current_actor(), authority_id, form, form.problems)
 
 
 @route(bp, "/authority/<authority_id>/files/<file_id>", Permission.authority_read)

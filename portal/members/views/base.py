@@ -5,11 +5,8 @@ from __future__ import annotations
 from flask import Blueprint
 
 from portal import db
-from portal.core.errors import DatabaseBusyError, FieldError, PortalError, ValidationError
-from portal.identity.views.base import attach_field_errors
 from portal.members import service as members
 from portal.web.context import current_actor, current_language, get_signed_in_user, store_session_token
-from portal.web.forms import Form
 
 bp = Blueprint("members", __name__)
 
@@ -23,18 +20,6 @@ def get_default_mail_language() -> str:
     """Return the language to preselect for an invitation: the association's, or else the page's."""
     association = db.read(members.find_association, current_actor())
     return association.language if association else current_language()
-
-
-def collect_form_errors(form: Form, error: PortalError) -> tuple[FieldError, ...]:
-    """Attach an error to the fields of *form*, and return what should be shown above the form.
-
-    `DatabaseBusyError` is re-raised: the form is not at fault, and the action may even have succeeded.
-    """
-    if isinstance(error, DatabaseBusyError):
-        raise error
-    if isinstance(error, ValidationError):
-        return attach_field_errors(form, error)
-    return (FieldError("", error.sentence),)
 
 
 def switch_seat(seat_id: str) -> None:

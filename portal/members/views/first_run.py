@@ -12,9 +12,10 @@ from portal.identity.views import login
 from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
 from portal.members import service as members
 from portal.members.forms.first_run import SetupForm
-from portal.members.views.base import bp, collect_form_errors
+from portal.members.views.base import bp
 from portal.web.access import public
 from portal.web.context import current_actor, current_language
+from portal.web.form_errors import collect_form_errors
 from portal.web.installation import current_settings
 
 

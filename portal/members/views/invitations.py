@@ -24,9 +24,10 @@ from portal.lib.spreadsheets.table import ReadError
 from portal.members import service as members
 from portal.members.forms.contact_lists import SubmittedList, read_submitted_list
 from portal.members.forms.registry import InvitationEmailForm, InviteManyForm, InviteReferredForm
-from portal.members.views.base import bp, collect_form_errors, get_default_mail_language, get_seats_endpoint
+from portal.members.views.base import bp, get_default_mail_language, get_seats_endpoint
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.form_errors import collect_form_errors
 from portal.web.responses import flash_and_redirect
 
 
@@ -104,9 +105,8 @@ def address(invitation_id: str) -> ResponseReturnValue:
     form = InvitationEmailForm(email=invitation.email, name=invitation.name).binds(
         members.ADDRESS_CORRECTION_BINDING, invitation_id
     )
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
             view = db.run(
                 members.correct_invitation_email,
                 form.prove(),
@@ -114,16 +114,13 @@ def address(invitation_id: str) -> ResponseReturnValue:
                 email=form.email.data,
                 name=form.name.data or "",
             )
-        except (ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded) as error:
-            problems = collect_form_errors(form, error)
-        else:
             message = msg(
                 "New invitation sent to %(email)s. The previous link no longer works.",
                 email=view.email,
             )
             return flash_and_redirect(message, "members.sent", invitation_id=view.id)
-    page = render_template("members/address.html", form=form, one=invitation, problems=problems)
-    return page, 422 if request.method == "POST" else 200
+    page = render_template("members/address.html", form=form, one=invitation, problems=form.problems)
+    return page, form.status_code
 
 
 @route(bp, "/members/invitations", Permission.member_import, methods=["GET", "POST"])

@@ -13,7 +13,6 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
-from portal.identity.views.base import attach_field_errors
 from portal.members import filters
 from portal.members import service as members
 from portal.members.forms.registry import (
@@ -29,7 +28,7 @@ from portal.web.access import route
 from portal.web.components import tables
 from portal.web.components.table_view import TableListing, get_table_listing
 from portal.web.context import current_actor, current_language
-from portal.web.forms import Form
+from portal.web.form_errors import collect_form_errors
 from portal.web.imports import (
     SETTINGS_CHANGED,
     ImportPreview,
@@ -39,14 +38,6 @@ from portal.web.imports import (
     read_previous_choices,
 )
 from portal.web.responses import flash_and_redirect, flash_message
-
-
-def _collect_form_errors(form: Form, error: ValidationError | Conflict) -> tuple[FieldError, ...]:
-    return (
-        attach_field_errors(form, error)
-        if isinstance(error, ValidationError)
-        else (FieldError("", error.sentence),)
-    )
 
 
 @route(bp, "/members", Permission.member_read)
@@ -158,7 +149,7 @@ def new() -> ResponseReturnValue:
         try:
             view = None if namesakes else db.run(members.create_member, current_actor(), row=form.row)
         except (ValidationError, Conflict) as error:
-            problems, duplicate = _collect_form_errors(form, error), getattr(error, "member_id", None)
+            problems, duplicate = collect_form_errors(form, error), getattr(error, "member_id", None)
         else:
             if view is not None:
                 return flash_and_redirect(msg("Member added."), "members.show", member_id=view.id)
@@ -203,7 +194,7 @@ def edit(member_id: str) -> ResponseReturnValue:
                 shown=form.shown.data or "",
             )
         except (ValidationError, Conflict) as error:
-            problems, duplicate = _collect_form_errors(form, error), getattr(error, "member_id", None)
+            problems, duplicate = collect_form_errors(form, error), getattr(error, "member_id", None)
         else:
             return flash_and_redirect(msg("Member updated."), "members.show", member_id=member_id)
     page = render_template(
@@ -221,7 +212,7 @@ def import_() -> ResponseReturnValue:
     is_reread = "table" in request.form and not request.files.get("file")
     form = MemberImportForm(formdata=None) if is_reread else MemberImportForm()
     if not is_reread and not form.validate_on_submit():
-        return render_template("members/import.html", form=form, plan=None), 422 if form.errors else 200
+        return render_template("members/import.html", form=form, plan=None), form.status_code
     data = _decode_table(request.form["table"]) if is_reread else form.file.data.read()
     act, schema = current_actor(), members.MEMBERS_SCHEMA
     previous = read_previous_choices(request.form, schema)

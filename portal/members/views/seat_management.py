@@ -8,7 +8,6 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.core.errors import (
     Conflict,
-    FieldError,
     Forbidden,
     NotFound,
     PortalError,
@@ -23,13 +22,7 @@ from portal.members.authority_rules import BINDING_ROLES
 from portal.members.forms.registry import ChooseSeatForm, EndSeatForm, HandOverForm, InviteForm, SeatForm
 from portal.members.invitations.handover import HANDOVER_BINDING
 from portal.members.seats.service import CHANGE_ROLES_BINDING, END_SEAT_BINDING, require_administrator
-from portal.members.views.base import (
-    bp,
-    collect_form_errors,
-    get_default_mail_language,
-    get_seats_endpoint,
-    switch_seat,
-)
+from portal.members.views.base import bp, get_default_mail_language, get_seats_endpoint, switch_seat
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.parameters import validate_local_path
@@ -72,9 +65,8 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
         name=chosen.person_name if chosen else "",
     ).binds("invite", member_id)
     form.roles.offer(staff=member_id is None)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
             sent = db.run(
                 members.invite_person,
                 form.prove(),
@@ -86,17 +78,14 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
                 title=form.title,
                 authority=form.authority.data or "",
             )
-        except (ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded) as error:
-            problems = collect_form_errors(form, error)
-        else:
             endpoint, values = get_seats_endpoint(member_id)
             return flash_and_redirect(
                 msg("Invitation sent to %(email)s.", email=sent.email), endpoint, **values
             )
     page = render_template(
-        "members/invite.html", form=form, member=member, problems=problems, known=candidates
+        "members/invite.html", form=form, member=member, problems=form.problems, known=candidates
     )
-    return page, 422 if request.method == "POST" else 200
+    return page, form.status_code
 
 
 @route(bp, "/invitations/<invitation_id>/resend", Permission.invitation_follow, methods=["POST"])
@@ -149,13 +138,9 @@ def seat(seat_id: str) -> ResponseReturnValue:
     form.roles.offer(staff=view.member_id is None, without=BINDING_ROLES - view.granted)
     ending = EndSeatForm(**({} if action == "end" else {"formdata": None})).binds(END_SEAT_BINDING, seat_id)
     sent = ending if action == "end" else form
-    problems: tuple[FieldError, ...] = ()
     if sent.validate_on_submit():
-        try:
+        with sent.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
             message = _apply_seat_change(sent, seat_id)
-        except (ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded) as error:
-            problems = collect_form_errors(sent, error)
-        else:
             endpoint, values = get_seats_endpoint(view.member_id)
             return flash_and_redirect(message, endpoint, **values)
     page = render_template(
@@ -164,7 +149,7 @@ def seat(seat_id: str) -> ResponseReturnValue:
         ending=ending,
         sent=sent,
         seat=view,
-        problems=problems,
+        problems=sent.problems,
         words=members.ROLE_LABELS,
         claims=db.read(members.list_seat_claims, act, seat_id=seat_id),
         kinds=members.KIND_LABELS,
@@ -172,7 +157,7 @@ def seat(seat_id: str) -> ResponseReturnValue:
         last=db.fetch(members.is_last_manager, seat_id),
         successor=db.read(members.get_pending_successor, act, seat_id=seat_id),
     )
-    return page, 422 if request.method == "POST" else 200
+    return page, sent.status_code
 
 
 @route(bp, "/seats/<seat_id>/hand-over", Permission.seat_manage, methods=["GET", "POST"])
@@ -182,17 +167,11 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
     view = db.read(members.get_seat, act, seat_id=seat_id)
     require_administrator(act, view.member_id)
     form = HandOverForm().binds(HANDOVER_BINDING, seat_id)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError, excluding=NotFound):
             sent = db.run(
                 members.hand_over, form.prove(), seat_id=seat_id, email=form.email.data, name=form.name.data
             )
-        except NotFound:
-            raise
-        except PortalError as error:
-            problems = collect_form_errors(form, error)
-        else:
             endpoint, values = get_seats_endpoint(view.member_id)
             message = msg(
                 "Invitation sent to %(email)s. The outgoing user will be removed when the invitation is "
@@ -201,9 +180,9 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
             )
             return flash_and_redirect(message, endpoint, **values)
     page = render_template(
-        "members/hand_over.html", form=form, seat=view, problems=problems, words=members.ROLE_LABELS
+        "members/hand_over.html", form=form, seat=view, problems=form.problems, words=members.ROLE_LABELS
     )
-    return page, 422 if request.method == "POST" else 200
+    return page, form.status_code
 
 
 def _apply_seat_change(form: SeatForm | EndSeatForm, seat_id: str) -> LazyMessage:

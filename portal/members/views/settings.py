@@ -10,7 +10,7 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.assurance import ASSURANCE_LABELS, Assurance
-from portal.core.errors import FieldError, PortalError
+from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.members import service as members
@@ -23,7 +23,7 @@ from portal.members.forms.settings import (
     SettingsForm,
     SigningRulesForm,
 )
-from portal.members.views.base import bp, collect_form_errors
+from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_recovery import preserve_fields
@@ -120,11 +120,8 @@ def _handle_form(
     form: Form, save: Callable[[], LazyMessage], template: str, **context: Any
 ) -> ResponseReturnValue:
     """Show *form*. If it was submitted and is valid, call *save* and return to Settings with its message."""
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError):
             return flash_and_redirect(save(), "members.settings")
-        except PortalError as error:
-            problems = collect_form_errors(form, error)
-    page = render_template(template, form=form, problems=problems, **context)
-    return page, 422 if request.method == "POST" else 200
+    page = render_template(template, form=form, problems=form.problems, **context)
+    return page, form.status_code

@@ -11,7 +11,6 @@ from portal import db
 from portal.core.errors import (
     Conflict,
     FieldError,
-    PortalError,
     RateLimitExceeded,
     StepUpRequiredError,
     ValidationError,
@@ -19,27 +18,18 @@ from portal.core.errors import (
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.identity import service as identity
-from portal.identity.views.base import attach_field_errors
 from portal.identity.views.sso import current_sso_config
 from portal.members import service as members
 from portal.members.forms.registry import ProviderForm, ProviderToggleForm
 from portal.members.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.forms import Form
+from portal.web.form_errors import collect_form_errors
 from portal.web.responses import flash_and_redirect
 
 
 def _load_member(member_id: str | None) -> members.MemberView | None:
     return db.read(members.get_member, current_actor(), member_id=member_id) if member_id else None
-
-
-def _collect_form_errors(form: Form, error: PortalError) -> tuple[FieldError, ...]:
-    return (
-        attach_field_errors(form, error)
-        if isinstance(error, ValidationError)
-        else (FieldError("", error.sentence),)
-    )
 
 
 # --- Listing and adding providers ---
@@ -82,9 +72,8 @@ def new_association_provider() -> ResponseReturnValue:
 def _handle_new_provider(member_id: str | None) -> ResponseReturnValue:
     member = _load_member(member_id)
     form = ProviderForm(max_age=12).binds("provider", member_id)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded):
             added = db.run(
                 identity.add_provider,
                 form.prove(),
@@ -93,20 +82,17 @@ def _handle_new_provider(member_id: str | None) -> ResponseReturnValue:
                 setup=current_sso_config(),
                 **form.values,
             )
-        except (ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded) as error:
-            problems = _collect_form_errors(form, error)
-        else:
             message = msg("Identity provider added. Next, test the connection.")
             return flash_and_redirect(message, "members.provider", provider_id=added.id)
     page = render_template(
         "members/new_provider.html",
         form=form,
         member=member,
-        problems=problems,
+        problems=form.problems,
         presets=identity.PRESETS,
         loopback=current_sso_config().reach.loopback,
     )
-    return page, 422 if request.method == "POST" else 200
+    return page, form.status_code
 
 
 # --- Provider details ---
@@ -133,7 +119,7 @@ def provider(provider_id: str) -> ResponseReturnValue:
     try:
         message = _apply_provider_action(sent, provider_id, action)
     except (ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded) as error:
-        return _render_provider(view, sent, problems=_collect_form_errors(sent, error), status=error.status)
+        return _render_provider(view, sent, problems=collect_form_errors(sent, error), status=error.status)
     return flash_and_redirect(message, "members.provider", provider_id=provider_id)
 
 

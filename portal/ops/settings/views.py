@@ -15,7 +15,6 @@ from portal.core.errors import Conflict, FieldError, PortalError, ValidationErro
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.seal.signer import SealKeyError
 from portal.letters.verification.service import EXPIRY_WARNING
-from portal.members.views.base import collect_form_errors
 from portal.notifications.diagnostics import send_test_email
 from portal.ops.settings import changes, seals
 from portal.ops.settings.changes import PERMISSION
@@ -24,6 +23,7 @@ from portal.ops.settings.service import is_overridden
 from portal.ops.settings.store import Section
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user
+from portal.web.form_errors import collect_form_errors
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 

@@ -21,9 +21,9 @@ from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.requests import service as requests
-from portal.signoffs.views.base import to_form_errors
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.form_errors import to_form_errors
 from portal.web.forms import StepUpForm
 from portal.web.responses import flash_and_redirect, flash_problem
 

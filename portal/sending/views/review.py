@@ -38,9 +38,10 @@ from portal.signoffs.quorum.evaluation import describe_quorum_rule, parse_rule
 from portal.signoffs.quorum.rules import NO_MINIMUM, RULE_PRESETS
 from portal.signoffs.requests import service as requests
 from portal.signoffs.sign_on import links
-from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields, to_form_errors
+from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.form_errors import to_form_errors
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect

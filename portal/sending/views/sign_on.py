@@ -25,10 +25,11 @@ from portal.signoffs.forms.answers import restrict_consent_choices
 from portal.signoffs.forms.links import LinkForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.views.answers import choose_text_language
-from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields, to_form_errors
+from portal.signoffs.views.base import merge_form_errors, refresh_digest_fields
 from portal.web.access import public
 from portal.web.context import current_actor
 from portal.web.csrf import needs_emailed_code
+from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
 
 _TEXT_FIELDS: Final = ("organisation", "location", "name", "title")

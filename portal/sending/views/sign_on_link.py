@@ -18,9 +18,9 @@ from portal.sending.forms import SignOnLinkForm
 from portal.sending.views.base import bp
 from portal.signoffs import service as signoffs
 from portal.signoffs.sign_on import links
-from portal.signoffs.views.base import to_form_errors
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.form_errors import to_form_errors
 from portal.web.responses import flash_and_redirect
 
 

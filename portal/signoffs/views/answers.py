@@ -50,14 +50,10 @@ from portal.signoffs.preconditions import (
     get_withdrawal_effect,
 )
 from portal.signoffs.rounds.frame import get_assurance
-from portal.signoffs.views.base import (
-    bp,
-    merge_form_errors,
-    refresh_digest_fields,
-    to_form_errors,
-)
+from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 from portal.web.submissions.guard import has_own_key
@@ -270,9 +266,8 @@ def comment(round_id: str) -> ResponseReturnValue:
 def withdraw(round_id: str) -> ResponseReturnValue:
     """Withdraw the member's answer."""
     act, form = current_actor(), WithdrawSignoffForm().binds(round_id)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError, inline=False):
             receipt_ = db.run(
                 service.withdraw_signoff,
                 form.prove(),
@@ -283,12 +278,10 @@ def withdraw(round_id: str) -> ResponseReturnValue:
             )
             sentence = msg("Answer withdrawn. This is your receipt.")
             return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=receipt_.signoff.id)
-        except PortalError as error:
-            problems = to_form_errors(error)
     ballot = db.read(service.get_ballot, act, round_id=round_id)
     effect = get_withdrawal_effect(ballot.round, act.at)
     problems = merge_form_errors(
-        refresh_digest_fields(form, {"shown": effect}, {"shown": WITHDRAWAL_CHANGED_MESSAGE}), problems
+        refresh_digest_fields(form, {"shown": effect}, {"shown": WITHDRAWAL_CHANGED_MESSAGE}), form.problems
     )
     form.key.data = form.key.data or new_id()
     page = render_template(
@@ -306,9 +299,8 @@ def withdraw(round_id: str) -> ResponseReturnValue:
 def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
     """Lift the member's reservation."""
     act, form = current_actor(), LiftReservationForm().binds(reservation_id)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError, inline=False):
             db.run(
                 service.lift_reservation,
                 form.prove(),
@@ -317,15 +309,13 @@ def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
                 round_id=round_id,
             )
             return flash_and_redirect(msg("Reservation lifted."), "signoffs.sign", round_id=round_id)
-        except PortalError as error:
-            problems = to_form_errors(error)
     ballot = db.read(service.get_ballot, act, round_id=round_id)
     reservation = ballot.stands.reservation if ballot.stands else None
     if reservation is None or reservation.id != reservation_id:
         raise NotFound(msg("This reservation has been superseded by your company’s later answer."))
     problems = merge_form_errors(
         refresh_digest_fields(form, {"shown": reservation.digest}, {"shown": RESERVATION_CHANGED_MESSAGE}),
-        problems,
+        form.problems,
     )
     page = render_template(
         "signoffs/lift.html", ballot=ballot, round=ballot.round, form=form, problems=problems

@@ -11,7 +11,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.assurance import ASSURANCE_LABELS
-from portal.core.errors import DatabaseBusyError, FieldError, PortalError, ValidationError
+from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage
 from portal.core.list_annex import build_list_annex_text
 from portal.core.permissions import Permission
@@ -90,16 +90,6 @@ def kept_in(campaign_id: str) -> tuple[RoundView, LazyMessage] | None:
     """Return the round that prevents the user's member from leaving the campaign, and the reason."""
     vote = db.read(service.find_round_blocking_leave, current_actor(), campaign_id=campaign_id)
     return None if vote is None else (vote, service.CANNOT_LEAVE_MESSAGES[vote.state])
-
-
-def to_form_errors(error: PortalError) -> tuple[FieldError, ...]:
-    """Convert an error to a list of errors to display above the form.
-
-    `DatabaseBusyError` is re-raised: the form is not at fault, and the action may even have succeeded.
-    """
-    if isinstance(error, DatabaseBusyError):
-        raise error
-    return error.problems if isinstance(error, ValidationError) else (FieldError("", error.sentence),)
 
 
 def refresh_digest_fields(

@@ -11,8 +11,8 @@ from portal.signoffs.forms.links import CodeForm
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.service import LinkView
 from portal.signoffs.views import link_auth
-from portal.signoffs.views.base import to_form_errors
 from portal.web.context import current_actor
+from portal.web.form_errors import to_form_errors
 
 
 def send_code(opened: LinkView, token: str, form: CodeForm, *, resent: bool = False) -> ResponseReturnValue:

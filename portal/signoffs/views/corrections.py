@@ -27,16 +27,11 @@ from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.seat_check import is_same_person
-from portal.signoffs.views.base import (
-    bp,
-    merge_form_errors,
-    needs_colleague,
-    refresh_digest_fields,
-    to_form_errors,
-)
+from portal.signoffs.views.base import bp, merge_form_errors, needs_colleague, refresh_digest_fields
 from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.form_errors import to_form_errors
 from portal.web.forms import Form, StepUpForm
 from portal.web.installation import current_settings
 from portal.web.responses import flash_and_redirect
@@ -144,24 +139,21 @@ def edited(letter_id: str) -> ResponseReturnValue:
         return redirect(url_for("sending.review", letter_id=letter_id), 303)
     form = _EditForm(reason=msg("Typos corrected.").render(current_language()))
     confirms = not needs_colleague(edit.round, Permission.correction_confirm)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError, inline=False):
             return _submit_edit(act, edit.round.id, form, confirms=confirms)
-        except PortalError as error:
-            problems = to_form_errors(error)
     digest = edit.document.digest
     stale = refresh_digest_fields(form, {"shown": digest}, {"shown": corrections.STALE_EDIT_MESSAGE})
     page = render_template(
         "signoffs/edited.html",
         one=edit,
         form=form.binds(edit.round.id, digest),
-        problems=merge_form_errors(stale, problems),
+        problems=merge_form_errors(stale, form.problems),
         confirms=confirms,
         pending=pending,
         **_describe_change(act, edit.round, edit),
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code
 
 
 def _leave_without_edit(act: Actor, letter_id: str) -> ResponseReturnValue:
@@ -235,9 +227,8 @@ def correct(round_id: str) -> ResponseReturnValue:
     for code, text in texts.items():
         if not form[f"text_{code}"].raw_data:
             form[f"text_{code}"].data = remove_ids(text)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError, excluding=NotFound, inline=False):
             db.run(
                 corrections.propose_correction,
                 act,
@@ -247,15 +238,11 @@ def correct(round_id: str) -> ResponseReturnValue:
                 reason=form.reason.data or "",
             )
             return flash_and_redirect(_PROPOSED_MESSAGE, "signoffs.correction", round_id=round_id)
-        except NotFound:
-            raise
-        except PortalError as error:
-            problems = to_form_errors(error)
     problems = merge_form_errors(
         refresh_digest_fields(
             form, {"shown": view.revision_digest}, {"shown": STALE_CONTENT_MESSAGES["revision"]}
         ),
-        problems,
+        form.problems,
     )
     page = render_template(
         "signoffs/correct.html",
@@ -344,9 +331,8 @@ def object_to(round_id: str) -> ResponseReturnValue:
     """Object to the corrections made since the member's approval."""
     act, form = current_actor(), ObjectionForm().binds(round_id)
     ballot = db.read(service.get_ballot, act, round_id=round_id)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError, inline=False):
             db.run(
                 objections.object_to_amendments,
                 form.prove(),
@@ -358,15 +344,13 @@ def object_to(round_id: str) -> ResponseReturnValue:
                 "Objection recorded. Your company’s signature does not apply to the corrected text."
             )
             return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
-        except PortalError as error:
-            problems = to_form_errors(error)
     view, member_id = ballot.round, ballot.line.member_id
     status = db.read(objections.get_amended_answer_status, act, round_id=round_id, member_id=member_id)
     problems = merge_form_errors(
         refresh_digest_fields(
             form, {"shown": view.revision_digest}, {"shown": STALE_CONTENT_MESSAGES["revision"]}
         ),
-        problems,
+        form.problems,
     )
     old_id = view.revision_id if status is None else status.signed_id
     # Being on the roll gives access to these texts. A supporter takes no other part in the campaign.

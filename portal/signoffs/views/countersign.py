@@ -18,15 +18,11 @@ from portal.signoffs.forms.answers import CountersignForm, ReturnToDraftingForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.rounds import progress
 from portal.signoffs.signatures import Signature
-from portal.signoffs.views.base import (
-    bp,
-    merge_form_errors,
-    refresh_digest_fields,
-    to_form_errors,
-)
+from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields
 from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.form_errors import to_form_errors
 from portal.web.responses import flash_and_redirect
 
 TITLE_SEPARATORS = {"ja": "　"}

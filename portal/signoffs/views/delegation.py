@@ -7,13 +7,13 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.assurance import Assurance
-from portal.core.errors import FieldError, PortalError
+from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs.answers import participation
 from portal.signoffs.forms.links import ColleagueForm
 from portal.signoffs.requests import service as requests
-from portal.signoffs.views.base import bp, to_form_errors
+from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.responses import flash_and_redirect
@@ -40,12 +40,11 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         if stage.round is None:
             return redirect(url_for("signoffs.letter", letter_id=stage.letter_id), 303)
         return redirect(url_for("signoffs.sign", round_id=stage.round.id, _anchor="delegate"), 303)
-    problems: tuple[FieldError, ...] = ()
     sent = None
     if form.validate_on_submit():
         member_id = act.member_id or ""
         current = db.read(requests.list_letter_requests, act, letter_id=stage.letter_id).get(member_id)
-        try:
+        with form.catch_errors(PortalError, inline=False):
             sent = db.run(
                 requests.request_works if for_works else requests.request_signature,
                 act,
@@ -55,8 +54,6 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
                 email=form.email.data or "",
                 language=current.language if current else act.language,
             )
-        except PortalError as error:
-            problems = to_form_errors(error)
     if sent is not None and for_works:
         message = msg("We have asked %(name)s to upload the works list.", name=sent.name)
         if stage.round:
@@ -71,8 +68,8 @@ def _ask_colleague(round_id: str | None, letter_id: str | None, *, for_works: bo
         "signoffs/sign_delegate.html",
         stage=stage,
         form=form,
-        problems=problems,
+        problems=form.problems,
         for_works=for_works,
         sent=sent,
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code

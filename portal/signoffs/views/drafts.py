@@ -22,9 +22,10 @@ from portal.signoffs.forms.links import LinkTask
 from portal.signoffs.requests.service import LinkView
 from portal.signoffs.views import code_step, link_auth
 from portal.signoffs.views.answers import choose_text_language
-from portal.signoffs.views.base import bp, to_form_errors
+from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.form_errors import to_form_errors
 
 _TASK_ENDPOINTS = {LinkTask.works: "signoffs.upload_works", LinkTask.delegate: "signoffs.delegate"}
 _WORKS_ONLY_MESSAGE = msg("You cannot sign because you have been asked only to provide the works list.")

@@ -30,11 +30,12 @@ from portal.signoffs.forms.links import LinkForm, LinkTask
 from portal.signoffs.requests.service import LinkView
 from portal.signoffs.views import code_step, drafts, link_auth
 from portal.signoffs.views.answers import comment, process_answer, render_signing_page, wants_to_edit
-from portal.signoffs.views.base import bp, to_form_errors
+from portal.signoffs.views.base import bp
 from portal.signoffs.views.renewal import render_expired_link
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
 from portal.web.csrf import needs_emailed_code
+from portal.web.form_errors import to_form_errors
 
 _MAX_BODY_BYTES = 100_000
 

@@ -28,15 +28,10 @@ from portal.signoffs.offline import service as offline
 from portal.signoffs.offline.validation import CHANNEL_LABELS, Channel
 from portal.signoffs.offline.withdrawals import get_withdrawable_approval
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, get_current_digests, get_current_submission
-from portal.signoffs.views.base import (
-    bp,
-    get_section_headings,
-    merge_form_errors,
-    refresh_digest_fields,
-    to_form_errors,
-)
+from portal.signoffs.views.base import bp, get_section_headings, merge_form_errors, refresh_digest_fields
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
@@ -215,27 +210,20 @@ def confirm_heard(heard_id: str) -> ResponseReturnValue:
     form = ConfirmOfflineAnswerForm()
     shown = form.shown.data or ""
     form.binds(heard_id, shown)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError, excluding=NotFound, inline=False):
             placed = db.run(offline.confirm_offline_answer, form.prove(), heard_id=heard_id, shown=shown)
-        except NotFound:
-            raise
-        except PortalError as error:
-            problems = to_form_errors(error)
-        else:
             sentence = msg("Answer confirmed. The company will be notified.")
             return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=placed.signoff.id)
-    return _render_offline_answer(current_actor(), heard_id, form, None, problems)
+    return _render_offline_answer(current_actor(), heard_id, form, None, form.problems)
 
 
 @route(bp, "/heard/<heard_id>/return", Permission.answer_record, methods=("POST",))
 def send_back(heard_id: str) -> ResponseReturnValue:
     """Reject an offline answer."""
     form = RejectOfflineAnswerForm(prefix="back")
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError, excluding=NotFound, inline=False):
             view = db.run(
                 offline.reject_offline_answer,
                 current_actor(),
@@ -243,15 +231,10 @@ def send_back(heard_id: str) -> ResponseReturnValue:
                 shown=form.shown.data or "",
                 reason=form.reason.data or "",
             )
-        except NotFound:
-            raise
-        except PortalError as error:
-            problems = to_form_errors(error)
-        else:
             return flash_and_redirect(
                 msg("The recorded answer will not be counted."), "signoffs.heard", round_id=view.round_id
             )
-    return _render_offline_answer(current_actor(), heard_id, None, form, problems)
+    return _render_offline_answer(current_actor(), heard_id, None, form, form.problems)
 
 
 @route(bp, "/heard/<heard_id>/files/<int:number>", Permission.heard_read)

@@ -32,9 +32,10 @@ from portal.signoffs.quorum.shortfall import compute_shortfall
 from portal.signoffs.rounds.opening import STALE_PREVIEW_MESSAGES
 from portal.signoffs.rounds.readiness import SealFacts
 from portal.signoffs.rounds.roll import Rule, build_roll, digest_roll
-from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, to_form_errors
+from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.form_errors import to_form_errors
 from portal.web.hooks import get_hooks
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect

@@ -10,10 +10,11 @@ from portal.core.errors import FieldError, NotFound, PortalError
 from portal.core.i18n.messages import LANGUAGES
 from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
 from portal.signoffs.requests import renewal
-from portal.signoffs.views.base import bp, to_form_errors
+from portal.signoffs.views.base import bp
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
 from portal.web.csrf import needs_emailed_code
+from portal.web.form_errors import to_form_errors
 
 
 @public(bp, "/sign/<token>/renew", ("POST",), most_bytes=10_000)

@@ -10,7 +10,7 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import FieldError, NotFound, PortalError
+from portal.core.errors import NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.parsing import parse_instant
 from portal.core.permissions import Permission
@@ -18,10 +18,11 @@ from portal.signoffs import service
 from portal.signoffs.forms.answers import ExtendDeadlineForm
 from portal.signoffs.models import Visibility
 from portal.signoffs.rounds import reminders
-from portal.signoffs.views.base import bp, to_form_errors
+from portal.signoffs.views.base import bp
 from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.form_errors import to_form_errors
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
 
@@ -32,7 +33,6 @@ def extend(round_id: str) -> ResponseReturnValue:
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     form = ExtendDeadlineForm(deadline=(view.deadline + timedelta(days=7)).astimezone(get_user_timezone()))
-    problems: tuple[FieldError, ...] = ()
     early: Mapping[int, date] = {}
     despite = ""
     if form.validate_on_submit():
@@ -40,7 +40,7 @@ def extend(round_id: str) -> ResponseReturnValue:
         early = db.read(service.find_demands_due_by, act, round_id=round_id, until=form.deadline.data.date())
         despite = new_deadline.isoformat()
         if not early or request.form.get("despite") == despite:
-            try:
+            with form.catch_errors(PortalError, excluding=NotFound, inline=False):
                 db.run(
                     service.extend_round,
                     act,
@@ -49,16 +49,11 @@ def extend(round_id: str) -> ResponseReturnValue:
                     reason=form.reason.data or "",
                     shown=_parse_displayed_deadline(form.shown.data),
                 )
-            except NotFound:
-                raise
-            except PortalError as error:
-                problems = to_form_errors(error)
-            else:
                 sentence = msg("Deadline extended. All eligible members will be notified.")
                 return flash_and_redirect(sentence, "signoffs.show", round_id=round_id)
     form.shown.data = view.deadline.isoformat()
     page = render_template(
-        "signoffs/extend.html", round=view, form=form, problems=problems, early=early, despite=despite
+        "signoffs/extend.html", round=view, form=form, problems=form.problems, early=early, despite=despite
     )
     return page, 422 if request.method == "POST" else 200
 

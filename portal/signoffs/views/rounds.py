@@ -14,9 +14,10 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.signoffs import service
 from portal.signoffs.forms.answers import CancelRoundForm, ReservationAnswerForm
-from portal.signoffs.views.base import bp, to_form_errors
+from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.form_errors import to_form_errors
 from portal.web.hooks import get_hooks
 from portal.web.responses import flash_and_redirect
 

@@ -16,10 +16,11 @@ from portal.signoffs.requests import overview
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.stage import Stage
 from portal.signoffs.rounds import follow_up
-from portal.signoffs.views.base import bp, to_form_errors
+from portal.signoffs.views.base import bp
 from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.form_errors import to_form_errors
 from portal.web.forms import StepUpForm
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_message, flash_problem

@@ -9,14 +9,14 @@ from wtforms import TextAreaField
 from wtforms.validators import InputRequired, Length
 
 from portal import db
-from portal.core.errors import FieldError, NotFound, PortalError
+from portal.core.errors import NotFound, PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.preconditions import MAX_REASON
-from portal.signoffs.views.base import bp, to_form_errors
+from portal.signoffs.views.base import bp
 from portal.signoffs.voiding import review, service
 from portal.web.access import route
 from portal.web.context import current_actor
@@ -52,9 +52,8 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
     act, form = current_actor(), VoidApprovalForm().binds(signoff_id)
     view = db.read(signoffs.get_round, act, round_id=round_id)
     approval = db.fetch(service.get_round_signoff, round_id, signoff_id)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(PortalError, excluding=NotFound, inline=False):
             db.run(
                 service.void_approval,
                 form.prove(),
@@ -62,11 +61,6 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
                 signoff_id=signoff_id,
                 reason=form.reason.data or "",
             )
-        except NotFound:
-            raise
-        except PortalError as error:
-            problems = to_form_errors(error)
-        else:
             return flash_and_redirect(msg("Signature voided."), "signoffs.show", round_id=round_id)
     refusal, replaced, keeps_quorum = db.fetch(
         lambda session: (
@@ -84,6 +78,6 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
         is_open=view.takes_acts(act.at),
         keeps_quorum=keeps_quorum,
         form=form,
-        problems=problems,
+        problems=form.problems,
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code

@@ -259,4 +259,4 @@ def submit(campaign_id: str) -> ResponseReturnValue:
         digests, _count = db.read(service.preview_submission_digests, act, **scope)
     changes = db.read(service.get_list_changes, act, **scope)
     page = render_page("submit", act, campaign_id, form=form, list=view, digests=digests, changes=changes)
-    return page, 422 if form.errors else 200
+    return page, form.status_code
