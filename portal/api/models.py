@@ -30,17 +30,19 @@ class ApiToken(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True)
     token_hash: Mapped[str] = mapped_column(Digest, unique=True, comment="SHA-256 of the token")
-    name: Mapped[str] = mapped_column(sa.String(200), comment="what it is for, in staff's words")
+    name: Mapped[str] = mapped_column(sa.String(200), comment="the token's purpose, entered by staff")
     created_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     created_at: Mapped[datetime] = mapped_column(Instant)
     expires_at: Mapped[datetime] = mapped_column(Instant)
     revoked_at: Mapped[datetime | None] = mapped_column(Instant)
-    kind: Mapped[str] = mapped_column(sa.String(32), server_default="bearer", comment="a TokenKind")
-    scopes: Mapped[Any] = mapped_column(Json, server_default="[]", comment="sorted")
-    seat_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("seat.id"), comment="whose roles it has; None: it opens nothing"
+    kind: Mapped[str] = mapped_column(
+        sa.String(32), server_default="bearer", comment="portal.api.models.TokenKind"
     )
-    last_used_at: Mapped[datetime | None] = mapped_column(Instant, comment="to the minute")
+    scopes: Mapped[Any] = mapped_column(Json, server_default="[]", comment="sorted list of scopes")
+    seat_id: Mapped[str | None] = mapped_column(
+        Id, sa.ForeignKey("seat.id"), comment="seat whose roles the token has; null: no access"
+    )
+    last_used_at: Mapped[datetime | None] = mapped_column(Instant, comment="accurate to one minute")
 
 
 class AccessToken(Base):
@@ -49,8 +51,8 @@ class AccessToken(Base):
     __tablename__ = "api_access_token"
 
     token_hash: Mapped[str] = mapped_column(Digest, primary_key=True, comment="SHA-256 of the token")
-    token_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("api_token.id"), comment="the client")
-    scopes: Mapped[Any] = mapped_column(Json, comment="some of the client's")
+    token_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("api_token.id"), comment="the OAuth client")
+    scopes: Mapped[Any] = mapped_column(Json, comment="a subset of the client's scopes")
     expires_at: Mapped[datetime] = mapped_column(Instant)
 
 
@@ -61,8 +63,8 @@ class IdempotentResponse(Base):
 
     token_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("api_token.id"), primary_key=True)
     key: Mapped[str] = mapped_column(sa.String(200), primary_key=True, comment="the Idempotency-Key")
-    request: Mapped[str] = mapped_column(Digest, comment="over method, path and body")
-    answer: Mapped[str] = mapped_column(sa.Text, comment="JSON, as it was sent")
+    request: Mapped[str] = mapped_column(Digest, comment="digest of the method, path and body")
+    answer: Mapped[str] = mapped_column(sa.Text, comment="the JSON response that was sent")
     at: Mapped[datetime] = mapped_column(Instant, index=True)
 
 
@@ -72,16 +74,18 @@ class WebhookEndpoint(Base):
     __tablename__ = "webhook_endpoint"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True)
-    url: Mapped[str] = mapped_column(sa.Text, comment="https, to a public address")
+    url: Mapped[str] = mapped_column(sa.Text, comment="HTTPS URL of a public host")
     secret: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="encrypted with the installation's key")
-    kinds: Mapped[Any] = mapped_column(Json, comment="beginnings of the kinds it is told of; empty: all")
+    kinds: Mapped[Any] = mapped_column(Json, comment="prefixes of the subscribed event kinds; empty: all")
     sent_to: Mapped[int] = mapped_column(
         sa.BigInteger, comment="log position up to which (exclusive) calls have been queued"
     )
     created_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     created_at: Mapped[datetime] = mapped_column(Instant)
     disabled_at: Mapped[datetime | None] = mapped_column(Instant)
-    both_until: Mapped[datetime | None] = mapped_column(Instant, comment="the secret before signs too")
+    both_until: Mapped[datetime | None] = mapped_column(
+        Instant, comment="the previous secret also signs until this time"
+    )
 
 
 class WebhookAttempt(Base):
@@ -91,11 +95,13 @@ class WebhookAttempt(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True)
     endpoint_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("webhook_endpoint.id"), index=True)
-    position: Mapped[int] = mapped_column(sa.BigInteger, comment="the log entry it told of")
+    position: Mapped[int] = mapped_column(sa.BigInteger, comment="position of the log entry that was sent")
     at: Mapped[datetime] = mapped_column(Instant)
-    status: Mapped[int | None] = mapped_column(comment="HTTP status; None if no answer came")
-    detail: Mapped[str] = mapped_column(sa.String(300), comment="why no answer came")
-    again_at: Mapped[datetime | None] = mapped_column(Instant, comment="the next try; None: there is none")
+    status: Mapped[int | None] = mapped_column(comment="HTTP status; null if there was no response")
+    detail: Mapped[str] = mapped_column(sa.String(300), comment="why there was no response")
+    again_at: Mapped[datetime | None] = mapped_column(
+        Instant, comment="time of the next attempt; null: no retry"
+    )
 
 
 append_only(WebhookAttempt.__table__)

@@ -21,22 +21,27 @@ class LogEntry(Base):
     __tablename__ = "log_entry"
 
     position: Mapped[int] = mapped_column(
-        sa.BigInteger, primary_key=True, autoincrement=False, comment="place in the log, from 0, without gaps"
+        sa.BigInteger,
+        primary_key=True,
+        autoincrement=False,
+        comment="position in the log, from 0, without gaps",
     )
-    kind: Mapped[str] = mapped_column(sa.String(96), comment="what happened, room:thing:verb")
-    subject: Mapped[str] = mapped_column(sa.String(64), comment="identifier of the thing it happened to")
-    at: Mapped[datetime] = mapped_column(Instant, comment="when the act was done")
+    kind: Mapped[str] = mapped_column(sa.String(96), comment="event type, as area:object:verb")
+    subject: Mapped[str] = mapped_column(sa.String(64), comment="ID of the affected object")
+    at: Mapped[datetime] = mapped_column(Instant, comment="time of the action")
     entry: Mapped[bytes] = mapped_column(
         sa.LargeBinary, comment="the entry, canonical JSON (RFC 8785), at most 65,535 bytes"
     )
     leaf: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="its leaf hash (RFC 6962), 32 bytes")
-    person: Mapped[str | None] = mapped_column(Id, comment="who did it; in the content only as a hash")
+    person: Mapped[str | None] = mapped_column(Id, comment="the actor; the content holds only a hash of it")
     salt: Mapped[bytes | None] = mapped_column(
         sa.LargeBinary,
-        comment="16 random bytes in the hash of the person and in the commitment; erased: never to be opened",
+        comment="16 random bytes that salt the person hash and the commitment; erasure is permanent",
     )
     content: Mapped[Any] = mapped_column(
-        Json, nullable=True, comment="what the entry commits to; null where the entry says it openly"
+        Json,
+        nullable=True,
+        comment="the content that the entry commits to; null if the entry holds it in the clear",
     )
 
     __table_args__ = (
@@ -55,7 +60,10 @@ class LogNode(Base):
         sa.SmallInteger, primary_key=True, autoincrement=False, comment="0 for leaves; spans 2**level leaves"
     )
     place: Mapped[int] = mapped_column(
-        sa.BigInteger, primary_key=True, autoincrement=False, comment="which subtree of its level, from 0"
+        sa.BigInteger,
+        primary_key=True,
+        autoincrement=False,
+        comment="index of the subtree within its level, from 0",
     )
     hash: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="32 bytes (RFC 6962 section 2.1)")
 
@@ -65,7 +73,9 @@ class LogHead(Base):
 
     __tablename__ = "log_head"
 
-    id: Mapped[int] = mapped_column(sa.SmallInteger, primary_key=True, autoincrement=False, comment="1")
+    id: Mapped[int] = mapped_column(
+        sa.SmallInteger, primary_key=True, autoincrement=False, comment="always 1"
+    )
     size: Mapped[int] = mapped_column(sa.BigInteger, comment="number of entries")
 
     __table_args__ = (
@@ -99,17 +109,19 @@ class LogAttestation(Base):
     __tablename__ = "log_attestation"
 
     size: Mapped[int] = mapped_column(
-        sa.ForeignKey("log_checkpoint.size"), primary_key=True, comment="of the checkpoint"
+        sa.ForeignKey("log_checkpoint.size"), primary_key=True, comment="size of the attested checkpoint"
     )
     kind: Mapped[AttestationKind] = mapped_column(
-        enum_type(AttestationKind, "kind"), primary_key=True, comment="how"
+        enum_type(AttestationKind, "kind"), primary_key=True, comment="attestation method"
     )
-    name: Mapped[str] = mapped_column(sa.Text, primary_key=True, comment="of the witness's key, or a host")
+    name: Mapped[str] = mapped_column(
+        sa.Text, primary_key=True, comment="the witness's key name, or a host name"
+    )
     evidence: Mapped[bytes] = mapped_column(
         sa.LargeBinary, comment="a signature line (C2SP tlog-cosignature), or a token (RFC 3161)"
     )
     at: Mapped[datetime] = mapped_column(Instant, comment="the time in the evidence")
-    asked_at: Mapped[datetime] = mapped_column(Instant, comment="when it was asked for, by our clock")
+    asked_at: Mapped[datetime] = mapped_column(Instant, comment="time of the request, by the local clock")
 
 
 for _model in (LogEntry, LogNode, LogCheckpoint, LogAttestation):

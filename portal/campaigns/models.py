@@ -63,11 +63,13 @@ class Campaign(Base):
     stage: Mapped[Stage] = mapped_column(enum_type(Stage, "stage"))
     order_rule: Mapped[str] = mapped_column(sa.String(32), comment="order of the signatories in its letters")
     search_key: Mapped[str] = mapped_column(
-        sa.Text, server_default=sa.text("''"), comment="title and addressee's names: kernel.folding.stored"
+        sa.Text,
+        server_default=sa.text("''"),
+        comment="title and addressee's names: portal.core.normalization.build_search_text",
     )
     created_at: Mapped[datetime] = mapped_column(Instant)
     created_by: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), comment="None: the portal itself"
+        Id, sa.ForeignKey("person.id"), comment="null: done automatically"
     )
     collects_works: Mapped[bool] = mapped_column(
         server_default=sa.true(), comment="whether members submit works lists"
@@ -77,7 +79,7 @@ class Campaign(Base):
         comment="whether it requires strict assurance, whatever the association's setting",
     )
     letter_options: Mapped[Any] = mapped_column(
-        Json, nullable=True, comment="contact, numbering and signatory style; None: the defaults"
+        Json, nullable=True, comment="contact, numbering and signatory style; null: the defaults"
     )
 
 
@@ -90,8 +92,12 @@ class Participation(Base):
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
     state: Mapped[ParticipationState] = mapped_column(enum_type(ParticipationState, "participation_state"))
     invited_at: Mapped[datetime] = mapped_column(Instant)
-    answered_at: Mapped[datetime | None] = mapped_column(Instant, comment="joined, declined or left at")
-    reason: Mapped[str | None] = mapped_column(sa.Text, comment="why declined or left, in the member's words")
+    answered_at: Mapped[datetime | None] = mapped_column(
+        Instant, comment="when the member joined, declined or left"
+    )
+    reason: Mapped[str | None] = mapped_column(
+        sa.Text, comment="the member's reason for declining or leaving"
+    )
 
     __table_args__ = (sa.Index("ix_participation_member_id", "member_id"),)
 
@@ -103,7 +109,7 @@ class StageMove(Base):
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
     stage: Mapped[Stage] = mapped_column(enum_type(Stage, "stage"), primary_key=True)
-    reason: Mapped[str] = mapped_column(sa.Text, comment="what moved it, in staff's words; for staff")
+    reason: Mapped[str] = mapped_column(sa.Text, comment="reason for the stage change; visible only to staff")
     at: Mapped[datetime] = mapped_column(Instant)
     moved_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
 

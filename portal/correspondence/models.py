@@ -89,29 +89,31 @@ class Delivery(Base):
     state: Mapped[DeliveryState] = mapped_column(enum_type(DeliveryState, "delivery_state"))
     to_text: Mapped[str] = mapped_column(sa.Text, comment="to whom and where, as written on the envelope")
     tracking: Mapped[str | None] = mapped_column(sa.String(200), comment="number given by the carrier")
-    note: Mapped[str | None] = mapped_column(sa.Text, comment="staff's words; for a failed one, why")
+    note: Mapped[str | None] = mapped_column(sa.Text, comment="staff's note, or the reason for a failure")
     proof_digest: Mapped[str | None] = mapped_column(
-        Digest, comment="of the proof file's bytes", info=PERMANENT_FILES
+        Digest, comment="digest of the proof file", info=PERMANENT_FILES
     )
-    proof_name: Mapped[str | None] = mapped_column(sa.String(255), comment="name of the proof file as given")
+    proof_name: Mapped[str | None] = mapped_column(sa.String(255), comment="original name of the proof file")
     prepared_at: Mapped[datetime] = mapped_column(Instant)
     prepared_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
-    dispatched_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it left the house")
+    dispatched_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was dispatched")
     dispatched_by: Mapped[str | None] = mapped_column(
         Id, sa.ForeignKey("person.id"), comment="who recorded the dispatch"
     )
     confirmed_at: Mapped[datetime | None] = mapped_column(Instant, comment="when its arrival was confirmed")
     failed_at: Mapped[datetime | None] = mapped_column(Instant)
     slip_digest: Mapped[str | None] = mapped_column(
-        Digest, comment="of the file that shows it left", info=PERMANENT_FILES
+        Digest, comment="digest of the proof of dispatch", info=PERMANENT_FILES
     )
-    slip_name: Mapped[str | None] = mapped_column(sa.String(255), comment="name of that file as given")
+    slip_name: Mapped[str | None] = mapped_column(
+        sa.String(255), comment="original file name of the proof of dispatch"
+    )
     message_key: Mapped[str | None] = mapped_column(
         sa.String(160), comment="outbox key of the email, if the portal sent it"
     )
     is_copy: Mapped[bool | None] = mapped_column(comment="true for a Cc address")
-    subject: Mapped[str | None] = mapped_column(sa.Text, comment="of the portal's email")
-    cover_note: Mapped[str | None] = mapped_column(sa.Text, comment="of the portal's email")
+    subject: Mapped[str | None] = mapped_column(sa.Text, comment="as sent in the portal's email")
+    cover_note: Mapped[str | None] = mapped_column(sa.Text, comment="as sent in the portal's email")
 
 
 class Response(Base):
@@ -122,10 +124,10 @@ class Response(Base):
     id: Mapped[str] = mapped_column(Id, primary_key=True)
     issue_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter_issue.id"), index=True)
     received_at: Mapped[datetime] = mapped_column(Instant)
-    from_text: Mapped[str] = mapped_column(sa.Text, comment="who answers, as they call themselves")
+    from_text: Mapped[str] = mapped_column(sa.Text, comment="the sender's name, as they gave it")
     summary: Mapped[str] = mapped_column(sa.Text, comment="staff's summary")
     file_digest: Mapped[str | None] = mapped_column(
-        Digest, comment="of the received file's bytes", info=PERMANENT_FILES
+        Digest, comment="digest of the received file", info=PERMANENT_FILES
     )
     file_name: Mapped[str | None] = mapped_column(sa.String(255), comment="name of the received file")
     assessed: Mapped[Any] = mapped_column(
@@ -144,9 +146,9 @@ class Inquiry(Base):
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), index=True)
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), index=True)
     state: Mapped[InquiryState] = mapped_column(enum_type(InquiryState, "inquiry_state"))
-    text: Mapped[str] = mapped_column(sa.Text, comment="the claim, in the member's words")
+    text: Mapped[str] = mapped_column(sa.Text, comment="the member's claim")
     url: Mapped[str | None] = mapped_column(sa.Text, comment="where the output can be seen")
-    answer: Mapped[str | None] = mapped_column(sa.Text, comment="what was answered, in staff's words")
+    answer: Mapped[str | None] = mapped_column(sa.Text, comment="staff's answer")
     raised_at: Mapped[datetime] = mapped_column(Instant)
     raised_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     forwarded_at: Mapped[datetime | None] = mapped_column(Instant)
@@ -160,8 +162,8 @@ class InquiryExhibit(Base):
 
     inquiry_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("inquiry.id"), primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1")
-    file_digest: Mapped[str] = mapped_column(Digest, comment="of the file's bytes", info=PERMANENT_FILES)
-    file_name: Mapped[str] = mapped_column(sa.String(255), comment="as given")
+    file_digest: Mapped[str] = mapped_column(Digest, comment="digest of the file", info=PERMANENT_FILES)
+    file_name: Mapped[str] = mapped_column(sa.String(255), comment="original file name")
 
 
 class MemberAccessSetting(Base):
@@ -182,7 +184,7 @@ class NegotiationMandate(Base):
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1")
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"))
     given: Mapped[bool] = mapped_column(comment="false: revoked")
-    words: Mapped[str] = mapped_column(sa.Text, comment="of the mandate, as they were on the screen")
+    words: Mapped[str] = mapped_column(sa.Text, comment="the mandate's wording, as displayed")
     at: Mapped[datetime] = mapped_column(Instant)
     placed_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
 
@@ -194,9 +196,11 @@ class NegotiationOpinion(Base):
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1")
-    circle: Mapped[str] = mapped_column(Digest, comment="of the ids of the members whose mandate stood")
+    circle: Mapped[str] = mapped_column(
+        Digest, comment="digest of the IDs of the members with a current mandate"
+    )
     cleared: Mapped[bool] = mapped_column(comment="false: refused")
-    reason: Mapped[str] = mapped_column(sa.Text, comment="in counsel's words")
+    reason: Mapped[str] = mapped_column(sa.Text, comment="counsel's reason")
     at: Mapped[datetime] = mapped_column(Instant)
     decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
 

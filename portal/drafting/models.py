@@ -63,24 +63,27 @@ class Letter(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True)
     campaign_id: Mapped[str] = mapped_column(
-        Id, sa.ForeignKey("campaign.id"), comment="the dispute it is about"
+        Id, sa.ForeignKey("campaign.id"), comment="the campaign that the letter belongs to"
     )
     number: Mapped[int] = mapped_column(comment="1, 2, 3 … within the campaign")
     languages: Mapped[Any] = mapped_column(Json, comment="list of BCP 47 tags, in the order of printing")
-    prevails: Mapped[str] = mapped_column(sa.String(35), comment="the language that decides in case of doubt")
+    prevails: Mapped[str] = mapped_column(
+        sa.String(35), comment="the language that prevails if the versions differ"
+    )
     brief: Mapped[Any] = mapped_column(Json, comment="the brief it was composed from, rensho/brief/1")
     created_at: Mapped[datetime] = mapped_column(Instant)
     created_by: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), comment="None: the portal itself"
+        Id, sa.ForeignKey("person.id"), comment="null: done automatically"
     )
-    abandoned_at: Mapped[datetime | None] = mapped_column(Instant, comment="when staff gave the letter up")
+    abandoned_at: Mapped[datetime | None] = mapped_column(Instant, comment="when staff abandoned the letter")
     origins: Mapped[Any] = mapped_column(
         Json,
         server_default=sa.text("'{}'"),
         comment="by section/block, the id of the clause it was composed from",
     )
     supplements: Mapped[Any | None] = mapped_column(
-        Json, comment="the issued letter that members join by this one: drafting.service.Supplemented"
+        Json,
+        comment="the issued letter that this one supplements: portal.drafting.service.SupplementedLetter",
     )
 
     __table_args__ = (sa.UniqueConstraint("campaign_id", "number"),)
@@ -92,9 +95,9 @@ class UploadedImage(Base):
     __tablename__ = "uploaded_image"
 
     file: Mapped[str] = mapped_column(
-        Digest, primary_key=True, comment="of the file's bytes", info=PERMANENT_FILES
+        Digest, primary_key=True, comment="digest of the file", info=PERMANENT_FILES
     )
-    drawn: Mapped[str] = mapped_column(Digest, comment="of the data that a PDF embeds")
+    drawn: Mapped[str] = mapped_column(Digest, comment="digest of the data that a PDF embeds")
     width: Mapped[int] = mapped_column(comment="in pixels")
     height: Mapped[int] = mapped_column(comment="in pixels")
 
@@ -105,14 +108,14 @@ class BriefPart(Base):
     __tablename__ = "brief_draft"
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
-    step: Mapped[str] = mapped_column(sa.String(20), primary_key=True, comment="portal.drafting.guided.Step")
-    answers: Mapped[Any] = mapped_column(Json, comment="the step's part of rensho/brief/1, as far as it goes")
-    version: Mapped[int] = mapped_column(
-        comment="one more with every save; a save names the one it began from"
+    step: Mapped[str] = mapped_column(
+        sa.String(20), primary_key=True, comment="portal.drafting.wizard.steps.WizardStep"
     )
+    answers: Mapped[Any] = mapped_column(Json, comment="the step's part of rensho/brief/1; may be incomplete")
+    version: Mapped[int] = mapped_column(comment="incremented on every save, for optimistic locking")
     saved_at: Mapped[datetime] = mapped_column(Instant)
     saved_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
-    saved_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name shown to whoever saves after")
+    saved_by_name: Mapped[str] = mapped_column(sa.Text, comment="name shown to the next editor")
 
 
 class WorkingText(Base):
@@ -123,12 +126,10 @@ class WorkingText(Base):
     letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"), primary_key=True)
     language: Mapped[str] = mapped_column(sa.String(35), primary_key=True, comment="BCP 47 tag")
     text: Mapped[str] = mapped_column(sa.Text, comment="editing format, at most 200,000 characters")
-    version: Mapped[int] = mapped_column(
-        comment="one more with every save; a save names the one it began from"
-    )
+    version: Mapped[int] = mapped_column(comment="incremented on every save, for optimistic locking")
     saved_at: Mapped[datetime] = mapped_column(Instant)
     saved_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
-    saved_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name shown to whoever saves after")
+    saved_by_name: Mapped[str] = mapped_column(sa.Text, comment="name shown to the next editor")
 
     __table_args__ = (sa.CheckConstraint("length(text) <= 200000", name="text_length"),)
 
@@ -140,8 +141,10 @@ class EditorPresence(Base):
 
     letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"), primary_key=True)
     person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), primary_key=True)
-    name: Mapped[str] = mapped_column(sa.Text, comment="the name shown to the others")
-    seen_at: Mapped[datetime] = mapped_column(Instant, comment="rows of some minutes ago are deleted")
+    name: Mapped[str] = mapped_column(sa.Text, comment="name shown to other editors")
+    seen_at: Mapped[datetime] = mapped_column(
+        Instant, comment="last activity; rows are deleted after a few minutes"
+    )
 
 
 class Revision(Base):
@@ -152,16 +155,16 @@ class Revision(Base):
     id: Mapped[str] = mapped_column(Id, primary_key=True)
     letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"))
     number: Mapped[int] = mapped_column(comment="1, 2, 3 … within the letter")
-    digest: Mapped[str] = mapped_column(
-        Digest, comment="of the document's canonical form, over all languages"
-    )
+    digest: Mapped[str] = mapped_column(Digest, comment="digest of the canonical document, in all languages")
     document: Mapped[Any] = mapped_column(Json, comment="languages, prevails, subject, sections")
     note: Mapped[str] = mapped_column(sa.Text, comment="what changed and why, for the members")
     kind: Mapped[RevisionKind] = mapped_column(enum_type(RevisionKind, "revision_kind"))
     published_at: Mapped[datetime] = mapped_column(Instant)
     published_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     subject: Mapped[Any] = mapped_column(
-        Json, nullable=True, comment="the document's, by language; null: published before this was kept"
+        Json,
+        nullable=True,
+        comment="the document's subject by language; null for revisions older than this column",
     )
 
     __table_args__ = (sa.UniqueConstraint("letter_id", "number"), sa.Index("ix_revision_digest", "digest"))
@@ -185,9 +188,10 @@ class DiscussionSettings(Base):
 
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), primary_key=True)
     shared: Mapped[SharingMode] = mapped_column(
-        enum_type(SharingMode, "shared"), comment="when participants read what another of them wrote for them"
+        enum_type(SharingMode, "shared"),
+        comment="when participants can read comments that other participants address to them",
     )
-    named: Mapped[bool] = mapped_column(comment="whether they are told whose it is")
+    named: Mapped[bool] = mapped_column(comment="whether participants see the author")
 
 
 class _ContributionMixin:
@@ -196,25 +200,27 @@ class _ContributionMixin:
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"))
     revision_id: Mapped[str] = mapped_column(
-        Id, sa.ForeignKey("revision.id"), comment="the text it speaks of, which never changes"
+        Id, sa.ForeignKey("revision.id"), comment="the immutable revision that it refers to"
     )
     language: Mapped[str] = mapped_column(sa.String(35), comment="BCP 47 tag")
-    section_id: Mapped[str] = mapped_column(sa.String(40), comment="in that revision; empty: the subject")
-    block_id: Mapped[str] = mapped_column(sa.String(40), comment="in that revision; empty: the heading")
+    section_id: Mapped[str] = mapped_column(
+        sa.String(40), comment="section in that revision; empty: the subject"
+    )
+    block_id: Mapped[str] = mapped_column(sa.String(40), comment="block in that revision; empty: the heading")
     member_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("member.id"), comment="whose; null: the association's"
+        Id, sa.ForeignKey("member.id"), comment="the author's member; null: the association"
     )
     written_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
-    written_by_name: Mapped[str] = mapped_column(sa.Text, comment="the person's name then")
+    written_by_name: Mapped[str] = mapped_column(sa.Text, comment="the author's name at the time")
     written_at: Mapped[datetime] = mapped_column(Instant)
     audience: Mapped[Audience] = mapped_column(
-        enum_type(Audience, "audience"), comment="for whom it was written"
+        enum_type(Audience, "audience"), comment="the intended readers"
     )
     sharing: Mapped[SharingState] = mapped_column(
-        enum_type(SharingState, "sharing"), comment="whether participants read it"
+        enum_type(SharingState, "sharing"), comment="whether participants can read it"
     )
     sharing_reason: Mapped[str] = mapped_column(
-        sa.Text, comment="why it was kept to the secretariat, as its author was told"
+        sa.Text, comment="why it was restricted to staff; shown to the author"
     )
 
 
@@ -224,18 +230,20 @@ class Comment(_ContributionMixin, Base):
     __tablename__ = "letter_comment"
 
     answers: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("letter_comment.id"), comment="the comment it answers; null: it begins a thread"
+        Id, sa.ForeignKey("letter_comment.id"), comment="the parent comment; null: starts a thread"
     )
-    quote: Mapped[str] = mapped_column(sa.Text, comment="the words of the passage it is about; empty: all")
+    quote: Mapped[str] = mapped_column(sa.Text, comment="the quoted text; empty: the whole passage")
     text: Mapped[str] = mapped_column(sa.Text)
     withdrawn_at: Mapped[datetime | None] = mapped_column(Instant)
     state: Mapped[ThreadState] = mapped_column(
-        enum_type(ThreadState, "thread_state"), comment="of the thread, where it begins one"
+        enum_type(ThreadState, "thread_state"), comment="thread state; set on the first comment"
     )
     settled_at: Mapped[datetime | None] = mapped_column(
         Instant, comment="when it was last resolved or reopened"
     )
-    settled_by_name: Mapped[str] = mapped_column(sa.Text, comment="by whom; for staff")
+    settled_by_name: Mapped[str] = mapped_column(
+        sa.Text, comment="who resolved or reopened it; visible only to staff"
+    )
 
     __table_args__ = (sa.Index("ix_letter_comment_letter_id", "letter_id"),)
 
@@ -245,18 +253,20 @@ class Proposal(_ContributionMixin, Base):
 
     __tablename__ = "letter_proposal"
 
-    change: Mapped[Any] = mapped_column(Json, comment="portal.drafting.wording.Change")
-    reason: Mapped[str] = mapped_column(sa.Text, comment="why, in the words of who proposes")
-    source: Mapped[str] = mapped_column(sa.Text, comment="the file it was read from; empty: a page")
+    change: Mapped[Any] = mapped_column(Json, comment="portal.drafting.text.edits.TextChange")
+    reason: Mapped[str] = mapped_column(sa.Text, comment="the proposer's reason")
+    source: Mapped[str] = mapped_column(
+        sa.Text, comment="the file it was imported from; empty: entered in the portal"
+    )
     state: Mapped[ProposalState] = mapped_column(enum_type(ProposalState, "proposal_state"))
     decided_at: Mapped[datetime | None] = mapped_column(
-        Instant, comment="accepted, adapted, declined or withdrawn at"
+        Instant, comment="when it was accepted, adapted, declined or withdrawn"
     )
     decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
-    decided_by_name: Mapped[str] = mapped_column(sa.Text, comment="for staff")
-    answer: Mapped[str] = mapped_column(sa.Text, comment="staff's reason, as the proposer is told")
+    decided_by_name: Mapped[str] = mapped_column(sa.Text, comment="visible only to staff")
+    answer: Mapped[str] = mapped_column(sa.Text, comment="staff's reason; shown to the proposer")
     taken: Mapped[str | None] = mapped_column(
-        sa.Text, comment="the passage as it then stood in the working copy"
+        sa.Text, comment="the passage as it was applied to the working copy"
     )
 
     __table_args__ = (sa.Index("ix_letter_proposal_letter_id", "letter_id"),)
@@ -275,20 +285,22 @@ class WordingHold(Base):
     __tablename__ = "wording_hold"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True)
-    kind: Mapped[str] = mapped_column(sa.String(20), comment="what has the words: letter, comment, proposal")
+    kind: Mapped[str] = mapped_column(
+        sa.String(20), comment="source of the text: letter, comment or proposal"
+    )
     thing_id: Mapped[str] = mapped_column(Id, comment="the id of that letter, comment or proposal")
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"))
-    digest: Mapped[str] = mapped_column(Digest, comment="of the text as UTF-8: another text is asked anew")
+    digest: Mapped[str] = mapped_column(
+        Digest, comment="digest of the UTF-8 text; a changed text needs a new review"
+    )
     text: Mapped[str] = mapped_column(sa.Text)
     language: Mapped[str] = mapped_column(sa.String(35), comment="BCP 47 tag")
     findings: Mapped[Any] = mapped_column(Json, comment="list of start, end (characters), concerns")
     asked_at: Mapped[datetime] = mapped_column(Instant)
-    asked_by: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), comment="who wrote the words"
-    )
-    asked_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name as it was then")
+    asked_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"), comment="the text's author")
+    asked_by_name: Mapped[str] = mapped_column(sa.Text, comment="the user's name at the time")
     decision: Mapped[WordingDecision | None] = mapped_column(
-        enum_type(WordingDecision, "wording_decision"), comment="null: it waits"
+        enum_type(WordingDecision, "wording_decision"), comment="null: pending"
     )
     decided_at: Mapped[datetime | None] = mapped_column(Instant)
     decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
@@ -303,16 +315,16 @@ class ClauseVersion(Base):
 
     __tablename__ = "clause_version"
 
-    clause_id: Mapped[str] = mapped_column(sa.String(60), primary_key=True, comment="as clauses are named")
+    clause_id: Mapped[str] = mapped_column(sa.String(60), primary_key=True, comment="the clause's ID")
     number: Mapped[int] = mapped_column(
-        primary_key=True, autoincrement=False, comment="1, 2, 3 … of the clause"
+        primary_key=True, autoincrement=False, comment="1, 2, 3 … within the clause"
     )
-    digest: Mapped[str] = mapped_column(Digest, comment="of its words and of what they plead")
-    clause: Mapped[Any] = mapped_column(Json, comment="everything the clause says and says about itself")
-    note: Mapped[str] = mapped_column(sa.Text, comment="what is new and why, for whoever looks later")
+    digest: Mapped[str] = mapped_column(Digest, comment="digest of the wording and of what it pleads")
+    clause: Mapped[Any] = mapped_column(Json, comment="the clause's complete text and metadata")
+    note: Mapped[str] = mapped_column(sa.Text, comment="what changed and why")
     written_at: Mapped[datetime] = mapped_column(Instant)
     written_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
-    written_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name as it was then")
+    written_by_name: Mapped[str] = mapped_column(sa.Text, comment="the user's name at the time")
 
 
 class ClauseRelease(Base):
@@ -320,16 +332,20 @@ class ClauseRelease(Base):
 
     __tablename__ = "clause_release"
 
-    clause_id: Mapped[str] = mapped_column(sa.String(60), primary_key=True, comment="shipped or own")
-    digest: Mapped[str] = mapped_column(Digest, primary_key=True, comment="the words it is about, no others")
+    clause_id: Mapped[str] = mapped_column(
+        sa.String(60), primary_key=True, comment="ID of a built-in or custom clause"
+    )
+    digest: Mapped[str] = mapped_column(
+        Digest, primary_key=True, comment="digest of the exact wording that was reviewed"
+    )
     number: Mapped[int] = mapped_column(
-        primary_key=True, autoincrement=False, comment="1, 2, 3 … about these words"
+        primary_key=True, autoincrement=False, comment="1, 2, 3 … within this digest"
     )
     kind: Mapped[ReleaseKind] = mapped_column(enum_type(ReleaseKind, "clause_release_kind"))
     reason: Mapped[str] = mapped_column(sa.Text)
     decided_at: Mapped[datetime] = mapped_column(Instant)
     decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
-    decided_by_name: Mapped[str] = mapped_column(sa.Text, comment="the name as it was then")
+    decided_by_name: Mapped[str] = mapped_column(sa.Text, comment="the user's name at the time")
 
 
 append_only(ClauseVersion.__table__)

@@ -22,18 +22,18 @@ class Exhibit(Base):
     title: Mapped[Any] = mapped_column(Json, comment="by language")
     note: Mapped[Any] = mapped_column(Json, comment="what it shows, by language; may be empty")
     url: Mapped[str | None] = mapped_column(sa.Text, comment="where it was seen")
-    prompt: Mapped[str | None] = mapped_column(sa.Text, comment="what was asked of the product")
+    prompt: Mapped[str | None] = mapped_column(sa.Text, comment="the prompt given to the product")
     product: Mapped[str | None] = mapped_column(sa.Text, comment="product and version")
     work: Mapped[str | None] = mapped_column(sa.Text, comment="title of the work concerned")
     captured_at: Mapped[datetime] = mapped_column(Instant, comment="when it was captured")
     sha256: Mapped[str] = mapped_column(
-        Digest, comment="of the file's bytes, which are in the file store", info=PERMANENT_FILES
+        Digest, comment="digest of the file in the file store", info=PERMANENT_FILES
     )
-    file_name: Mapped[str] = mapped_column(sa.Text, comment="as uploaded")
+    file_name: Mapped[str] = mapped_column(sa.Text, comment="name of the uploaded file")
     size: Mapped[int] = mapped_column(comment="bytes")
     picture: Mapped[Any | None] = mapped_column(
         Json,
-        comment="what a letter prints of it: file, drawn, width, height; in the file store too",
+        comment="the printed image, also in the file store: file, drawn, width, height",
         info=PERMANENT_FILES,
     )
     added_at: Mapped[datetime] = mapped_column(Instant)

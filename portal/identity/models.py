@@ -23,20 +23,24 @@ class Person(Base):
     language: Mapped[str] = mapped_column(sa.String(8), comment="BCP 47 tag for pages and mail")
     password_hash: Mapped[str | None] = mapped_column(sa.String(200), comment="argon2id, PHC string")
     password_short: Mapped[bool] = mapped_column(
-        sa.Boolean, server_default=sa.false(), comment="it is good enough beside a second factor only"
+        sa.Boolean, server_default=sa.false(), comment="the password is long enough only with a second factor"
     )
     calendar: Mapped[str | None] = mapped_column(
-        sa.String(8), comment="western or era, for Japanese dates; null: as the association"
+        sa.String(8), comment="western or era, for Japanese dates; null: the association's setting"
     )
-    timezone: Mapped[str | None] = mapped_column(sa.String(64), comment="IANA name; null: as the association")
-    appearance: Mapped[str | None] = mapped_column(sa.String(8), comment="light or dark; null: as the device")
+    timezone: Mapped[str | None] = mapped_column(
+        sa.String(64), comment="IANA name; null: the association's setting"
+    )
+    appearance: Mapped[str | None] = mapped_column(
+        sa.String(8), comment="light or dark; null: the device's setting"
+    )
     search_key: Mapped[str] = mapped_column(
-        sa.Text, server_default=sa.text("''"), comment="name and address: kernel.folding.stored"
+        sa.Text,
+        server_default=sa.text("''"),
+        comment="name and email address: portal.core.normalization.build_search_text",
     )
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="when the account was made")
-    disabled_at: Mapped[datetime | None] = mapped_column(
-        Instant, comment="since when nobody signs in as this person"
-    )
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="when the account was created")
+    disabled_at: Mapped[datetime | None] = mapped_column(Instant, comment="when the account was disabled")
 
 
 class SignInSession(Base):
@@ -45,25 +49,29 @@ class SignInSession(Base):
     __tablename__ = "session"
 
     id: Mapped[str] = mapped_column(
-        sa.String(64), primary_key=True, comment="UUIDv7; stays while the token changes"
+        sa.String(64), primary_key=True, comment="UUIDv7; unchanged when the token is rotated"
     )
     token_hash: Mapped[str] = mapped_column(
         sa.String(64), unique=True, comment="SHA-256 of the token, hexadecimal"
     )
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), index=True, comment="who")
+    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), index=True, comment="the user")
     seat_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("seat.id"), comment="the seat acted from, once chosen"
+        Id, sa.ForeignKey("seat.id"), comment="the active seat, once chosen"
     )
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="signed in at")
-    last_seen_at: Mapped[datetime] = mapped_column(Instant, comment="last request, exact to a minute")
-    factors: Mapped[Any] = mapped_column(Json, comment="list of kind, at, detail: with what it was begun")
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="time of sign-in")
+    last_seen_at: Mapped[datetime] = mapped_column(
+        Instant, comment="time of the last request, accurate to one minute"
+    )
+    factors: Mapped[Any] = mapped_column(
+        Json, comment="authentication factors used at sign-in: list of kind, at, detail"
+    )
     former_hash: Mapped[str | None] = mapped_column(
-        sa.String(64), index=True, comment="hash of the token before this one, which lets nobody in"
+        sa.String(64), index=True, comment="hash of the previous token, which no longer authenticates"
     )
-    renewed_at: Mapped[datetime | None] = mapped_column(Instant, comment="when the token was changed")
-    address: Mapped[str | None] = mapped_column(sa.String(64), comment="network address at sign-in")
+    renewed_at: Mapped[datetime | None] = mapped_column(Instant, comment="when the token was rotated")
+    address: Mapped[str | None] = mapped_column(sa.String(64), comment="IP address at sign-in")
     user_agent: Mapped[str | None] = mapped_column(sa.String(300), comment="browser at sign-in")
-    revoked_at: Mapped[datetime | None] = mapped_column(Instant, comment="since when it is worth nothing")
+    revoked_at: Mapped[datetime | None] = mapped_column(Instant, comment="when the session was revoked")
 
 
 class StepUp(Base):
@@ -73,12 +81,21 @@ class StepUp(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     session_id: Mapped[str] = mapped_column(
-        sa.String(64), sa.ForeignKey("session.id", ondelete="CASCADE"), index=True, comment="who gave it"
+        sa.String(64),
+        sa.ForeignKey("session.id", ondelete="CASCADE"),
+        index=True,
+        comment="the session that authenticated",
     )
-    permission: Mapped[str] = mapped_column(sa.String(64), comment="for what: kernel.act.Permission")
-    about: Mapped[str] = mapped_column(sa.String(80), comment="to what: a digest")
-    at: Mapped[datetime] = mapped_column(Instant, index=True, comment="when; worth nothing after 5 minutes")
-    factors: Mapped[Any] = mapped_column(Json, comment="list of kind, at, detail: with what")
+    permission: Mapped[str] = mapped_column(
+        sa.String(64), comment="the action authorised: portal.core.permissions.Permission"
+    )
+    about: Mapped[str] = mapped_column(sa.String(80), comment="digest of the action's subject")
+    at: Mapped[datetime] = mapped_column(
+        Instant, index=True, comment="time of authentication; valid for 5 minutes"
+    )
+    factors: Mapped[Any] = mapped_column(
+        Json, comment="authentication factors used: list of kind, at, detail"
+    )
 
 
 class Challenge(Base):
@@ -90,17 +107,19 @@ class Challenge(Base):
     token_hash: Mapped[str] = mapped_column(
         sa.String(64), unique=True, comment="SHA-256 of the token, hexadecimal"
     )
-    kind: Mapped[str] = mapped_column(sa.String(32), comment="what it is for")
+    kind: Mapped[str] = mapped_column(sa.String(32), comment="the challenge's purpose")
     person_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), index=True, comment="for whom; null: nobody known yet"
+        Id, sa.ForeignKey("person.id"), index=True, comment="the user; null if not yet known"
     )
     session_id: Mapped[str | None] = mapped_column(
-        sa.String(64), sa.ForeignKey("session.id", ondelete="CASCADE"), comment="asked in which session"
+        sa.String(64),
+        sa.ForeignKey("session.id", ondelete="CASCADE"),
+        comment="the session that requested it",
     )
-    data: Mapped[Any] = mapped_column(Json, comment="what its kind needs to find again")
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="issued at")
-    expires_at: Mapped[datetime] = mapped_column(Instant, index=True, comment="worth nothing from then on")
-    used_at: Mapped[datetime | None] = mapped_column(Instant, comment="used, or replaced, at")
+    data: Mapped[Any] = mapped_column(Json, comment="state specific to its kind")
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was issued")
+    expires_at: Mapped[datetime] = mapped_column(Instant, index=True, comment="when it expires")
+    used_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was used or replaced")
 
 
 class Passkey(Base):
@@ -109,19 +128,21 @@ class Passkey(Base):
     __tablename__ = "passkey"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), index=True, comment="whose")
+    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), index=True, comment="the holder")
     user_handle: Mapped[str] = mapped_column(
         sa.String(64), comment="random, base64url; one for all passkeys of a person"
     )
     credential_id: Mapped[str] = mapped_column(sa.String(1400), unique=True, comment="base64url")
     public_key: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="COSE key")
-    sign_count: Mapped[int] = mapped_column(sa.BigInteger, comment="as last seen; 0: it does not count")
-    name: Mapped[str] = mapped_column(sa.String(100), comment="by which the person knows it")
+    sign_count: Mapped[int] = mapped_column(
+        sa.BigInteger, comment="last signature counter; 0: the authenticator has none"
+    )
+    name: Mapped[str] = mapped_column(sa.String(100), comment="the user's label for it")
     transports: Mapped[Any] = mapped_column(Json, comment="list: internal, usb, hybrid …")
-    backed_up: Mapped[bool] = mapped_column(sa.Boolean, comment="kept beyond the one device")
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="added at")
-    last_used_at: Mapped[datetime | None] = mapped_column(Instant, comment="last accepted at")
-    revoked_at: Mapped[datetime | None] = mapped_column(Instant, comment="since when it is not accepted")
+    backed_up: Mapped[bool] = mapped_column(sa.Boolean, comment="whether it is synced beyond one device")
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was added")
+    last_used_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was last accepted")
+    revoked_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was revoked")
 
 
 class Totp(Base):
@@ -130,12 +151,14 @@ class Totp(Base):
     __tablename__ = "totp"
 
     person_id: Mapped[str] = mapped_column(
-        Id, sa.ForeignKey("person.id"), primary_key=True, comment="whose; one each"
+        Id, sa.ForeignKey("person.id"), primary_key=True, comment="the owner; at most one row per user"
     )
     secret: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="encrypted (Fernet)")
-    last_step: Mapped[int] = mapped_column(sa.BigInteger, comment="of the last code accepted; none twice")
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="set up at")
-    last_used_at: Mapped[datetime | None] = mapped_column(Instant, comment="last accepted at")
+    last_step: Mapped[int] = mapped_column(
+        sa.BigInteger, comment="time step of the last accepted code, to prevent reuse"
+    )
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was set up")
+    last_used_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was last accepted")
 
 
 class RecoveryCode(Base):
@@ -146,9 +169,9 @@ class RecoveryCode(Base):
     code_hash: Mapped[str] = mapped_column(
         sa.String(64), primary_key=True, comment="SHA-256 of 120 random bits, hexadecimal"
     )
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), index=True, comment="whose")
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="made at")
-    used_at: Mapped[datetime | None] = mapped_column(Instant, comment="used at; works once")
+    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), index=True, comment="the holder")
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was generated")
+    used_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was used; single use")
 
 
 class OidcProvider(Base):
@@ -156,21 +179,28 @@ class OidcProvider(Base):
 
     __tablename__ = "oidc_provider"
 
-    id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7; part of the redirect address")
+    id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7; part of the redirect URI")
     member_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("member.id"), index=True, comment="whose people it lets in; null: the association's"
+        Id,
+        sa.ForeignKey("member.id"),
+        index=True,
+        comment="the member whose users it authenticates; null: the association",
     )
-    name: Mapped[str] = mapped_column(sa.String(200), comment="how its people know it")
-    issuer: Mapped[str] = mapped_column(sa.String(500), comment="as its ID tokens say it; never changed")
-    client_id: Mapped[str] = mapped_column(sa.String(300), comment="what it calls the portal")
+    name: Mapped[str] = mapped_column(sa.String(200), comment="display name")
+    issuer: Mapped[str] = mapped_column(sa.String(500), comment="the iss claim of its ID tokens; immutable")
+    client_id: Mapped[str] = mapped_column(sa.String(300), comment="the portal's client ID at the provider")
     secret: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="client secret, encrypted (Fernet)")
-    domains: Mapped[Any] = mapped_column(Json, comment="list of mail domains that it speaks for, as A-labels")
-    max_age: Mapped[int | None] = mapped_column(
-        sa.Integer, comment="seconds since its person signed in there; null: not asked"
+    domains: Mapped[Any] = mapped_column(
+        Json, comment="list of the email domains that it is trusted for, as A-labels"
     )
-    created_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who entered it")
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="entered at")
-    disabled_at: Mapped[datetime | None] = mapped_column(Instant, comment="since when it lets nobody in")
+    max_age: Mapped[int | None] = mapped_column(
+        sa.Integer, comment="maximum seconds since sign-in at the provider; null: no limit"
+    )
+    created_by: Mapped[str | None] = mapped_column(
+        Id, sa.ForeignKey("person.id"), comment="the user who entered it"
+    )
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was entered")
+    disabled_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was disabled")
 
 
 class OidcIdentity(Base):
@@ -180,13 +210,15 @@ class OidcIdentity(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     provider_id: Mapped[str] = mapped_column(
-        Id, sa.ForeignKey("oidc_provider.id"), comment="through which it was linked, and signs in"
+        Id, sa.ForeignKey("oidc_provider.id"), comment="the provider used to link and sign in"
     )
     issuer: Mapped[str] = mapped_column(sa.String(500), comment="iss of its ID tokens")
     subject: Mapped[str] = mapped_column(sa.String(255), comment="sub of its ID tokens")
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), index=True, comment="who it is")
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="linked at")
-    last_used_at: Mapped[datetime] = mapped_column(Instant, comment="last signed in with")
+    person_id: Mapped[str] = mapped_column(
+        Id, sa.ForeignKey("person.id"), index=True, comment="the linked user"
+    )
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was linked")
+    last_used_at: Mapped[datetime] = mapped_column(Instant, comment="when it was last used to sign in")
 
     __table_args__ = (
         sa.UniqueConstraint("issuer", "subject"),
@@ -202,9 +234,11 @@ class Throttle(Base):
     key: Mapped[str] = mapped_column(
         sa.String(100), primary_key=True, comment="kind and hash of what is counted"
     )
-    window_start: Mapped[datetime] = mapped_column(Instant, index=True, comment="first attempt counted")
-    count: Mapped[int] = mapped_column(sa.Integer, comment="attempts since")
-    until: Mapped[datetime | None] = mapped_column(Instant, comment="no attempt is looked at before this")
+    window_start: Mapped[datetime] = mapped_column(
+        Instant, index=True, comment="time of the first counted attempt"
+    )
+    count: Mapped[int] = mapped_column(sa.Integer, comment="attempts since window_start")
+    until: Mapped[datetime | None] = mapped_column(Instant, comment="attempts are rejected until this time")
 
 
 class AccountEvent(Base):
@@ -214,13 +248,22 @@ class AccountEvent(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     person_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), index=True, comment="whose account; null: tried, and not known whose"
+        Id,
+        sa.ForeignKey("person.id"),
+        index=True,
+        comment="the account; null: an attempt on an unknown account",
     )
     subject: Mapped[str | None] = mapped_column(
-        sa.String(64), index=True, comment="SHA-256 of the address that was tried, of whomever it is"
+        sa.String(64), index=True, comment="SHA-256 of the email address that was tried, known or not"
     )
-    kind: Mapped[str] = mapped_column(sa.String(32), comment="identity.events.EventKind")
-    at: Mapped[datetime] = mapped_column(Instant, index=True, comment="when")
-    by_other: Mapped[bool] = mapped_column(sa.Boolean, comment="somebody else did it (staff, a manager)")
-    address: Mapped[str | None] = mapped_column(sa.String(64), comment="network address, of one's own acts")
-    user_agent: Mapped[str | None] = mapped_column(sa.String(300), comment="browser, of one's own acts")
+    kind: Mapped[str] = mapped_column(sa.String(32), comment="portal.identity.people.activity.EventKind")
+    at: Mapped[datetime] = mapped_column(Instant, index=True, comment="time of the event")
+    by_other: Mapped[bool] = mapped_column(
+        sa.Boolean, comment="performed by another user, such as staff or a manager"
+    )
+    address: Mapped[str | None] = mapped_column(
+        sa.String(64), comment="IP address; only for the user's own actions"
+    )
+    user_agent: Mapped[str | None] = mapped_column(
+        sa.String(300), comment="browser; only for the user's own actions"
+    )

@@ -36,19 +36,19 @@ class Job(Base):
     __tablename__ = "job"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
-    kind: Mapped[str] = mapped_column(sa.String(64), comment="which handler does it, room.verb")
-    key: Mapped[str] = mapped_column(sa.String(160), unique=True, comment="the same work has the same key")
-    payload: Mapped[Any] = mapped_column(Json, comment="what the handler is given, a JSON object")
-    state: Mapped[JobState] = mapped_column(enum_type(JobState, "state"), comment="how far it is")
-    run_at: Mapped[datetime] = mapped_column(Instant, comment="not before this")
-    attempts: Mapped[int] = mapped_column(sa.Integer, comment="how often it was begun")
-    lease_owner: Mapped[str | None] = mapped_column(sa.String(64), comment="the worker that has it")
+    kind: Mapped[str] = mapped_column(sa.String(64), comment="handler name, as area.verb")
+    key: Mapped[str] = mapped_column(sa.String(160), unique=True, comment="deduplication key")
+    payload: Mapped[Any] = mapped_column(Json, comment="the handler's arguments, a JSON object")
+    state: Mapped[JobState] = mapped_column(enum_type(JobState, "state"), comment="lifecycle state")
+    run_at: Mapped[datetime] = mapped_column(Instant, comment="earliest time to run")
+    attempts: Mapped[int] = mapped_column(sa.Integer, comment="number of attempts started")
+    lease_owner: Mapped[str | None] = mapped_column(sa.String(64), comment="the worker that holds the lease")
     lease_until: Mapped[datetime | None] = mapped_column(
-        Instant, comment="until when that worker may be silent"
+        Instant, comment="when the lease expires unless it is renewed"
     )
     last_error: Mapped[str | None] = mapped_column(sa.Text, comment="why the last attempt failed")
     request_id: Mapped[str | None] = mapped_column(
-        Id, comment="the request that it came of, as logged; null: from before this was kept"
+        Id, comment="logged ID of the originating request; null for rows older than this column"
     )
 
     __table_args__ = (

@@ -57,7 +57,7 @@ class LetterNumber(Base):
     year: Mapped[int] = mapped_column(
         primary_key=True, autoincrement=False, comment="calendar year of the reference"
     )
-    last: Mapped[int] = mapped_column(comment="the last number given")
+    last: Mapped[int] = mapped_column(comment="the last number assigned")
 
 
 class Issue(Base):
@@ -69,10 +69,10 @@ class Issue(Base):
     letter_id: Mapped[str] = mapped_column(
         Id,
         sa.ForeignKey("letter.id"),
-        comment="a letter is issued once: the last guard of invariant 4",
+        comment="unique, so that a letter cannot be issued twice",
     )
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"), index=True)
-    round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), comment="the carried round")
+    round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), comment="the round that passed")
     reference: Mapped[str] = mapped_column(sa.String(40), comment="as printed, e.g. FCA-2026-0001")
     state: Mapped[IssueState] = mapped_column(enum_type(IssueState, "issue_state"))
     # Deferred, because both can be megabytes in size and most queries need only the state.
@@ -87,16 +87,14 @@ class Issue(Base):
     )
     reserved_at: Mapped[datetime] = mapped_column(Instant)
     reserved_by: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), comment="None: the portal itself"
+        Id, sa.ForeignKey("person.id"), comment="null: done automatically"
     )
     sealed_at: Mapped[datetime | None] = mapped_column(Instant)
     published_at: Mapped[datetime | None] = mapped_column(Instant)
     ended_at: Mapped[datetime | None] = mapped_column(Instant, comment="when superseded or withdrawn")
-    end_reason: Mapped[str | None] = mapped_column(
-        sa.Text, comment="why, in staff's words; shown to whoever verifies"
-    )
+    end_reason: Mapped[str | None] = mapped_column(sa.Text, comment="staff's reason; shown on verification")
     successor: Mapped[str | None] = mapped_column(
-        sa.String(40), comment="reference of the letter that has taken its place"
+        sa.String(40), comment="reference of the letter that supersedes it"
     )
 
     # Indexes instead of constraints, so that a test can drop each one and show that it is needed.
@@ -121,13 +119,13 @@ class Edition(Base):
     issue_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter_issue.id"), primary_key=True)
     edition: Mapped[str] = mapped_column(sa.String(16), primary_key=True, comment="addressee or public")
     file_digest: Mapped[str] = mapped_column(
-        Digest, unique=True, comment="of the sealed PDF's bytes", info=PERMANENT_FILES
+        Digest, unique=True, comment="digest of the sealed PDF", info=PERMANENT_FILES
     )
     size: Mapped[int] = mapped_column(comment="bytes")
     projection: Mapped[Any] = mapped_column(Json, comment="the edition's projection of the record")
     projection_digest: Mapped[str] = mapped_column(Digest)
     schedule_digest: Mapped[str] = mapped_column(
-        Digest, comment="of the schedule CSV's bytes in the file store", info=PERMANENT_FILES
+        Digest, comment="digest of the schedule CSV in the file store", info=PERMANENT_FILES
     )
     registered_at: Mapped[datetime] = mapped_column(Instant)
 
@@ -147,15 +145,17 @@ class ArchivalCopy(Base):
     issue_id: Mapped[str] = mapped_column(Id, primary_key=True)
     edition: Mapped[str] = mapped_column(sa.String(16), primary_key=True, comment="addressee or public")
     number: Mapped[int] = mapped_column(
-        primary_key=True, autoincrement=False, comment="from 1; each begins with the one before it"
+        primary_key=True,
+        autoincrement=False,
+        comment="from 1; each copy starts with the bytes of the previous one",
     )
     file_digest: Mapped[str] = mapped_column(
-        Digest, unique=True, comment="of the copy's bytes, in the file store", info=PERMANENT_FILES
+        Digest, unique=True, comment="digest of the copy in the file store", info=PERMANENT_FILES
     )
     size: Mapped[int] = mapped_column(comment="bytes")
     stamped_at: Mapped[datetime] = mapped_column(Instant, comment="the time that the authority certified")
     revocation: Mapped[bool] = mapped_column(
-        comment="whether it holds an answer about the revocation of the seal's certificate"
+        comment="whether it embeds revocation data for the seal's certificate"
     )
     registered_at: Mapped[datetime] = mapped_column(Instant)
 
@@ -179,8 +179,8 @@ class Notice(Base):
     issue_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter_issue.id"), primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1")
     kind: Mapped[NoticeKind] = mapped_column(enum_type(NoticeKind, "notice_kind"))
-    text: Mapped[Any] = mapped_column(Json, comment="staff's words by language; shown to whoever verifies")
-    members: Mapped[Any] = mapped_column(Json, comment="ids of those it is about, as in the full record")
+    text: Mapped[Any] = mapped_column(Json, comment="staff's text by language; shown on verification")
+    members: Mapped[Any] = mapped_column(Json, comment="IDs of the members concerned, as in the full record")
     at: Mapped[datetime] = mapped_column(Instant)
     entered_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
 

@@ -71,16 +71,16 @@ class Association(Base):
 
     __tablename__ = "association"
 
-    id: Mapped[int] = mapped_column(sa.SmallInteger, primary_key=True, autoincrement=False, comment="1")
-    names: Mapped[Any] = mapped_column(Json, comment="legal names by language")
-    code: Mapped[str] = mapped_column(sa.String(12), comment="begins every reference number, like FCA")
-    address: Mapped[Any] = mapped_column(Json, comment="lines of the address by language")
-    contact: Mapped[str] = mapped_column(sa.String(320), comment="e-mail address for answers")
-    language: Mapped[str] = mapped_column(sa.String(8), comment="BCP 47 tag used where nobody chose one")
-    order_rule: Mapped[str] = mapped_column(
-        sa.String(32), comment="order of signatories unless a letter says otherwise"
+    id: Mapped[int] = mapped_column(
+        sa.SmallInteger, primary_key=True, autoincrement=False, comment="always 1"
     )
-    settings: Mapped[Any] = mapped_column(Json, comment="further choices, by name", info=PERMANENT_FILES)
+    names: Mapped[Any] = mapped_column(Json, comment="legal names by language")
+    code: Mapped[str] = mapped_column(sa.String(12), comment="prefix of every reference number, such as FCA")
+    address: Mapped[Any] = mapped_column(Json, comment="lines of the address by language")
+    contact: Mapped[str] = mapped_column(sa.String(320), comment="email address for replies")
+    language: Mapped[str] = mapped_column(sa.String(8), comment="BCP 47 tag of the default language")
+    order_rule: Mapped[str] = mapped_column(sa.String(32), comment="default order of signatories")
+    settings: Mapped[Any] = mapped_column(Json, comment="other settings, by name", info=PERMANENT_FILES)
 
     __table_args__ = (sa.CheckConstraint("id = 1", name="one_row"),)
 
@@ -102,20 +102,24 @@ class Member(Base):
     logo: Mapped[Any] = mapped_column(
         Json, nullable=True, comment="describes the stored image", info=PERMANENT_FILES
     )
-    reading: Mapped[str] = mapped_column(sa.String(200), comment="in katakana, for the order")
-    category: Mapped[str] = mapped_column(sa.String(64), comment="what it makes, in one word")
+    reading: Mapped[str] = mapped_column(sa.String(200), comment="in katakana, for sorting")
+    category: Mapped[str] = mapped_column(
+        sa.String(64), comment="the kind of works that it produces, in one word"
+    )
     country: Mapped[str] = mapped_column(sa.String(2), comment="ISO 3166-1 alpha-2")
-    weight: Mapped[int] = mapped_column(sa.Integer, comment="votes where a quorum counts weights")
+    weight: Mapped[int] = mapped_column(sa.Integer, comment="its weight in a weighted quorum")
     corporate_number: Mapped[str | None] = mapped_column(sa.String(13), unique=True, comment="法人番号")
     lei: Mapped[str | None] = mapped_column(
         sa.String(20), unique=True, comment="legal entity identifier, ISO 17442"
     )
     contact_email: Mapped[str] = mapped_column(
-        sa.String(320), comment="of its legal department; may be empty"
+        sa.String(320), comment="email address of its legal department; may be empty"
     )
-    search_key: Mapped[str] = mapped_column(sa.Text, comment="names, reading, codes: kernel.folding.stored")
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="entered the registry")
-    left_at: Mapped[datetime | None] = mapped_column(Instant, comment="since when it is no member")
+    search_key: Mapped[str] = mapped_column(
+        sa.Text, comment="names, reading and codes: portal.core.normalization.build_search_text"
+    )
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was added to the registry")
+    left_at: Mapped[datetime | None] = mapped_column(Instant, comment="when its membership ended")
     is_supporter: Mapped[bool] = mapped_column(
         server_default=sa.false(), default=False, comment="signed through a sign-on link; not in the registry"
     )
@@ -129,14 +133,14 @@ class Seat(Base):
     __tablename__ = "seat"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), index=True, comment="who")
+    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), index=True, comment="the user")
     member_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("member.id"), index=True, comment="for whom; null: for the association"
+        Id, sa.ForeignKey("member.id"), index=True, comment="the member represented; null: the association"
     )
     roles: Mapped[Any] = mapped_column(Json, comment="list of roles")
     title: Mapped[Any] = mapped_column(Json, comment="title by language, as printed")
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="given at")
-    ended_at: Mapped[datetime | None] = mapped_column(Instant, comment="since when it is over")
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was granted")
+    ended_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it ended")
 
     __table_args__ = (
         # NULL never equals NULL, so members' seats and the association's need separate indexes.
@@ -167,38 +171,42 @@ class Authority(Base):
     __tablename__ = "authority"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
-    seat_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("seat.id"), index=True, comment="whose")
-    kind: Mapped[AuthorityKind] = mapped_column(enum_type(AuthorityKind, "kind"), comment="what it rests on")
-    basis: Mapped[str] = mapped_column(sa.Text, comment="title or source of the power, in words")
-    document_date: Mapped[date | None] = mapped_column(sa.Date, comment="of the document that shows it")
+    seat_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("seat.id"), index=True, comment="the holder")
+    kind: Mapped[AuthorityKind] = mapped_column(enum_type(AuthorityKind, "kind"), comment="the kind of basis")
+    basis: Mapped[str] = mapped_column(sa.Text, comment="title or source of the authority, as free text")
+    document_date: Mapped[date | None] = mapped_column(sa.Date, comment="date of the supporting document")
     valid_until: Mapped[datetime | None] = mapped_column(
-        Instant, comment="the last moment it holds; null: until it is withdrawn"
+        Instant, comment="last moment of validity; null: until withdrawn"
     )
     claimed_by: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), comment="who says so; null: the installation, or not known"
+        Id, sa.ForeignKey("person.id"), comment="the claimant; null: the installation, or unknown"
     )
-    claimed_at: Mapped[datetime] = mapped_column(Instant, comment="when")
+    claimed_at: Mapped[datetime] = mapped_column(Instant, comment="time of the event")
     vouched: Mapped[bool] = mapped_column(
-        comment="whether the association named and verified the person in one act, by inviting"
+        comment="whether the association verified the person by inviting them"
     )
-    state: Mapped[AuthorityState] = mapped_column(enum_type(AuthorityState, "state"), comment="how it stands")
+    state: Mapped[AuthorityState] = mapped_column(
+        enum_type(AuthorityState, "state"), comment="verification state"
+    )
     verified_by: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), comment="who of the association checked it; null: the installation"
+        Id, sa.ForeignKey("person.id"), comment="the staff user who verified it; null: the installation"
     )
-    verified_at: Mapped[datetime | None] = mapped_column(Instant, comment="when")
+    verified_at: Mapped[datetime | None] = mapped_column(Instant, comment="time of the event")
     verified_name: Mapped[str | None] = mapped_column(
-        sa.String(200), comment="the person's name as it was checked then; under another one nothing binds"
+        sa.String(200), comment="the person's name when verified; the authority is valid only under this name"
     )
     closed_by: Mapped[str | None] = mapped_column(
         Id, sa.ForeignKey("person.id"), comment="who refused or withdrew it"
     )
-    closed_at: Mapped[datetime | None] = mapped_column(Instant, comment="when")
-    reason: Mapped[str | None] = mapped_column(sa.Text, comment="why, in that person's words")
-    question: Mapped[str | None] = mapped_column(sa.Text, comment="what staff asks before it decides")
+    closed_at: Mapped[datetime | None] = mapped_column(Instant, comment="time of the event")
+    reason: Mapped[str | None] = mapped_column(sa.Text, comment="reason for the refusal or withdrawal")
+    question: Mapped[str | None] = mapped_column(
+        sa.Text, comment="staff's question to the member before deciding"
+    )
     asked_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was last asked")
     answer: Mapped[str | None] = mapped_column(sa.Text, comment="the member's answer")
-    answered_at: Mapped[datetime | None] = mapped_column(Instant, comment="when")
-    warned_at: Mapped[datetime | None] = mapped_column(Instant, comment="when its people were told it ends")
+    answered_at: Mapped[datetime | None] = mapped_column(Instant, comment="time of the event")
+    warned_at: Mapped[datetime | None] = mapped_column(Instant, comment="when the expiry warning was sent")
 
     __table_args__ = (
         # Separation of duties, enforced by the database: the claimant cannot be the verifier.
@@ -234,14 +242,14 @@ class AuthorityFile(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     authority_id: Mapped[str] = mapped_column(
-        Id, sa.ForeignKey("authority.id"), index=True, comment="what it backs"
+        Id, sa.ForeignKey("authority.id"), index=True, comment="the authority that it supports"
     )
-    sha256: Mapped[str] = mapped_column(Digest, comment="of its bytes", info=PERMANENT_FILES)
-    name: Mapped[str] = mapped_column(sa.String(200), comment="it is downloaded under")
-    media_type: Mapped[str] = mapped_column(sa.String(40), comment="found from its content")
+    sha256: Mapped[str] = mapped_column(Digest, comment="digest of the content", info=PERMANENT_FILES)
+    name: Mapped[str] = mapped_column(sa.String(200), comment="file name for downloads")
+    media_type: Mapped[str] = mapped_column(sa.String(40), comment="detected from the content")
     size: Mapped[int] = mapped_column(sa.Integer, comment="bytes")
-    added_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"), comment="by whom")
-    added_at: Mapped[datetime] = mapped_column(Instant, comment="when")
+    added_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"), comment="the acting user")
+    added_at: Mapped[datetime] = mapped_column(Instant, comment="time of the event")
 
 
 append_only(AuthorityFile.__table__)
@@ -254,12 +262,12 @@ class Invitation(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     member_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("member.id"), index=True, comment="for whom; null: for the association"
+        Id, sa.ForeignKey("member.id"), index=True, comment="the member represented; null: the association"
     )
     email: Mapped[str] = mapped_column(sa.String(320), comment="as typed")
     email_key: Mapped[str] = mapped_column(sa.String(320), index=True, comment="NFKC, casefolded")
-    name: Mapped[str] = mapped_column(sa.String(200), comment="the invited person's, as far as known")
-    language: Mapped[str] = mapped_column(sa.String(8), comment="of the mail")
+    name: Mapped[str] = mapped_column(sa.String(200), comment="the invitee's name, if known")
+    language: Mapped[str] = mapped_column(sa.String(8), comment="language of the email")
     roles: Mapped[Any] = mapped_column(Json, comment="list of roles offered")
     title: Mapped[Any] = mapped_column(Json, comment="title by language")
     authority: Mapped[str] = mapped_column(
@@ -269,31 +277,31 @@ class Invitation(Base):
         sa.String(64), unique=True, comment="SHA-256 of the token, hexadecimal"
     )
     state: Mapped[InvitationState] = mapped_column(
-        enum_type(InvitationState, "state"), comment="what became of it"
+        enum_type(InvitationState, "state"), comment="lifecycle state"
     )
-    created_at: Mapped[datetime] = mapped_column(Instant, comment="first sent")
-    sent_at: Mapped[datetime] = mapped_column(Instant, comment="last sent by a person; reminders aside")
-    sendings: Mapped[int] = mapped_column(sa.Integer, comment="how often it was sent")
+    created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was first sent")
+    sent_at: Mapped[datetime] = mapped_column(Instant, comment="when a user last sent it; excludes reminders")
+    sendings: Mapped[int] = mapped_column(sa.Integer, comment="number of times sent")
     expires_at: Mapped[datetime] = mapped_column(Instant, comment="14 days after sent_at")
     answered_at: Mapped[datetime | None] = mapped_column(
-        Instant, comment="accepted, declined or redirected at"
+        Instant, comment="when it was accepted, declined or redirected"
     )
     reason: Mapped[str | None] = mapped_column(
-        sa.Text, comment="why it was declined or redirected, in the invited person's words"
+        sa.Text, comment="the invitee's reason for declining or redirecting"
     )
-    invited_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who invited")
+    invited_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"), comment="the inviter")
     by_staff: Mapped[bool] = mapped_column(
-        comment="whether the association itself invited, and stands for the authority offered"
+        comment="whether the association sent it and so vouches for the authority offered"
     )
     instead_of: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("seat.id"), comment="the seat that is handed over: it ends when this is accepted"
+        Id, sa.ForeignKey("seat.id"), comment="the seat being handed over, which ends on acceptance"
     )
     named_name: Mapped[str | None] = mapped_column(
         sa.String(200), comment="the colleague to whom it was redirected"
     )
-    named_email: Mapped[str | None] = mapped_column(sa.String(320), comment="that colleague's address")
+    named_email: Mapped[str | None] = mapped_column(sa.String(320), comment="that colleague's email address")
     settled_at: Mapped[datetime | None] = mapped_column(
-        Instant, comment="when that colleague was invited, or set aside"
+        Instant, comment="when that colleague was invited or dismissed"
     )
     remind: Mapped[bool] = mapped_column(comment="whether reminders are sent")
     reminders: Mapped[int] = mapped_column(sa.Integer, comment="how many were sent since sent_at")
@@ -301,7 +309,7 @@ class Invitation(Base):
     follows_id: Mapped[str | None] = mapped_column(
         Id,
         sa.ForeignKey("invitation.id"),
-        comment="the one it takes up: another address, or the colleague named",
+        comment="the invitation that this one follows, for a new address or a named colleague",
     )
 
     __table_args__ = (sa.Index("ix_invitation_state", "state"),)
@@ -315,7 +323,9 @@ class Sister(Base):
     member_id: Mapped[str] = mapped_column(
         Id, sa.ForeignKey("member.id"), primary_key=True, comment="at most one group each"
     )
-    group_id: Mapped[str] = mapped_column(Id, index=True, comment="UUIDv7, of the group only")
+    group_id: Mapped[str] = mapped_column(
+        Id, index=True, comment="UUIDv7 that identifies the group of affiliates"
+    )
 
 
 class Merged(Base):
@@ -324,13 +334,13 @@ class Merged(Base):
     __tablename__ = "member_merged"
 
     member_id: Mapped[str] = mapped_column(
-        Id, sa.ForeignKey("member.id"), primary_key=True, comment="the one that was entered twice"
+        Id, sa.ForeignKey("member.id"), primary_key=True, comment="the duplicate member"
     )
     into_id: Mapped[str] = mapped_column(
-        Id, sa.ForeignKey("member.id"), index=True, comment="the one that stays"
+        Id, sa.ForeignKey("member.id"), index=True, comment="the surviving member"
     )
-    at: Mapped[datetime] = mapped_column(Instant, comment="merged at")
-    by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"), comment="by whom")
+    at: Mapped[datetime] = mapped_column(Instant, comment="when they were merged")
+    by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"), comment="the acting user")
 
 
 class SavedColumn(Base):

@@ -39,27 +39,28 @@ class Message(Base):
     __tablename__ = "message"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
-    key: Mapped[str] = mapped_column(sa.String(160), unique=True, comment="the same message has the same key")
-    recipient: Mapped[str] = mapped_column(sa.String(320), comment="e-mail address")
+    key: Mapped[str] = mapped_column(sa.String(160), unique=True, comment="deduplication key")
+    recipient: Mapped[str] = mapped_column(sa.String(320), comment="email address")
     language: Mapped[str] = mapped_column(sa.String(8), comment="BCP 47 tag the message is written in")
     template: Mapped[str] = mapped_column(sa.String(64), comment="templates/mail/<template>.txt")
-    context: Mapped[Any] = mapped_column(Json, comment="what the template is given, without secrets")
+    context: Mapped[Any] = mapped_column(Json, comment="template context, without secrets")
     secret: Mapped[bytes | None] = mapped_column(
-        sa.LargeBinary, comment="secrets of the template (links), encrypted; wiped once sent or given up"
+        sa.LargeBinary,
+        comment="the template's secrets (links), encrypted; erased once sent or permanently failed",
     )
-    state: Mapped[MessageState] = mapped_column(enum_type(MessageState, "state"), comment="what became of it")
+    state: Mapped[MessageState] = mapped_column(enum_type(MessageState, "state"), comment="lifecycle state")
     created_at: Mapped[datetime] = mapped_column(Instant, comment="when it was queued")
     next_at: Mapped[datetime] = mapped_column(
-        Instant, comment="next attempt, or end of the lease of the present one"
+        Instant, comment="time of the next attempt, or end of the current attempt's lease"
     )
-    sent_at: Mapped[datetime | None] = mapped_column(Instant, comment="when the mail server took it")
+    sent_at: Mapped[datetime | None] = mapped_column(Instant, comment="when the mail server accepted it")
     accepted_as: Mapped[str | None] = mapped_column(
         sa.Text, comment="Message-ID under which a mail server accepted it; null in the test inbox"
     )
-    attempts: Mapped[int] = mapped_column(sa.Integer, comment="how often it was tried")
+    attempts: Mapped[int] = mapped_column(sa.Integer, comment="number of attempts")
     last_error: Mapped[str | None] = mapped_column(sa.Text, comment="why the last attempt failed")
     request_id: Mapped[str | None] = mapped_column(
-        Id, comment="the request that it came of, as logged; null: from before this was kept"
+        Id, comment="logged ID of the originating request; null for rows older than this column"
     )
     bounce_report: Mapped[str | None] = mapped_column(sa.String(64), comment="SHA-256 of its bounce report")
     handled_at: Mapped[datetime | None] = mapped_column(Instant, comment="when resent or skipped in bulk")

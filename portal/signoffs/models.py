@@ -101,14 +101,14 @@ class Round(Base):
     letter_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("letter.id"))
     number: Mapped[int] = mapped_column(comment="1, 2, 3 … within the letter")
     revision_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("revision.id"))
-    revision_digest: Mapped[str] = mapped_column(Digest, comment="of the text that is voted on")
+    revision_digest: Mapped[str] = mapped_column(Digest, comment="digest of the text being signed")
     rule: Mapped[Any] = mapped_column(Json, comment="rensho/quorum/1, frozen when the round opened")
     rule_digest: Mapped[str] = mapped_column(Digest)
     consent_texts: Mapped[Any] = mapped_column(Json, comment="version and words of the consents, by language")
     consent_digest: Mapped[str] = mapped_column(Digest)
-    roll_digest: Mapped[str] = mapped_column(Digest, comment="of the frozen roll, for the minutes")
+    roll_digest: Mapped[str] = mapped_column(Digest, comment="digest of the frozen roll, for the minutes")
     extended_roll_digest: Mapped[str | None] = mapped_column(
-        Digest, comment="of the roll with the members added since; None if there are none"
+        Digest, comment="digest of the roll including members added later; null if there are none"
     )
     frame: Mapped[Any] = mapped_column(
         Json,
@@ -120,21 +120,21 @@ class Round(Base):
     officers_needed: Mapped[int] = mapped_column(
         comment="countersignatures needed before the letter is issued"
     )
-    deadline: Mapped[datetime] = mapped_column(Instant, comment="no act counts at or after this")
+    deadline: Mapped[datetime] = mapped_column(
+        Instant, comment="answers are not accepted at or after this time"
+    )
     state: Mapped[RoundState] = mapped_column(enum_type(RoundState, "round_state"))
     opened_at: Mapped[datetime] = mapped_column(Instant)
     opened_by: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), comment="None: the portal itself"
+        Id, sa.ForeignKey("person.id"), comment="null: done automatically"
     )
     closed_at: Mapped[datetime | None] = mapped_column(Instant)
     closed_by: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), comment="None: the deadline did"
+        Id, sa.ForeignKey("person.id"), comment="null: closed by the deadline"
     )
-    close_reason: Mapped[str | None] = mapped_column(
-        sa.Text, comment="why it was cancelled, in staff's words"
-    )
+    close_reason: Mapped[str | None] = mapped_column(sa.Text, comment="staff's reason for cancelling")
     close_code: Mapped[CloseCode | None] = mapped_column(
-        enum_type(CloseCode, "close_code"), comment="why the portal cancelled it by itself"
+        enum_type(CloseCode, "close_code"), comment="why it was cancelled automatically"
     )
     frozen_at: Mapped[datetime | None] = mapped_column(
         Instant, comment="when the letter was reserved; nothing in the round changes after it"
@@ -173,9 +173,9 @@ class DeadlineChange(Base):
 
     round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, comment="1, 2, 3 … within the round")
-    earlier: Mapped[datetime] = mapped_column(Instant, comment="the deadline until then")
-    later: Mapped[datetime] = mapped_column(Instant, comment="the deadline from then on")
-    reason: Mapped[str] = mapped_column(sa.Text, comment="for the members, in staff's words")
+    earlier: Mapped[datetime] = mapped_column(Instant, comment="the previous deadline")
+    later: Mapped[datetime] = mapped_column(Instant, comment="the new deadline")
+    reason: Mapped[str] = mapped_column(sa.Text, comment="staff's reason; shown to members")
     at: Mapped[datetime] = mapped_column(Instant)
     person_id: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
 
@@ -191,10 +191,10 @@ class Reminder(Base):
     member_id: Mapped[str] = mapped_column(Id, primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, comment="1, 2, 3 … within round and member")
     stage: Mapped[ReminderStage] = mapped_column(enum_type(ReminderStage, "reminder_stage"))
-    people: Mapped[int] = mapped_column(comment="how many people were written to")
+    people: Mapped[int] = mapped_column(comment="number of people emailed")
     at: Mapped[datetime] = mapped_column(Instant)
     person_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("person.id"), comment="None: the portal did, by its schedule"
+        Id, sa.ForeignKey("person.id"), comment="null: sent automatically on schedule"
     )
 
     __table_args__ = (
@@ -219,18 +219,18 @@ class RollEntry(Base):
         sa.Text, server_default=sa.text("''"), comment="in any script; may be empty"
     )
     language: Mapped[str] = mapped_column(sa.String(35), comment="the language whose name comes first")
-    reading: Mapped[str] = mapped_column(sa.Text, comment="ヨミ, for the order")
+    reading: Mapped[str] = mapped_column(sa.Text, comment="katakana reading, for sorting")
     category: Mapped[str] = mapped_column(sa.String(64))
     country: Mapped[str] = mapped_column(sa.String(2), comment="ISO 3166-1 alpha-2, may be empty")
-    weight: Mapped[int] = mapped_column(comment="its weight in shares by weight")
+    weight: Mapped[int] = mapped_column(comment="its weight in a weighted quorum")
     submission_id: Mapped[str | None] = mapped_column(
         Id, comment="its works submission when the round opened"
     )
     submission_digest: Mapped[str | None] = mapped_column(Digest)
     works: Mapped[int] = mapped_column(comment="works in that submission")
-    added_at: Mapped[datetime | None] = mapped_column(Instant, comment="None: on the roll from the start")
+    added_at: Mapped[datetime | None] = mapped_column(Instant, comment="null: on the roll from the start")
     location: Mapped[str] = mapped_column(
-        sa.Text, server_default=sa.text("''"), comment="of a supporter, in its own words"
+        sa.Text, server_default=sa.text("''"), comment="a supporter's location, as it entered it"
     )
 
 
@@ -253,21 +253,21 @@ class Signoff(Base):
     round_id: Mapped[str] = mapped_column(Id)
     member_id: Mapped[str] = mapped_column(Id)
     sequence: Mapped[int] = mapped_column(comment="1, 2, 3 … within round and member")
-    key: Mapped[str] = mapped_column(
-        sa.String(64), comment="of the form that was sent: sent twice, it counts once"
-    )
+    key: Mapped[str] = mapped_column(sa.String(64), comment="idempotency key of the submitted form")
     decision: Mapped[Decision] = mapped_column(enum_type(Decision, "decision"))
-    consents: Mapped[Any] = mapped_column(Json, nullable=True, comment="of an approval; null for the rest")
-    submission_id: Mapped[str | None] = mapped_column(
-        Id, comment="the works submission that was on the screen"
+    consents: Mapped[Any] = mapped_column(
+        Json, nullable=True, comment="the consents of a signature; null for other answers"
     )
+    submission_id: Mapped[str | None] = mapped_column(Id, comment="the works submission that was displayed")
     submission_digest: Mapped[str | None] = mapped_column(Digest)
     works: Mapped[int] = mapped_column(comment="works in that submission")
     logo: Mapped[Any] = mapped_column(
-        Json, nullable=True, comment="as in the act; retains the file", info=PERMANENT_FILES
+        Json, nullable=True, comment="as in the act column; retains the file", info=PERMANENT_FILES
     )
-    act: Mapped[Any] = mapped_column(Json, comment="rensho/signoff/1: the evidence, whole")
-    digest: Mapped[str] = mapped_column(Digest, unique=True, comment="of the act; it stands in the log")
+    act: Mapped[Any] = mapped_column(Json, comment="rensho/signoff/1: the complete evidence")
+    digest: Mapped[str] = mapped_column(
+        Digest, unique=True, comment="digest of the act column; recorded in the log"
+    )
     person_id: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     at: Mapped[datetime] = mapped_column(Instant)
 
@@ -293,7 +293,7 @@ class PreparedAnswer(Base):
     member_id: Mapped[str] = mapped_column(Id)
     person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who prepared it")
     content: Mapped[Any] = mapped_column(Json, comment="decision, consents, reason, reservation")
-    shown: Mapped[Any] = mapped_column(Json, comment="digests of what was on the screen")
+    shown: Mapped[Any] = mapped_column(Json, comment="digests of what was displayed")
     at: Mapped[datetime] = mapped_column(Instant)
 
     __table_args__ = (
@@ -315,15 +315,13 @@ class Correction(Base):
     round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"))
     base_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("revision.id"), comment="the text it corrects")
     document: Mapped[Any] = mapped_column(Json, comment="the corrected text in its canonical form")
-    digest: Mapped[str] = mapped_column(Digest, comment="of the corrected text")
+    digest: Mapped[str] = mapped_column(Digest, comment="digest of the corrected text")
     reason: Mapped[str] = mapped_column(sa.Text, comment="what is corrected and why, as members read it")
     proposed_at: Mapped[datetime] = mapped_column(Instant)
     proposed_by: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
-    ended_at: Mapped[datetime | None] = mapped_column(
-        Instant, comment="when it was taken back or turned down"
-    )
+    ended_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was withdrawn or rejected")
     ended_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
-    end_reason: Mapped[str | None] = mapped_column(sa.Text, comment="why, in that person's words")
+    end_reason: Mapped[str | None] = mapped_column(sa.Text, comment="reason for the refusal or withdrawal")
 
     __table_args__ = (sa.Index("ix_correction_round_id", "round_id"),)
 
@@ -338,14 +336,16 @@ class Amendment(Base):
     number: Mapped[int] = mapped_column(comment="1, 2, 3 … within the round")
     correction_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("correction.id"), unique=True)
     before_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("revision.id"))
-    before_digest: Mapped[str] = mapped_column(Digest, comment="of the text that it corrects")
+    before_digest: Mapped[str] = mapped_column(Digest, comment="digest of the text that it corrects")
     revision_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("revision.id"), unique=True)
-    revision_digest: Mapped[str] = mapped_column(Digest, comment="of the corrected text")
+    revision_digest: Mapped[str] = mapped_column(Digest, comment="digest of the corrected text")
     object_until: Mapped[datetime] = mapped_column(
-        Instant, comment="from then on approvals that allowed corrections count for the corrected text"
+        Instant, comment="after this, signatures that allowed corrections count for the corrected text"
     )
-    act: Mapped[Any] = mapped_column(Json, comment="rensho/amendment/1: the evidence, whole")
-    digest: Mapped[str] = mapped_column(Digest, unique=True, comment="of the act; it stands in the log")
+    act: Mapped[Any] = mapped_column(Json, comment="rensho/amendment/1: the complete evidence")
+    digest: Mapped[str] = mapped_column(
+        Digest, unique=True, comment="digest of the act column; recorded in the log"
+    )
     at: Mapped[datetime] = mapped_column(Instant)
     proposed_by: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
     confirmed_by: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
@@ -369,9 +369,11 @@ class Objection(Base):
     amendment_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("amendment.id"))
     round_id: Mapped[str] = mapped_column(Id)
     member_id: Mapped[str] = mapped_column(Id)
-    reason: Mapped[str] = mapped_column(sa.Text, comment="in the member's words; may be empty")
-    act: Mapped[Any] = mapped_column(Json, comment="rensho/objection/1: the evidence, whole")
-    digest: Mapped[str] = mapped_column(Digest, unique=True, comment="of the act; it stands in the log")
+    reason: Mapped[str] = mapped_column(sa.Text, comment="the member's reason; may be empty")
+    act: Mapped[Any] = mapped_column(Json, comment="rensho/objection/1: the complete evidence")
+    digest: Mapped[str] = mapped_column(
+        Digest, unique=True, comment="digest of the act column; recorded in the log"
+    )
     person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
     at: Mapped[datetime] = mapped_column(Instant)
 
@@ -393,19 +395,17 @@ class OfflineAnswer(Base):
     id: Mapped[str] = mapped_column(Id, primary_key=True)
     round_id: Mapped[str] = mapped_column(Id)
     member_id: Mapped[str] = mapped_column(Id)
-    key: Mapped[str] = mapped_column(
-        sa.String(64), comment="of the form that was sent: sent twice, it is entered once"
-    )
+    key: Mapped[str] = mapped_column(sa.String(64), comment="idempotency key of the submitted form")
     heard: Mapped[Any] = mapped_column(
-        Json, comment="who said it (name, office), by which way (channel), when (at)"
+        Json, comment="who gave the answer (name, office), how (channel) and when (at)"
     )
     content: Mapped[Any] = mapped_column(Json, comment="decision, consents, reason, reservation")
     shown: Mapped[Any] = mapped_column(Json, comment="digests of what the answer is about")
     files: Mapped[Any] = mapped_column(
-        Json, comment="what shows it: name, media_type, size (bytes), sha256", info=PERMANENT_FILES
+        Json, comment="evidence files: name, media_type, size (bytes), sha256", info=PERMANENT_FILES
     )
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who entered it")
-    person_name: Mapped[str] = mapped_column(sa.Text, comment="the name this person bore then")
+    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="the user who entered it")
+    person_name: Mapped[str] = mapped_column(sa.Text, comment="the user's name at the time")
     at: Mapped[datetime] = mapped_column(Instant)
 
     __table_args__ = (
@@ -424,14 +424,17 @@ class OfflineAnswerOutcome(Base):
     __tablename__ = "heard_outcome"
 
     heard_id: Mapped[str] = mapped_column(
-        Id, sa.ForeignKey("heard_answer.id"), primary_key=True, comment="decided once"
+        Id, sa.ForeignKey("heard_answer.id"), primary_key=True, comment="at most one outcome per answer"
     )
     signoff_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("signoff.id"), unique=True, comment="what it placed; None: it was sent back"
+        Id,
+        sa.ForeignKey("signoff.id"),
+        unique=True,
+        comment="the resulting sign-off; null: the answer was sent back",
     )
-    reason: Mapped[str] = mapped_column(sa.Text, comment="why it was sent back, in staff's words")
+    reason: Mapped[str] = mapped_column(sa.Text, comment="staff's reason for sending it back")
     person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who decided")
-    person_name: Mapped[str] = mapped_column(sa.Text, comment="the name this person bore then")
+    person_name: Mapped[str] = mapped_column(sa.Text, comment="the user's name at the time")
     at: Mapped[datetime] = mapped_column(Instant)
 
 
@@ -443,9 +446,9 @@ class Reservation(Base):
     id: Mapped[str] = mapped_column(Id, primary_key=True)
     signoff_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("signoff.id"), unique=True)
     section_id: Mapped[str] = mapped_column(sa.String(40), comment="the passage it is about")
-    text: Mapped[str] = mapped_column(sa.Text, comment="in the member's words")
+    text: Mapped[str] = mapped_column(sa.Text, comment="the member's text")
     state: Mapped[ReservationState] = mapped_column(enum_type(ReservationState, "reservation_state"))
-    answer: Mapped[str | None] = mapped_column(sa.Text, comment="in staff's words")
+    answer: Mapped[str | None] = mapped_column(sa.Text, comment="staff's reply")
     answered_at: Mapped[datetime | None] = mapped_column(Instant)
     answered_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     lifted_at: Mapped[datetime | None] = mapped_column(Instant)
@@ -466,7 +469,9 @@ class RoundSnapshot(Base):
 
     round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), primary_key=True)
     event: Mapped[SnapshotEvent] = mapped_column(enum_type(SnapshotEvent, "snapshot_event"), primary_key=True)
-    content: Mapped[Any] = mapped_column(Json, comment="ids of approvals' members, lists and claim decisions")
+    content: Mapped[Any] = mapped_column(
+        Json, comment="IDs of the signing members, works lists and claim decisions"
+    )
 
 
 class Countersigning(Base):
@@ -477,7 +482,7 @@ class Countersigning(Base):
     round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"), primary_key=True)
     state: Mapped[CountersigningState] = mapped_column(enum_type(CountersigningState, "countersigning_state"))
     quorum_lost: Mapped[bool] = mapped_column(comment="refused because a withdrawal broke the quorum")
-    reason: Mapped[str | None] = mapped_column(sa.Text, comment="why it was refused, in the officer's words")
+    reason: Mapped[str | None] = mapped_column(sa.Text, comment="the officer's reason for refusing")
     void_reference: Mapped[str | None] = mapped_column(
         sa.String(40), comment="refused because staff cancelled the letter that had this number"
     )
@@ -496,8 +501,8 @@ class Countersignature(Base):
     person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
     names: Mapped[Any] = mapped_column(Json, comment="the officer's name as printed, by language")
     title: Mapped[Any] = mapped_column(Json, comment="the officer's title as printed, by language")
-    act: Mapped[Any] = mapped_column(Json, comment="rensho/countersignature/1: the evidence, whole")
-    digest: Mapped[str] = mapped_column(Digest, unique=True, comment="of the act")
+    act: Mapped[Any] = mapped_column(Json, comment="rensho/countersignature/1: the complete evidence")
+    digest: Mapped[str] = mapped_column(Digest, unique=True, comment="digest of the act column")
     at: Mapped[datetime] = mapped_column(Instant)
     signature: Mapped[Any] = mapped_column(
         Json, nullable=True, comment="the officer's signature at the time, if any", info=PERMANENT_FILES

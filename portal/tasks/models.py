@@ -42,35 +42,39 @@ class Task(Base):
     __tablename__ = "errand"
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
-    kind: Mapped[str] = mapped_column(sa.String(64), comment="who does it, room.verb")
-    key: Mapped[str] = mapped_column(sa.String(MAX_TASK_KEY_LENGTH), comment="the same work has the same key")
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who asked")
+    kind: Mapped[str] = mapped_column(sa.String(64), comment="handler name, as area.verb")
+    key: Mapped[str] = mapped_column(sa.String(MAX_TASK_KEY_LENGTH), comment="deduplication key")
+    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="the requesting user")
     member_id: Mapped[str | None] = mapped_column(
-        Id, sa.ForeignKey("member.id"), comment="for whom; null: for the association"
+        Id, sa.ForeignKey("member.id"), comment="the member represented; null: the association"
     )
-    asker: Mapped[Any] = mapped_column(Json, comment="the act in which it was asked, to act in its name")
-    title: Mapped[Any] = mapped_column(Json, comment="what is done, a sentence")
-    steps: Mapped[Any] = mapped_column(Json, comment="list of [sentence, weight, what is counted]")
-    payload: Mapped[Any] = mapped_column(Json, comment="what the worker is given, a JSON object")
-    onward: Mapped[Any] = mapped_column(Json, nullable=True, comment="path and label of where it leads")
+    asker: Mapped[Any] = mapped_column(Json, comment="the request's actor, on whose behalf the task runs")
+    title: Mapped[Any] = mapped_column(Json, comment="description of the task, a translatable message")
+    steps: Mapped[Any] = mapped_column(Json, comment="list of [message, weight, unit counted]")
+    payload: Mapped[Any] = mapped_column(Json, comment="the worker's arguments, a JSON object")
+    onward: Mapped[Any] = mapped_column(
+        Json, nullable=True, comment="path and label of the page to continue on"
+    )
     given: Mapped[str | None] = mapped_column(
-        Digest, comment="the file that it reads, among passing files", info=TEMPORARY_FILES
+        Digest, comment="the input file, in temporary storage", info=TEMPORARY_FILES
     )
-    can_cancel: Mapped[bool] = mapped_column(comment="whether stopping it does no harm")
-    tells: Mapped[bool] = mapped_column(comment="whether its end is told by mail")
+    can_cancel: Mapped[bool] = mapped_column(comment="whether it can be cancelled safely")
+    tells: Mapped[bool] = mapped_column(comment="whether to send an email when it ends")
     state: Mapped[TaskState] = mapped_column(enum_type(TaskState, "state"))
-    tries: Mapped[int] = mapped_column(comment="how often it was begun")
-    step: Mapped[int] = mapped_column(comment="the step it is at, from 0")
-    done: Mapped[int] = mapped_column(comment="how much of that step")
-    total: Mapped[int | None] = mapped_column(comment="of how much; null: not known")
+    tries: Mapped[int] = mapped_column(comment="number of attempts started")
+    step: Mapped[int] = mapped_column(comment="the current step, from 0")
+    done: Mapped[int] = mapped_column(comment="units completed in the current step")
+    total: Mapped[int | None] = mapped_column(comment="units in the current step; null: unknown")
     asked_at: Mapped[datetime] = mapped_column(Instant)
-    begun_at: Mapped[datetime | None] = mapped_column(Instant, comment="the latest beginning")
-    progressed_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it last gave word")
+    begun_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was last started")
+    progressed_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it last reported progress")
     ended_at: Mapped[datetime | None] = mapped_column(Instant)
-    seen_at: Mapped[datetime | None] = mapped_column(Instant, comment="when its end was on the screen")
-    said: Mapped[Any] = mapped_column(Json, nullable=True, comment="what came of it, or why not, a sentence")
+    seen_at: Mapped[datetime | None] = mapped_column(Instant, comment="when its outcome was displayed")
+    said: Mapped[Any] = mapped_column(
+        Json, nullable=True, comment="the result or error, a translatable message"
+    )
     file_digest: Mapped[str | None] = mapped_column(
-        Digest, comment="its file, among passing files", info=TEMPORARY_FILES
+        Digest, comment="the output file, in temporary storage", info=TEMPORARY_FILES
     )
     file_name: Mapped[str | None] = mapped_column(sa.String(MAX_FILE_NAME_LENGTH))
     file_type: Mapped[str | None] = mapped_column(sa.String(100), comment="MIME type")

@@ -43,9 +43,9 @@ class WorksList(Base):
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"))
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"))
     state: Mapped[ListState] = mapped_column(enum_type(ListState, "list_state"))
-    version: Mapped[int] = mapped_column(comment="one more with every change; forms carry it")
+    version: Mapped[int] = mapped_column(comment="incremented on every change, for optimistic locking")
     consent: Mapped[WorkListing] = mapped_column(
-        enum_type(WorkListing, "list_consent"), comment="where works may be listed whose row does not say"
+        enum_type(WorkListing, "list_consent"), comment="default listing consent for rows that have none"
     )
     reason: Mapped[str | None] = mapped_column(sa.Text, comment="why staff returned it")
     changed_at: Mapped[datetime] = mapped_column(Instant)
@@ -61,27 +61,29 @@ class WorksList(Base):
 class _WorkColumnsMixin:
     """The columns of a work, shared by draft, staged and submitted rows."""
 
-    title: Mapped[str] = mapped_column(sa.Text, comment="as the member calls it")
+    title: Mapped[str] = mapped_column(sa.Text, comment="the member's title for the work")
     title_ja: Mapped[str] = mapped_column(sa.Text)
     title_en: Mapped[str] = mapped_column(sa.Text)
     romanised: Mapped[str] = mapped_column(sa.Text)
-    reading: Mapped[str] = mapped_column(sa.Text, comment="ヨミ")
-    kind: Mapped[str] = mapped_column(sa.String(32), comment="portal.works.rows.Kind")
-    year: Mapped[int | None] = mapped_column(comment="of first publication, Gregorian")
+    reading: Mapped[str] = mapped_column(sa.Text, comment="katakana reading")
+    kind: Mapped[str] = mapped_column(sa.String(32), comment="portal.works.fields.work.WorkKind")
+    year: Mapped[int | None] = mapped_column(comment="year of first publication, Gregorian")
     published: Mapped[str] = mapped_column(sa.String(10), comment="2012, 2012-04 or 2012-04-13")
     identifiers: Mapped[Any] = mapped_column(Json, comment="list of [scheme, number, checked]")
     co_owners: Mapped[Any] = mapped_column(
         Json, comment="list of names as typed, or of [name, share, whether it agrees]"
     )
     url: Mapped[str] = mapped_column(sa.Text)
-    code: Mapped[str] = mapped_column(sa.Text, comment="the member's own")
+    code: Mapped[str] = mapped_column(sa.Text, comment="the member's own code for the work")
     territories: Mapped[str] = mapped_column(
         sa.Text,
         server_default=sa.text("''"),
-        comment="ISO 3166-1 alpha-2 codes, or 001, sorted, parted by blanks",
+        comment="ISO 3166-1 alpha-2 codes, or 001, sorted and space-separated",
     )
     details: Mapped[Any] = mapped_column(
-        Json, server_default=sa.text("'{}'"), comment="what few works have: portal.works.rows.DETAILS"
+        Json,
+        server_default=sa.text("'{}'"),
+        comment="optional fields: portal.works.fields.work.DETAIL_FIELDS",
     )
 
 
@@ -92,12 +94,12 @@ class DraftWork(_WorkColumnsMixin, Base):
 
     list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1, with gaps")
-    consent: Mapped[str | None] = mapped_column(sa.String(32), comment="null: as the list says")
+    consent: Mapped[str | None] = mapped_column(sa.String(32), comment="null: the list's default")
     search: Mapped[str] = mapped_column(
-        sa.Text, comment="reading, titles, code, identifiers: kernel.folding.stored"
+        sa.Text, comment="reading, titles, code and identifiers: portal.core.normalization.build_search_text"
     )
     sorted_by: Mapped[bytes | None] = mapped_column(
-        sa.LargeBinary, comment="the beginning of search in UTF-8, whose order is that of kana"
+        sa.LargeBinary, comment="UTF-8 prefix of the search column, which sorts in kana order"
     )
 
     __table_args__ = (
@@ -112,20 +114,21 @@ class Upload(Base):
     __tablename__ = "works_upload"
 
     list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
-    file_name: Mapped[str] = mapped_column(sa.Text, comment="as uploaded")
-    file_digest: Mapped[str] = mapped_column(Digest, comment="of the file's bytes", info=TEMPORARY_FILES)
-    size: Mapped[int] = mapped_column(comment="bytes of the file")
-    rows: Mapped[int] = mapped_column(comment="good rows")
-    left_out: Mapped[int] = mapped_column(comment="rows with problems")
-    upload_id: Mapped[str] = mapped_column(Id, comment="its good rows stand in works_staged_row under it")
+    file_name: Mapped[str] = mapped_column(sa.Text, comment="name of the uploaded file")
+    file_digest: Mapped[str] = mapped_column(Digest, comment="digest of the file", info=TEMPORARY_FILES)
+    size: Mapped[int] = mapped_column(comment="file size in bytes")
+    rows: Mapped[int] = mapped_column(comment="number of valid rows")
+    left_out: Mapped[int] = mapped_column(comment="number of invalid rows")
+    upload_id: Mapped[str] = mapped_column(Id, comment="key of its valid rows in works_staged_row")
     content: Mapped[bytes] = mapped_column(
-        sa.LargeBinary, comment="what was read besides the rows, problems too: JSON, deflated"
+        sa.LargeBinary, comment="the other parse results, including errors: JSON, deflated"
     )
     file: Mapped[bytes | None] = mapped_column(
-        sa.LargeBinary, comment="the file itself, to be read in another way; null: among the passing files"
+        sa.LargeBinary,
+        comment="the original file, for re-reading with other options; null: in temporary storage",
     )
     version: Mapped[int] = mapped_column(
-        server_default=sa.text("0"), comment="of the list with which the rows were compared"
+        server_default=sa.text("0"), comment="version of the list that the rows were compared with"
     )
     uploaded_at: Mapped[datetime] = mapped_column(Instant)
     uploaded_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
@@ -141,18 +144,14 @@ class StagedWork(_WorkColumnsMixin, Base):
     __tablename__ = "works_staged_row"
 
     upload_id: Mapped[str] = mapped_column(
-        Id, primary_key=True, comment="UUIDv7; rows whose upload never came to be are swept"
+        Id, primary_key=True, comment="UUIDv7; rows without an upload are cleaned up"
     )
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False)
     consent: Mapped[str | None] = mapped_column(sa.String(32))
     search: Mapped[str] = mapped_column(sa.Text)
     sorted_by: Mapped[bytes | None] = mapped_column(sa.LargeBinary)
-    target: Mapped[int | None] = mapped_column(
-        comment="the row of the list that it is, where it is there already"
-    )
-    same: Mapped[bool] = mapped_column(
-        server_default=sa.false(), comment="whether that row says just the same"
-    )
+    target: Mapped[int | None] = mapped_column(comment="the matching row of the list, if any")
+    same: Mapped[bool] = mapped_column(server_default=sa.false(), comment="whether that row is identical")
 
 
 class InvalidRow(Base):
@@ -162,9 +161,11 @@ class InvalidRow(Base):
 
     list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False, comment="from 1, with gaps")
-    line: Mapped[int] = mapped_column(comment="of the file")
-    cells: Mapped[Any] = mapped_column(Json, comment="texts by column (portal.works.columns.Column)")
-    problems: Mapped[Any] = mapped_column(Json, comment="list of [column, sentence]")
+    line: Mapped[int] = mapped_column(comment="line number in the file")
+    cells: Mapped[Any] = mapped_column(
+        Json, comment="cell texts by field (portal.works.fields.columns.WorkField)"
+    )
+    problems: Mapped[Any] = mapped_column(Json, comment="list of [column, message]")
 
 
 class MemberColumn(Base):
@@ -173,8 +174,12 @@ class MemberColumn(Base):
     __tablename__ = "works_column"
 
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
-    name: Mapped[str] = mapped_column(sa.String(200), primary_key=True, comment="portal.works.columns.plain")
-    holds: Mapped[str | None] = mapped_column(sa.String(32), comment="null: nothing that is read")
+    name: Mapped[str] = mapped_column(
+        sa.String(200), primary_key=True, comment="normalized by portal.lib.tables.headings.normalize_header"
+    )
+    holds: Mapped[str | None] = mapped_column(
+        sa.String(32), comment="the mapped field; null: the column is ignored"
+    )
 
 
 class DuplicateScan(Base):
@@ -183,8 +188,8 @@ class DuplicateScan(Base):
     __tablename__ = "works_doubles"
 
     list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
-    version: Mapped[int] = mapped_column(comment="of the list that was looked through")
-    found: Mapped[Any] = mapped_column(Json, comment="list of pairs of numbers of rows")
+    version: Mapped[int] = mapped_column(comment="version of the list that was checked")
+    found: Mapped[Any] = mapped_column(Json, comment="list of pairs of row numbers")
 
 
 class DistinctPair(Base):
@@ -193,7 +198,9 @@ class DistinctPair(Base):
     __tablename__ = "works_two"
 
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"), primary_key=True)
-    pair: Mapped[str] = mapped_column(Digest, primary_key=True, comment="portal.works.doubles.pair_digest")
+    pair: Mapped[str] = mapped_column(
+        Digest, primary_key=True, comment="portal.works.lists.duplicates.pair_digest"
+    )
 
 
 class UndoRecord(Base):
@@ -202,11 +209,15 @@ class UndoRecord(Base):
     __tablename__ = "works_undo"
 
     list_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_list.id"), primary_key=True)
-    version: Mapped[int] = mapped_column(comment="of the list, right after the change")
-    kept_id: Mapped[str] = mapped_column(Id, comment="what it took out stands in works_staged_row under it")
-    added_from: Mapped[int | None] = mapped_column(comment="rows from this number on it added; null: none")
+    version: Mapped[int] = mapped_column(comment="version of the list immediately after the change")
+    kept_id: Mapped[str] = mapped_column(Id, comment="key of the removed rows in works_staged_row")
+    added_from: Mapped[int | None] = mapped_column(
+        comment="first row number that the change added; null: none"
+    )
     to_mend: Mapped[Any] = mapped_column(
-        Json, nullable=True, comment="the rows that waited to be mended; null: the change let them be"
+        Json,
+        nullable=True,
+        comment="the invalid rows before the change; null: the change did not affect them",
     )
     changed_at: Mapped[datetime] = mapped_column(Instant)
 
@@ -220,8 +231,8 @@ class Submission(Base):
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"))
     member_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("member.id"))
     number: Mapped[int] = mapped_column(comment="1, 2, 3 … within campaign and member")
-    digest: Mapped[str] = mapped_column(Digest, comment="over the rows, rensho/works/1")
-    count: Mapped[int] = mapped_column(comment="rows")
+    digest: Mapped[str] = mapped_column(Digest, comment="digest of the rows, rensho/works/1")
+    count: Mapped[int] = mapped_column(comment="number of rows")
     submitted_at: Mapped[datetime] = mapped_column(Instant)
     submitted_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
 
@@ -235,7 +246,7 @@ class SubmittedWork(_WorkColumnsMixin, Base):
 
     submission_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_submission.id"), primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False)
-    consent: Mapped[str] = mapped_column(sa.String(32), comment="spelled out")
+    consent: Mapped[str] = mapped_column(sa.String(32), comment="explicit, with the list's default applied")
 
 
 class SubmissionTotals(Base):
@@ -257,10 +268,14 @@ class WorkRemark(Base):
     text: Mapped[str] = mapped_column(sa.Text)
     written_at: Mapped[datetime] = mapped_column(Instant)
     written_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
-    sent_at: Mapped[datetime | None] = mapped_column(Instant, comment="null: staff's own until it is sent")
-    place: Mapped[int | None] = mapped_column(comment="the row of the draft that it was when it was returned")
+    sent_at: Mapped[datetime | None] = mapped_column(
+        Instant, comment="null: not yet sent, and visible only to staff"
+    )
+    place: Mapped[int | None] = mapped_column(
+        comment="the corresponding draft row when the list was returned"
+    )
     later: Mapped[int | None] = mapped_column(
-        comment="the row that it is in the next submission; null: none yet, or taken out"
+        comment="the corresponding row in the next submission; null: none yet, or removed"
     )
 
 
@@ -271,7 +286,9 @@ class SubmittedKeys(Base):
 
     submission_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_submission.id"), primary_key=True)
     keys: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="64 bits each, in the order of the works")
-    numbers: Mapped[bytes] = mapped_column(sa.LargeBinary, comment="32 bits each: of the work with this key")
+    numbers: Mapped[bytes] = mapped_column(
+        sa.LargeBinary, comment="32 bits each: the number of the work with this key"
+    )
 
 
 class TitleIndex(Base):
@@ -290,7 +307,10 @@ class WorkKey(Base):
     __tablename__ = "works_key"
 
     key: Mapped[int] = mapped_column(
-        sa.BigInteger, primary_key=True, autoincrement=False, comment="portal.works.matching.packed_keys"
+        sa.BigInteger,
+        primary_key=True,
+        autoincrement=False,
+        comment="portal.works.matching.keys.pack_match_keys",
     )
     submission_id: Mapped[str] = mapped_column(
         Id, sa.ForeignKey("works_submission.id"), primary_key=True, index=True
@@ -311,10 +331,10 @@ class SubmittedText(Base):
     submission_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("works_submission.id"), primary_key=True)
     number: Mapped[int] = mapped_column(primary_key=True, autoincrement=False)
     text: Mapped[str] = mapped_column(
-        sa.Text, comment="reading, titles, code, identifiers: kernel.folding.stored"
+        sa.Text, comment="reading, titles, code and identifiers: portal.core.normalization.build_search_text"
     )
     sorted_by: Mapped[bytes | None] = mapped_column(
-        sa.LargeBinary, comment="the beginning of text in UTF-8, whose order is that of kana"
+        sa.LargeBinary, comment="UTF-8 prefix of the text column, which sorts in kana order"
     )
 
     __table_args__ = (sa.Index("ix_works_text_sorted_by", "submission_id", "sorted_by", "number"),)
@@ -325,7 +345,7 @@ class WorkBigram(Base):
 
     __tablename__ = "works_gram"
 
-    gram: Mapped[str] = mapped_column(sa.String(4), primary_key=True, comment="two letters, or one kanji")
+    gram: Mapped[str] = mapped_column(sa.String(4), primary_key=True, comment="a bigram, or one kanji")
     submission_id: Mapped[str] = mapped_column(
         Id, sa.ForeignKey("works_submission.id"), primary_key=True, index=True
     )
@@ -344,20 +364,20 @@ class ClaimDecision(Base):
 
     id: Mapped[str] = mapped_column(Id, primary_key=True, comment="UUIDv7")
     campaign_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("campaign.id"))
-    key: Mapped[str] = mapped_column(sa.String(64), comment="of the work, SHA-256, hexadecimal")
+    key: Mapped[str] = mapped_column(sa.String(64), comment="the work's key, SHA-256, hexadecimal")
     member_id: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("member.id"))
-    member_ids: Mapped[Any] = mapped_column(Json, comment="who listed it at that moment, sorted")
+    member_ids: Mapped[Any] = mapped_column(Json, comment="the members that listed it at the time, sorted")
     row_keys: Mapped[Any | None] = mapped_column(
         Json,
-        comment="by what each of its rows is known (portal.works.decided.known_by); null: an older one",
+        comment=("fingerprint of each row (portal.works.claims.decisions.row_fingerprint); null in old rows"),
     )
     answer: Mapped[Any | None] = mapped_column(
-        Json, comment="of a member: portal.works.claiming.Answer; null: owned jointly, and nothing more said"
+        Json, comment="a member's portal.works.claim_rules.ClaimAnswer; null: jointly owned, with no details"
     )
     owner_ids: Mapped[Any | None] = mapped_column(
-        Json, comment="of staff: whose it is, sorted; null: of all who listed it"
+        Json, comment="the owners as decided by staff, sorted; null: all members that listed it"
     )
-    reason: Mapped[str | None] = mapped_column(sa.Text, comment="of staff")
+    reason: Mapped[str | None] = mapped_column(sa.Text, comment="staff's reason for the decision")
     decided_at: Mapped[datetime] = mapped_column(Instant)
     decided_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
     is_indexed: Mapped[bool | None] = mapped_column(comment="true if in works_claim_key, else null")

@@ -15,7 +15,9 @@ class FormSubmission(Base):
 
     __tablename__ = "form_submission"
 
-    key: Mapped[str] = mapped_column(Digest, primary_key=True, comment="over form ID, user, URL and body")
+    key: Mapped[str] = mapped_column(
+        Digest, primary_key=True, comment="digest of the form ID, user, URL and body"
+    )
     attempt: Mapped[str] = mapped_column(Id, comment="identifies the request that was processed")
-    location: Mapped[str | None] = mapped_column(sa.Text, comment="result page; None until it is known")
+    location: Mapped[str | None] = mapped_column(sa.Text, comment="result page; null until it is known")
     at: Mapped[datetime] = mapped_column(Instant, index=True)
