@@ -18,7 +18,7 @@ from portal.sending import service as sending
 from portal.sending.signers import parse_signers
 from portal.works import service as works
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
-from portal.works.fields.work import WorkKind, WorkRow
+from portal.works.fields.work import KIND_LABELS, WorkKind, WorkRow
 from portal.works.published_lists import service
 from portal.works.published_lists.results import list_results
 from tests.application.small_app import client_of, submit
@@ -175,3 +175,11 @@ def test_statements_do_not_grow_with_the_works(site):
         return sum("works_" in statement for statement in statements)
 
     assert count_statements(2) == count_statements(40)
+
+
+def test_results_name_the_type_of_work_in_the_readers_language(site):
+    submit(site.yui.client, "/language", on=site.path, language="ja")
+    page = site.yui.client.get(site.path).text
+    assert (
+        KIND_LABELS[WorkKind.book].render("ja") in page.partition("Night Ferry<small>")[2].partition("<")[0]
+    )
