@@ -12,7 +12,7 @@ from __future__ import annotations
 import json
 import re
 import secrets
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
@@ -423,6 +423,44 @@ def build_inclusion_proof(session: Session, position: int, checkpoint: SignedChe
     """Return the inclusion proof, with the entry, for a *position* that *checkpoint* covers."""
     hashes = _compute_from_nodes(session, partial(merkle.prove_inclusion, position, checkpoint.size))
     return TlogProof(position, tuple(hashes), checkpoint.text, session.get_one(LogEntry, position).entry)
+
+
+def find_opened_proofs(
+    session: Session, kind: str, subjects: Collection[str], *, vkey: str
+) -> dict[str, tuple[TlogProof, dict[str, Any]]]:
+    """Return `find_inclusion_proof` and `find_opening` by subject, for those that have both.
+
+    The number of statements does not depend on the number of *subjects*.
+    """
+    query = sa.select(LogEntry).where(LogEntry.kind == kind, LogEntry.subject.in_(subjects))
+    entries = {row.subject: row for row in session.scalars(query.order_by(LogEntry.position))}
+    checkpoint = _find_latest_signed_by(session, Verifier.parse(vkey))
+    if not entries or checkpoint is None:
+        return {}
+    positions = [row.position for row in entries.values()]
+    nodes = _load_path_nodes(session, min(positions), max(positions), checkpoint.size)
+
+    def prove(row: LogEntry) -> TlogProof:
+        hashes = merkle.prove_inclusion(row.position, checkpoint.size, lambda *key: nodes[key])
+        return TlogProof(row.position, tuple(hashes), checkpoint.text, row.entry)
+
+    return {
+        subject: (prove(row), opening)
+        for subject, row in entries.items()
+        if row.position < checkpoint.size and (opening := _to_opening(row))
+    }
+
+
+def _load_path_nodes(session: Session, first: int, last: int, size: int) -> dict[tuple[int, int], bytes]:
+    """Load the siblings of every ancestor of the leaves *first* to *last*, and the tree's right edge."""
+    ranges = (
+        (LogNode.level == level) & LogNode.place.between((low >> level) - 1, (high >> level) + 1)
+        for level in range(size.bit_length())
+        for low, high in ((first, last), (size, size))
+    )
+    return {
+        (row.level, row.place): row.hash for row in session.scalars(sa.select(LogNode).where(sa.or_(*ranges)))
+    }
 
 
 def build_consistency_proof(session: Session, old: int, new: int) -> Sequence[bytes]:

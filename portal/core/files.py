@@ -22,12 +22,13 @@ def write_file_atomically(path: Path, data: bytes, mode: int, *, replace: bool) 
                 os.link(temp_path, path)
             except FileExistsError:
                 return
-        _sync_folder(path.parent)
+        sync_folder(path.parent)
     finally:
         temp_path.unlink(missing_ok=True)
 
 
-def _sync_folder(folder: Path) -> None:
+def sync_folder(folder: Path) -> None:
+    """Flush a folder's entries to disk, so that a new or renamed file survives a power failure."""
     handle = os.open(folder, os.O_RDONLY)
     try:
         os.fsync(handle)

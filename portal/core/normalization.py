@@ -53,6 +53,11 @@ def fold_kana(text: str) -> str:
     return "".join(base for base, _, _ in iter_kana_sort_keys(to_katakana(text)))
 
 
+def fold_text(text: str) -> str:
+    """Return a key for comparing texts regardless of character width, case and the length of spaces."""
+    return " ".join(unicodedata.normalize("NFKC", text).casefold().split())
+
+
 def iter_kana_sort_keys(text: str) -> Iterable[tuple[str, int, int]]:
     """Yield a (base character, size, voicing) sort key for each character.
 

@@ -22,7 +22,7 @@ from portal.config import Settings
 from portal.core.actor import Actor, system_actor
 from portal.core.digest import canonical_json
 from portal.core.errors import Conflict, PortalError
-from portal.core.i18n.messages import LazyMessage, message_from_json, msg
+from portal.core.i18n.messages import LazyMessage, join_messages, message_from_json, msg
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.imports.service import create_imported_letter, drop_removal_notice
@@ -381,7 +381,7 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
     verdict = db.read(lambda session, act: signoffs.get_verdict(session, round_id, act.at), context.staff())
     if not verdict.reached:
         context.report.table()
-        missing = _join_messages(verdict.missing)
+        missing = join_messages(verdict.missing)
         raise Conflict(msg("Quorum not met, so no letter was issued. Still needed: %(what)s", what=missing))
     with context.report.phase(msg("Countersigning, issuing and sealing"), 3) as step:
         round_ = db.run(signoffs.close_round, context.staff(), round_id=round_id)
@@ -403,13 +403,6 @@ def _close_and_issue(context: _RehearsalContext, round_id: str, letter_id: str) 
         db.run(log.sign_checkpoint, system_actor(sealed_at), key=context.house.log_key)
         step()
     return issue, sealed_at
-
-
-def _join_messages(messages: tuple[LazyMessage, ...]) -> LazyMessage:
-    result = messages[0]
-    for message in messages[1:]:
-        result = msg("%(first)s; %(second)s", first=result, second=message)
-    return result
 
 
 # --- Output ---

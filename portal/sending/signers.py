@@ -11,6 +11,7 @@ from typing import Final
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.contacts.fields import COMPANY_HEADINGS, EMAIL_FIELD, NAME_FIELDS, WEAK_COMPANY_HEADINGS
+from portal.lib.contacts.languages import LANGUAGE_FIELD, find_language
 from portal.lib.contacts.reader import count_failures, read_contacts
 from portal.lib.contacts.repair import has_legal_form
 from portal.lib.contacts.rows import ContactRow
@@ -22,10 +23,6 @@ from portal.lib.tables.schema import TableField, TableSchema
 
 MAX_SIGNERS: Final = 2_000
 TOO_MANY_SIGNERS: Final = msg("A letter can have up to %(most)s signers.", most=MAX_SIGNERS)
-_LANGUAGE: Final = re.compile(
-    r"(?i)(?:(?P<en>en|eng|english|英語|英文)|(?P<ja>ja|jp|jpn|japanese|日本語|和文))"
-    r"(?:[-_][a-z]{2}| ?\(.*\))?"
-)
 
 SIGNERS_SCHEMA: Final = TableSchema(
     "signers",
@@ -33,9 +30,7 @@ SIGNERS_SCHEMA: Final = TableSchema(
         TableField("company", msg("Company"), COMPANY_HEADINGS, WEAK_COMPANY_HEADINGS),
         *NAME_FIELDS,
         EMAIL_FIELD,
-        TableField(
-            "language", msg("Language"), ("language", "lang", "preferred language", "言語", "使用言語")
-        ),
+        LANGUAGE_FIELD,
     ),
     required=(("company",), ("email",)),
     max_rows=MAX_SIGNERS,
@@ -49,8 +44,8 @@ class Signer:
     """A person who is asked to sign for a company.
 
     ``member_id`` is set if the company was picked from the registry. ``place`` locates the entry in errors.
-    ``language`` is "en" or "ja", or empty to guess it. ``is_new`` means that staff answered that the company
-    is not the member with a similar name.
+    ``language`` is a language code, or empty to guess it. ``is_new`` means that staff answered that the
+    company is not the member with a similar name.
     """
 
     company: str
@@ -126,7 +121,6 @@ def _iter_signers(rows: Iterable[ContactRow]) -> Iterator[Signer]:
     """Yield each row as a signer with a place of its own, even if several people share a line."""
     for line, people in groupby(rows, lambda row: row.line):
         for number, row in enumerate(people, 1):
-            language = _LANGUAGE.fullmatch(row.values.get("language", ""))
             yield Signer(
                 row.values.get("company", ""),
                 row.values["name"],
@@ -134,7 +128,7 @@ def _iter_signers(rows: Iterable[ContactRow]) -> Iterator[Signer]:
                 place=msg("Line %(line)s, person %(n)s", line=line, n=number)
                 if number > 1
                 else msg("Line %(line)s", line=line),
-                language=(language and language.lastgroup) or "",
+                language=find_language(row.values.get("language", "")) or "",
             )
 
 
@@ -162,7 +156,7 @@ def _get_row_error(row: ContactRow, *, has_header: bool) -> LazyMessage | None:
 def _check_languages(rows: Iterable[ContactRow]) -> list[Notice]:
     """Warn of the first unknown language. The languages of such signers are guessed."""
     words = (row.values.get("language", "") for row in rows)
-    word = next((word for word in words if word and not _LANGUAGE.fullmatch(word)), None)
+    word = next((word for word in words if word and not find_language(word)), None)
     return (
         [Notice("unknown-language", msg("“%(word)s” is not a supported language.", word=word))]
         if word

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.audit import bulk_proofs, log
+from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
@@ -355,7 +355,7 @@ def _build_proofs(
             vkey=vkey,
             voiding=voiding,
         )
-        for key, (proof, opening) in bulk_proofs.find_opened_proofs(
+        for key, (proof, opening) in log.find_opened_proofs(
             session, document.SIGNOFF_LOG_KIND, by_id, vkey=vkey
         ).items()
     }

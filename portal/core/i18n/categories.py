@@ -5,12 +5,12 @@ The registry stores the category exactly as entered, and votes are counted by th
 
 from __future__ import annotations
 
-import unicodedata
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.normalization import fold_text
 
 _KNOWN_CATEGORIES: Final[tuple[tuple[LazyMessage, tuple[str, ...]], ...]] = (
     (msg("animation"), ("anime", "アニメ", "アニメーション")),
@@ -38,14 +38,8 @@ _KNOWN_CATEGORIES: Final[tuple[tuple[LazyMessage, tuple[str, ...]], ...]] = (
 _NON_INDUSTRY_CATEGORIES: Final = frozenset({"association", "other"})
 
 
-def _normalize_category(text: str) -> str:
-    return " ".join(unicodedata.normalize("NFKC", text).casefold().split())
-
-
 _BY_KEY: Final[Mapping[str, LazyMessage]] = {
-    _normalize_category(word): label
-    for label, synonyms in _KNOWN_CATEGORIES
-    for word in (label.msgid, *synonyms)
+    fold_text(word): label for label, synonyms in _KNOWN_CATEGORIES for word in (label.msgid, *synonyms)
 }
 
 
@@ -61,7 +55,7 @@ def get_category_label(category: str) -> LazyMessage:
     """Return the translatable label of a category. ``publishing`` and ``出版`` give the same label."""
     if not category:
         return msg("no category")
-    return _BY_KEY.get(_normalize_category(category)) or VerbatimMessage(category)
+    return _BY_KEY.get(fold_text(category)) or VerbatimMessage(category)
 
 
 def is_industry_category(category: str) -> bool:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import gettext
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from functools import lru_cache
+from functools import lru_cache, reduce
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any
@@ -148,3 +148,8 @@ def msg(msgid: str, /, **params: object) -> LazyMessage:
 def msg_plural(singular: str, plural: str, n: int, /, **params: object) -> LazyMessage:
     """Create a message with singular and plural forms. The count is available as ``%(n)s``."""
     return LazyMessage(singular, MappingProxyType({"n": n, **params}), plural, n)
+
+
+def join_messages(messages: Iterable[LazyMessage]) -> LazyMessage:
+    """Join one or more messages with semicolons."""
+    return reduce(lambda first, second: msg("%(first)s; %(second)s", first=first, second=second), messages)

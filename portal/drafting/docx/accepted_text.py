@@ -7,13 +7,14 @@ identity. Whatever remains was inserted, removed or moved.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby
 from typing import Final
 
 from portal.core.digest import digest_bytes
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.drafting.docx.alignment import to_sections
 from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
 from portal.drafting.docx.deadlines import UnreadableDeadline, split_deadline_edit, split_deadline_mark
 from portal.drafting.docx.formatting import ParagraphFormat
@@ -30,7 +31,7 @@ from portal.drafting.docx.tracked_changes import (
 from portal.drafting.imports.conventions import is_closing, is_salutation
 from portal.drafting.text.alignment import match_blocks
 from portal.drafting.text.blocks import fill_rows
-from portal.drafting.text.document import MAX_TEXT, Block, BlockKind, Section
+from portal.drafting.text.document import MAX_TEXT, Block, BlockKind
 from portal.drafting.text.edits import ChangeKind, TextChange, make_insertion, make_rewording
 from portal.drafting.text.inline import escape_inline, normalize_inline, to_plain_text
 from portal.drafting.text.validation import check_block_text, check_heading_text
@@ -246,7 +247,7 @@ class AcceptedText:
                 section = f"{passage.language}/{passage.place[0]}"
             elif old and not segment.row:
                 new[section].append(Block(str(place), BlockKind.paragraph, segment.text))
-        pairs = match_blocks(_to_sections(old), _to_sections(new)) if old and new else {}
+        pairs = match_blocks(to_sections(old), to_sections(new)) if old and new else {}
         for place, number in sorted((int(new_id), int(old_id)) for (_, new_id), (_, old_id) in pairs.items()):
             segment = self.segments[place]
             near = [
@@ -406,7 +407,3 @@ class AcceptedText:
         self.unplaced.append(
             UnplacedContent(text.strip(), why, next((char.by for char in atoms if char.by), None))
         )
-
-
-def _to_sections(blocks: Mapping[str, Sequence[Block]]) -> list[Section]:
-    return [Section(name, "", tuple(section_blocks)) for name, section_blocks in blocks.items()]

@@ -118,11 +118,12 @@ def _match_by_similarity(
             new[current_section].append(Block(str(number), BlockKind.paragraph, text))
     if len(unmatched) * (len(texts) - len(matches)) > _MAX_PAIRS:
         return
-    for (_, number_), (_, passage) in match_blocks(_to_sections(old), _to_sections(new)).items():
+    for (_, number_), (_, passage) in match_blocks(to_sections(old), to_sections(new)).items():
         yield int(number_), int(passage)
 
 
-def _to_sections(blocks: Mapping[str, Sequence[Block]]) -> list[Section]:
+def to_sections(blocks: Mapping[str, Sequence[Block]]) -> list[Section]:
+    """Wrap blocks, keyed by section id, in sections without headings for `match_blocks`."""
     return [Section(name, "", tuple(section_blocks)) for name, section_blocks in blocks.items()]
 
 

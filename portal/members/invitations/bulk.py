@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import unicodedata
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
@@ -18,6 +17,7 @@ from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError, PortalError, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.normalization import fold_text
 from portal.core.permissions import MEMBER_ROLES, Permission, Role
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView, MemberView, original_language
@@ -119,7 +119,7 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
     seen: dict[tuple[str, str], int],
 ) -> PlannedInvitation:
     problems = list(line.problems)
-    is_known = _fold_name(line.member) in registry.by_name
+    is_known = fold_text(line.member) in registry.by_name
     typed = line.member if is_known else line.member_name or line.member
     member, unknown, suggestions = registry.find(typed) if typed else (None, None, ())
     chosen = frozenset(roles) if line.roles is None else line.roles
@@ -203,10 +203,6 @@ def invite_many(
 # --- Member lookup ---
 
 
-def _fold_name(text: str) -> str:
-    return " ".join(unicodedata.normalize("NFKC", text).casefold().split())
-
-
 class _MemberIndex:
     """An index of current members by code, corporate number, LEI and exact name."""
 
@@ -216,14 +212,14 @@ class _MemberIndex:
         self.looked_up = 0
         for row in session.scalars(sa.select(Member).where(Member.left_at.is_(None)).order_by(Member.id)):
             view = member_view(row)
-            for name in {
-                _fold_name(name) for name in (view.slug, view.corporate_number, view.lei) if name
-            } | {_fold_name(name) for name in view.names.values() if name}:
+            for name in {fold_text(name) for name in (view.slug, view.corporate_number, view.lei) if name} | {
+                fold_text(name) for name in view.names.values() if name
+            }:
                 self.by_name[name].append(view)
 
     def find(self, typed: str) -> tuple[MemberView | None, LazyMessage | None, tuple[str, ...]]:
         """Return the matching member, or an error message and suggestions."""
-        matches = self.by_name.get(_fold_name(typed), [])
+        matches = self.by_name.get(fold_text(typed), [])
         if len(matches) == 1:
             return matches[0], None, ()
         if matches:
@@ -247,7 +243,7 @@ class _MemberIndex:
         matches = [
             member_view(row) for row in self.session.scalars(query.order_by(Member.id).limit(MAX_SUGGESTIONS))
         ]
-        near = get_close_matches(_fold_name(typed)[:200], list(self.by_name), MAX_SUGGESTIONS, 0.6)
+        near = get_close_matches(fold_text(typed)[:200], list(self.by_name), MAX_SUGGESTIONS, 0.6)
         matches += [member for name in near for member in self.by_name[name]]
         views = {member.id: member for member in matches}
         return tuple(_format_suggestion(member) for member in views.values())[:MAX_SUGGESTIONS]

@@ -9,8 +9,6 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Final
 
-from babel import Locale
-
 from portal.core.digest import digest_of
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
@@ -24,6 +22,7 @@ from portal.lib.contacts.fields import (
     is_honorific,
     split_headings,
 )
+from portal.lib.contacts.languages import LANGUAGE_FIELD, find_language
 from portal.lib.contacts.reader import count_failures, read_contacts
 from portal.lib.contacts.rows import ContactRow
 from portal.lib.spreadsheets.table import ReadError
@@ -85,9 +84,7 @@ INVITATIONS_SCHEMA: Final = TableSchema(
             ("title",),
             accepts=is_honorific,
         ),
-        TableField(
-            "language", msg("Language"), split_headings("language|lang|preferred language|言語|使用言語")
-        ),
+        LANGUAGE_FIELD,
     ),
     required=(("member", "member_code"), ("email",)),
     max_rows=MAX_LINES,
@@ -186,7 +183,7 @@ def _ask_about_unknown_words(rows: Sequence[ContactRow], answers: Mapping[str, s
             questions.setdefault(
                 key, Question(key, msg("Select the role that matches “%(word)s”.", word=word), roles)
             )
-        if (word := row.values.get("language", "")) and not _find_language(word):
+        if (word := row.values.get("language", "")) and not find_language(word):
             key = _get_question_key("language", word)
             prompt = msg("Select the language that matches “%(word)s”.", word=word)
             questions.setdefault(key, Question(key, prompt, languages))
@@ -213,7 +210,7 @@ def _parse_line(
         elif answer != _USE_DEFAULT:
             roles = (roles or frozenset()) | {Role(answer)}
     word = values.get("language", "")
-    language = word and (_find_language(word) or answers.get(_get_question_key("language", word)))
+    language = word and (find_language(word) or answers.get(_get_question_key("language", word)))
     if word and not language:
         problems.append(msg("“%(word)s” is not a supported language.", word=word))
     line = InvitationLine(
@@ -272,20 +269,3 @@ def read_roles(text: str) -> tuple[frozenset[Role] | None, tuple[str, ...]]:
         )
         or None
     ), unknown
-
-
-def _find_language(text: str) -> str | None:
-    """Return the code for a language's name or tag, ignoring a region as in "en-US" or "English (UK)"."""
-    names, key = _get_languages_by_name(), _normalize_key(text)
-    return names.get(key) or names.get(re.sub(r"[- ][a-z]{2}$| ?\(.*\)$", "", key))
-
-
-@lru_cache(maxsize=1)
-def _get_languages_by_name() -> dict[str, str]:
-    """Return language codes by code and by name in every supported language."""
-    names = {"jp": "ja", "jpn": "ja", "eng": "en"} | {_normalize_key(code): code for code in LANGUAGES}
-    for code in LANGUAGES:
-        for reader in LANGUAGES:
-            name = Locale.parse(code, sep="-").get_display_name(Locale.parse(reader, sep="-"))
-            names[_normalize_key(name or code)] = code
-    return names

@@ -51,6 +51,7 @@ from portal.members.seats.service import (
     get_authority_error,
     make_seat,
     require_administrator,
+    require_seat_permission,
 )
 from portal.notifications import outbox
 
@@ -77,7 +78,7 @@ def invite_person(
     Raises `StepUpRequiredError` without a step-up for this address, member and roles, `ValidationError` for
     an invalid address, and `Conflict` if the address already has an invitation or a seat there.
     """
-    _require_invitation_permission(
+    require_seat_permission(
         act, Permission.invitation_send, member_id, get_invitation_binding(member_id, email, roles)
     )
     if problem := get_authority_error(roles, authority):
@@ -124,7 +125,7 @@ def create_invitation(
     being handed over, which ends on acceptance; no authority is stated then, and it must be claimed again.
     Unless *by_staff* is set, the authority is not vouched for and a signatory role awaits verification.
     """
-    _require_invitation_permission(act, Permission.invitation_send, member_id, to_look=True)
+    require_seat_permission(act, Permission.invitation_send, member_id, to_look=True)
     if problems := _get_invitee_errors(email, name):
         raise ValidationError(problems)
     person = identity.find_person(session, email)
@@ -317,14 +318,6 @@ def revoke_locked_invitation(session: Session, act: Actor, row: Invitation) -> N
     log.append(session, act, "members:invitation:revoked", row.id, {})
 
 
-def _require_invitation_permission(
-    act: Actor, permission: Permission, member_id: str | None, about: str = "", *, to_look: bool = False
-) -> None:
-    require_permission(act, permission, member_id=member_id, about=about, to_look=to_look)
-    if member_id is None and not act.is_staff:
-        raise NotFound
-
-
 def lock_managed_invitation(
     session: Session, act: Actor, permission: Permission, invitation_id: str, about: str = ""
 ) -> Invitation:
@@ -335,14 +328,14 @@ def lock_managed_invitation(
     owner = session.execute(sa.select(Invitation.member_id).where(Invitation.id == invitation_id)).first()
     if owner is None:
         raise NotFound
-    _require_invitation_permission(act, permission, owner[0], about)
+    require_seat_permission(act, permission, owner[0], about)
     require_administrator(act, owner[0])
     return db.lock_row(session, Invitation, invitation_id)
 
 
 def require_invitation_read(act: Actor, member_id: str | None) -> None:
     """Require permission to read the invitations of a member (None for the association)."""
-    _require_invitation_permission(act, Permission.seat_read, member_id)
+    require_seat_permission(act, Permission.seat_read, member_id)
 
 
 def list_invitations(session: Session, act: Actor, *, member_id: str | None) -> tuple[InvitationView, ...]:

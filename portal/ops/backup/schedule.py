@@ -24,6 +24,7 @@ from portal import db
 from portal.config import Settings
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
+from portal.core.files import sync_folder
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, msg
 from portal.letters.installation import Installation
 from portal.lib.storage.backend import StorageUnavailableError
@@ -132,20 +133,12 @@ def _back_up(installation: Installation, folder: Path, prefix: str, act: Actor) 
         unverified.replace(path)
     finally:
         unverified.unlink(missing_ok=True)
-    _sync_folder(folder)
+    sync_folder(folder)
     details = describe_backup(path, summary, has_keys=passphrase is not None)
     details["shares_disk"] = is_on_data_disk(folder, settings)
     db.run(_record_success, act, details)
     if not summary.missing:  # Otherwise an older backup may hold the only good copy of a file.
         _delete_old_backups(path, prefix, settings.backup_keep)
-
-
-def _sync_folder(folder: Path) -> None:
-    folder_fd = os.open(folder, os.O_RDONLY)
-    try:
-        os.fsync(folder_fd)
-    finally:
-        os.close(folder_fd)
 
 
 def _record_success(session: Session, act: Actor, details: Mapping[str, Any]) -> None:

@@ -19,7 +19,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import join_messages, msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.drafting import service as drafting
@@ -76,7 +76,7 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
         raise Conflict(
             msg(
                 "Quorum not met. Still needed: %(missing)s.",
-                missing=_join_messages(verdict.missing),
+                missing=join_messages(verdict.missing),
             )
         )
     if verdict.provisional:
@@ -266,13 +266,6 @@ def _list_member_ids(session: Session, row: Round) -> list[str]:
     )
 
 
-def _join_messages(sentences: tuple[LazyMessage, ...]) -> LazyMessage:
-    result = sentences[0]
-    for sentence in sentences[1:]:
-        result = msg("%(first)s; %(second)s", first=result, second=sentence)
-    return result
-
-
 def list_due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the ids of the open rounds that `close_round_if_due` would close now."""
     require_permission(act, Permission.round_close)
@@ -363,7 +356,7 @@ def freeze_for_issue(
         raise Conflict(
             msg(
                 "The quorum is no longer met. Still needed: %(missing)s.",
-                missing=_join_messages(verdict.missing),
+                missing=join_messages(verdict.missing),
             )
         )
     if row.frozen_at is None:

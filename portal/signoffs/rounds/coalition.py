@@ -10,12 +10,12 @@ issued letters.
 
 from __future__ import annotations
 
-import unicodedata
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
 from portal.core.i18n.categories import get_category_label, is_industry_category
+from portal.core.normalization import fold_text
 
 Text = Mapping[str, str]
 """Text keyed by language."""
@@ -49,10 +49,6 @@ class ResolvedCoalition:
     unknown: tuple[str, ...]
 
 
-def _normalize(text: str) -> str:
-    return " ".join(unicodedata.normalize("NFKC", text).casefold().split())
-
-
 def resolve_coalition(
     brief: Mapping[str, Any], names: Mapping[str, Text], listed: Callable[[str], Iterable[CoalitionWork]]
 ) -> ResolvedCoalition:
@@ -63,19 +59,19 @@ def resolve_coalition(
     Duplicate entries for a member are merged.
     """
     ids_by_name = {
-        _normalize(name): member for member, member_names in names.items() for name in member_names.values()
+        fold_text(name): member for member, member_names in names.items() for name in member_names.values()
     }
     works_by_member: dict[str, list[CoalitionWork]] = {}
     unknown: list[str] = []
     for flagship in brief.get("flagships") or ():
-        member = ids_by_name.get(_normalize(flagship["member"]))
+        member = ids_by_name.get(fold_text(flagship["member"]))
         if member is None:
             unknown.append(flagship["member"])
             continue
         works, titles = works_by_member.setdefault(member, []), tuple(flagship.get("works") or ())
         by_title = _index_by_title(listed(member)) if titles else {}
         for title in titles:
-            work = by_title.get(_normalize(title))
+            work = by_title.get(fold_text(title))
             if work is None:
                 unknown.append(title)
             elif work not in works:
@@ -94,7 +90,7 @@ def _index_by_title(works: Iterable[CoalitionWork]) -> dict[str, CoalitionWork]:
     index: dict[str, CoalitionWork] = {}
     for work in works:
         for title in (work.title, *work.titles.values()):
-            index.setdefault(_normalize(title), work)
+            index.setdefault(fold_text(title), work)
     return index
 
 
@@ -129,7 +125,7 @@ def compute_coalition(
     - ``wording``: the version of the wording, unless it is the first.
     """
     chosen = {
-        flagship["member"]: [_normalize(work["title"]) for work in flagship["works"]]
+        flagship["member"]: [fold_text(work["title"]) for work in flagship["works"]]
         for flagship in wanted["flagships"]
     }
     owned: dict[str, list[CoalitionWork]] = {member: [] for member in chosen}

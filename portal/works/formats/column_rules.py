@@ -7,7 +7,6 @@ applies: a work with unclear consent is withheld, and a claim that cannot be rea
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -16,6 +15,7 @@ from typing import Any, Final
 
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
+from portal.core.normalization import fold_text
 from portal.lib.spreadsheets.notices import Notice
 from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.reader import MappedTable
@@ -183,7 +183,7 @@ class _ColumnResolver:
         self, column: WorkField, texts: Collection[str], options: Mapping[Any, LazyMessage]
     ) -> dict[str, str]:
         """Ask once about each of the *texts*, whatever its case or width. Return the answers by text."""
-        words = {text: " ".join(unicodedata.normalize("NFKC", text).casefold().split()) for text in texts}
+        words = {text: fold_text(text) for text in texts}
         spellings = {word: text for text, word in reversed(words.items())}
         counts = Counter(words[text] for _, text in self._find_cells(column, words))
         answers, open_questions = {}, 0

@@ -165,7 +165,7 @@ def pack_match_keys(works: WorkColumns) -> tuple[bytes, bytes]:
     numbers = array(
         "i", [number for number, work_keys in enumerate(keys_per_work, start=1) for _ in work_keys]
     )
-    return keys, _to_little_endian(numbers).tobytes()
+    return keys, to_little_endian(numbers).tobytes()
 
 
 def _hash_key(key: str) -> bytes:
@@ -176,10 +176,11 @@ def unpack_match_keys(packed: bytes, size: str = "q") -> array[int]:
     """Unpack the keys from `pack_match_keys`, or the numbers if *size* is ``i``."""
     values = array(size)
     values.frombytes(packed)
-    return _to_little_endian(values)
+    return to_little_endian(values)
 
 
-def _to_little_endian(numbers: array[int]) -> array[int]:
+def to_little_endian(numbers: array[int]) -> array[int]:
+    """Convert *numbers* in place between the native byte order and the stored one, and return them."""
     if sys.byteorder == "big":
         numbers.byteswap()
     return numbers

@@ -32,6 +32,7 @@ from portal.works.formats.spreadsheet import SMALL_ROWS
 from portal.works.lists import totals
 from portal.works.lists.service import (
     count_invalid_rows,
+    find_list,
     lock_works_list,
     order_by_numbers,
     primary_key_hint,
@@ -94,7 +95,7 @@ def preview_submission_digests(
     """Return the digest that submitting would produce for each default consent, and the row count."""
     require_permission(act, Permission.works_submit, member_id=member_id)
     campaigns.get_participant(session, campaign_id, member_id)
-    row = _find_list(session, campaign_id, member_id)
+    row = find_list(session, campaign_id, member_id)
     columns = _load_draft_columns(session, row) if row is not None else to_stored_columns(WorkColumns.of(()))
     return {
         consent: _digest_columns(_fill_default_consent(columns, consent)) for consent in WorkListing
@@ -303,7 +304,7 @@ def list_submission_history(
     """Return a member's submissions, newest first. ``state`` is meaningful only for the first."""
     require_permission(act, Permission.works_read, member_id=member_id)
     campaigns.get_participant(session, campaign_id, member_id)
-    row = _find_list(session, campaign_id, member_id)
+    row = find_list(session, campaign_id, member_id)
     rows = session.scalars(
         sa.select(Submission)
         .where(Submission.campaign_id == campaign_id, Submission.member_id == member_id)
@@ -455,9 +456,3 @@ def get_readable_submission(
     if row is None or (row.campaign_id, row.member_id) != (campaign_id, member_id):
         raise NotFound
     return row
-
-
-def _find_list(session: Session, campaign_id: str, member_id: str) -> WorksList | None:
-    return session.scalars(
-        sa.select(WorksList).where(WorksList.campaign_id == campaign_id, WorksList.member_id == member_id)
-    ).one_or_none()

@@ -6,7 +6,6 @@ double the cost of submitting, and a letter has thousands of prefixes to look up
 
 from __future__ import annotations
 
-import sys
 from array import array
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -18,6 +17,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.lib.title_keys import get_title_prefix
+from portal.works.matching.keys import to_little_endian
 from portal.works.models import SubmittedWork, TitleIndex
 
 MAX_UNINDEXED_WORKS: Final = 200
@@ -35,8 +35,8 @@ def store_title_index(session: Session, submission_id: str, columns: Mapping[str
         for number, title in enumerate(columns[name], 1)
         if title
     )
-    hashes = _to_little_endian(array("I", (entry >> 32 for entry in entries)))
-    numbers = _to_little_endian(array("I", (entry & 0xFFFFFFFF for entry in entries)))
+    hashes = to_little_endian(array("I", (entry >> 32 for entry in entries)))
+    numbers = to_little_endian(array("I", (entry & 0xFFFFFFFF for entry in entries)))
     session.add(TitleIndex(submission_id=submission_id, hashes=hashes.tobytes(), numbers=numbers.tobytes()))
 
 
@@ -62,8 +62,8 @@ def load_candidate_titles(
 def _find_numbers(index: TitleIndex, prefixes: Iterable[str]) -> tuple[int, ...]:
     """Return the sorted numbers of the works that are indexed under the hash of any of the *prefixes*."""
     hashes, numbers = (
-        _to_little_endian(array("I", index.hashes)),
-        _to_little_endian(array("I", index.numbers)),
+        to_little_endian(array("I", index.hashes)),
+        to_little_endian(array("I", index.numbers)),
     )
     found, position, size = set[int](), 0, len(hashes)
     for wanted in sorted(map(crc32, map(str.encode, prefixes))):
@@ -72,13 +72,6 @@ def _find_numbers(index: TitleIndex, prefixes: Iterable[str]) -> tuple[int, ...]
             found.add(numbers[position])
             position += 1
     return tuple(sorted(found))
-
-
-def _to_little_endian(values: array[int]) -> array[int]:
-    """Convert between the machine's byte order and the stored one, in either direction."""
-    if sys.byteorder == "big":
-        values.byteswap()
-    return values
 
 
 def _select_titles(submission_id: str) -> sa.Select[str, str, str]:
