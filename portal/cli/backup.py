@@ -24,6 +24,7 @@ from portal.web.installation import current_installation
 
 if TYPE_CHECKING:
     from portal.ops.backup.recovery import RecoveryResult
+    from portal.ops.backup.restore import RestoreResult
 
 
 @group.command("backup")
@@ -125,6 +126,11 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: boo
     except OSError as error:
         _exit_with_os_error(file, error)
         return
+    _report_restore(result, recovered, is_checked=newest is not None)
+
+
+def _report_restore(result: RestoreResult, recovered: RecoveryResult | None, *, is_checked: bool) -> None:
+    """Print what was restored and what to do next. *is_checked* means that a checkpoint was given."""
     print_message(
         msg(
             "Restored the backup dated %(at)s (letters: %(letters)s, files: %(files)s, log entries: "
@@ -137,7 +143,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: boo
     )
     if recovered is not None:
         _report_recovery(recovered)
-    elif newest is None:
+    elif not is_checked:
         print_message(
             msg(
                 "Before starting the portal, check the log against the latest checkpoint "

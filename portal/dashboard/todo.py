@@ -211,31 +211,8 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus, today
         board.round.id if board.round else "",
     )
     can_change = board.issue is None and board.stage is not LetterStage.discarded
-    if can_change and (waiting := pending.lists):
-        review = _build_campaign_todo(
-            board,
-            msg_plural(
-                "%(n)s works list is waiting to be accepted.",
-                "%(n)s works lists are waiting to be accepted.",
-                waiting,
-            ),
-            "works.show",
-            msg("View works lists"),
-            Permission.works_accept,
-        )
-        yield replace(review, optional=True)
-    if can_change and board.claims:
-        yield _build_campaign_todo(
-            board,
-            msg_plural(
-                "Ownership of %(n)s work is unresolved.",
-                "Ownership of %(n)s works is unresolved.",
-                board.claims,
-            ),
-            "works.claims",
-            msg("View ownership claims"),
-            Permission.claim_settle,
-        )
+    if can_change:
+        yield from _list_works_todos(board, pending.lists)
     if can_change and board.letter is not None and board.letter.latest is not None:
         yield from _list_discussion_todos(act, board.letter.id, pending.comments)
     if act.may(Permission.comment_moderate) and (held_count := pending.holds):
@@ -251,18 +228,7 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus, today
             Permission.wording_clear,
         )
     if can_change and board.round is not None and board.round.leads_to_letter:
-        if unanswered := tally.count_open_reservations(session, board.round.id, act.at):
-            yield TodoItem(
-                msg_plural(
-                    "%(n)s reservation needs a reply.",
-                    "%(n)s reservations need a reply.",
-                    unanswered,
-                ),
-                "signoffs.show",
-                {"round_id": board.round.id, "_anchor": "reservations"},
-                msg("View reservations"),
-                Permission.reservation_answer,
-            )
+        yield from _list_reservation_todos(session, act, board.round.id)
         if pending.has_offline_answers:
             yield from _list_offline_answer_todos(session, act, board.round)
     if board.round is not None and pending.sign_on_requests:
@@ -280,6 +246,51 @@ def _list_other_todos(session: Session, act: Actor, board: CampaignStatus, today
     if pending.has_correspondence:
         yield from _list_correspondence_todos(session, act, board, today)
         yield from _list_supplement_todos(session, act, board)
+
+
+def _list_works_todos(board: CampaignStatus, waiting: int) -> Iterable[TodoItem]:
+    """Yield the tasks for the works lists that are *waiting* to be accepted, and for ownership claims."""
+    if waiting:
+        review = _build_campaign_todo(
+            board,
+            msg_plural(
+                "%(n)s works list is waiting to be accepted.",
+                "%(n)s works lists are waiting to be accepted.",
+                waiting,
+            ),
+            "works.show",
+            msg("View works lists"),
+            Permission.works_accept,
+        )
+        yield replace(review, optional=True)
+    if board.claims:
+        yield _build_campaign_todo(
+            board,
+            msg_plural(
+                "Ownership of %(n)s work is unresolved.",
+                "Ownership of %(n)s works is unresolved.",
+                board.claims,
+            ),
+            "works.claims",
+            msg("View ownership claims"),
+            Permission.claim_settle,
+        )
+
+
+def _list_reservation_todos(session: Session, act: Actor, round_id: str) -> Iterable[TodoItem]:
+    """Yield a task for the reservations that have no reply."""
+    if unanswered := tally.count_open_reservations(session, round_id, act.at):
+        yield TodoItem(
+            msg_plural(
+                "%(n)s reservation needs a reply.",
+                "%(n)s reservations need a reply.",
+                unanswered,
+            ),
+            "signoffs.show",
+            {"round_id": round_id, "_anchor": "reservations"},
+            msg("View reservations"),
+            Permission.reservation_answer,
+        )
 
 
 def _list_discussion_todos(act: Actor, letter_id: str, open_: int) -> Iterable[TodoItem]:

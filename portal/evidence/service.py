@@ -117,13 +117,7 @@ def add_exhibit(
             if addressee_only:
                 return edit_exhibit(session, act, exhibit_id=other.id, addressee_only=True)
             return _to_view(other)
-    used_numbers = {other.number for other in existing}
-    if number in used_numbers:
-        raise ValidationError(
-            [FieldError("file", msg("Another user has already added exhibit %(n)s.", n=number))]
-        )
-    if number is None:
-        number = max(used_numbers, default=0) + 1
+    number = _choose_number({other.number for other in existing}, number)
     printed = scale_for_print(still or data) if pictured else None
     row = Exhibit(
         id=new_id(),
@@ -149,6 +143,15 @@ def add_exhibit(
         {"campaign": campaign_id, "number": number, "file": row.sha256},
     )
     return _to_view(row)
+
+
+def _choose_number(used: set[int], wanted: int | None) -> int:
+    """Return the *wanted* number, or the next one. Raise `ValidationError` if it is taken."""
+    if wanted in used:
+        raise ValidationError(
+            [FieldError("file", msg("Another user has already added exhibit %(n)s.", n=wanted))]
+        )
+    return max(used, default=0) + 1 if wanted is None else wanted
 
 
 def edit_exhibit(

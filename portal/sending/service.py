@@ -144,12 +144,24 @@ def send_for_signature(
     requests.request_signatures(
         session, act, round_id=view.id, invitees=invitees, message=message, about=about
     )
-    for context, ids in (({"note": note}, was_asked & set(other_ids)), ({}, set(other_ids) - was_asked)):
+    _notify_others(session, act, view, set(other_ids), was_asked, note)
+    delete_signers(session, letter_id)
+    return view
+
+
+def _notify_others(
+    session: Session,
+    act: Actor,
+    view: signoffs.RoundView,
+    member_ids: set[str],
+    was_asked: set[str],
+    note: str,
+) -> None:
+    """Email the members on the roll that have no named signer. Those asked before are told what changed."""
+    for context, ids in (({"note": note}, was_asked & member_ids), ({}, member_ids - was_asked)):
         emails.notify_members(
             session, act, template="signoffs/opened", round_=view, member_ids=ids, context=context
         )
-    delete_signers(session, letter_id)
-    return view
 
 
 def circulate_letter(

@@ -5,7 +5,7 @@ from __future__ import annotations
 import secrets
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -99,17 +99,33 @@ def countersign_letter(
     _require_countersignable(session, act, view, countersigning)
     take_snapshot(session, act, row, SnapshotEvent.countersigned)
     require_changes_seen(session, round_id, act.at, changes_digest)
-    verdict = tally.get_verdict(session, round_id, act.at)
-    names, title = _get_printed_name_and_title(session, act, letter.languages)
+    _insert_countersignature(session, act, view, letter.languages, authority)
+    if _complete_if_fully_signed(session, act, row, countersigning) and ask_to_issue:
+        emails.notify_staff(
+            session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,)
+        )
+    return _to_countersigning_view(session, row)
+
+
+def _insert_countersignature(
+    session: Session,
+    act: Actor,
+    view: RoundView,
+    languages: tuple[str, ...],
+    authority: Mapping[str, Any] | None,
+) -> None:
+    """Store and log the actor's countersignature, with the current tally in its evidence."""
+    verdict = tally.get_verdict(session, view.id, act.at)
+    names, title = _get_printed_name_and_title(session, act, languages)
     _require_printable((*names.values(), *title.values()))
     countersignature_id, signature = new_id(), find_own_signature(session, act)
     document = receipt_document.build_countersignature_document(
         act,
         countersignature_id=countersignature_id,
         salt=secrets.token_hex(16),
-        round_={"id": row.id, "number": row.number, "letter": row.letter_id, "rule": row.rule_digest},
+        round_={"id": view.id, "number": view.number, "letter": view.letter_id, "rule": view.rule_digest},
         revision=view.revision_digest,
-        frame=row.frame_digest,
+        frame=view.frame_digest,
         tally=verdict.tally.as_json(),
         authority=authority,
         signature=signature,
@@ -117,7 +133,7 @@ def countersign_letter(
     session.add(
         Countersignature(
             id=countersignature_id,
-            round_id=round_id,
+            round_id=view.id,
             person_id=act.person_id,
             names=names,
             title=title,
@@ -128,13 +144,8 @@ def countersign_letter(
         )
     )
     session.flush()
-    payload = {"round": round_id, "act": digest_of(document)}
+    payload = {"round": view.id, "act": digest_of(document)}
     log.append(session, act, "signoffs:countersignature:placed", countersignature_id, payload)
-    if _complete_if_fully_signed(session, act, row, countersigning) and ask_to_issue:
-        emails.notify_staff(
-            session, act, template="signoffs/complete", round_=view, roles=(Role.case_manager,)
-        )
-    return _to_countersigning_view(session, row)
 
 
 def return_letter_to_drafting(

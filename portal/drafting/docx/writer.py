@@ -94,17 +94,7 @@ def write_docx(
             "docProps/core.xml": _build_core_properties(document, about),
             "docProps/custom.xml": _build_custom_properties(document, about),
             "word/document.xml": w.document(body.root),
-            "word/_rels/document.xml.rels": _build_relationships(
-                [
-                    *(("header", name.removeprefix("word/")) for name in headers),
-                    ("styles", "styles.xml"),
-                    ("numbering", "numbering.xml"),
-                    ("settings", "settings.xml"),
-                    ("footnotes", "footnotes.xml"),
-                ],
-                body.links,
-                media,
-            ),
+            "word/_rels/document.xml.rels": _build_document_relationships(list(headers), body, media),
             **({"word/_rels/footnotes.xml.rels": _build_relationships([], body.links)} if body.links else {}),
             "word/footnotes.xml": w.footnotes(*_build_separators(), *body.notes),
             "word/numbering.xml": body.build_numbering(),
@@ -113,6 +103,20 @@ def write_docx(
             **headers,
             **{f"word/{path}": files[image_id] for image_id, path in media.items()},
         }
+    )
+
+
+def _build_document_relationships(headers: Sequence[str], body: DocxBody, media: Mapping[str, str]) -> Any:
+    return _build_relationships(
+        [
+            *(("header", name.removeprefix("word/")) for name in headers),
+            ("styles", "styles.xml"),
+            ("numbering", "numbering.xml"),
+            ("settings", "settings.xml"),
+            ("footnotes", "footnotes.xml"),
+        ],
+        body.links,
+        media,
     )
 
 

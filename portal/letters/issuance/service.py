@@ -197,16 +197,7 @@ def _reserve(
     )
     session.add(issue)
     session.flush()
-    queue.enqueue_job(session, SEAL_JOB, get_seal_job_key(issue_id), {"issue_id": issue_id}, act.at)
-    tasks.track_job(
-        session,
-        act,
-        kind=SEAL_JOB,
-        key=get_seal_job_key(issue_id),
-        title=msg("Seal letter %(reference)s", reference=reference),
-        steps=_STATEMENT_STEPS if is_statement(full["addressee"]) else SEALING_STEPS,
-        onward=NextLink(f"/issues/{issue_id}", msg("View letter")),
-    )
+    _enqueue_sealing(session, act, issue)
     log.append(
         session,
         act,
@@ -219,6 +210,20 @@ def _reserve(
         },
     )
     return build_issue_view(session, issue)
+
+
+def _enqueue_sealing(session: Session, act: Actor, issue: Issue) -> None:
+    """Queue the job that seals the letter, and a task that shows its progress to the actor."""
+    queue.enqueue_job(session, SEAL_JOB, get_seal_job_key(issue.id), {"issue_id": issue.id}, act.at)
+    tasks.track_job(
+        session,
+        act,
+        kind=SEAL_JOB,
+        key=get_seal_job_key(issue.id),
+        title=msg("Seal letter %(reference)s", reference=issue.reference),
+        steps=_STATEMENT_STEPS if is_statement(issue.record["addressee"]) else SEALING_STEPS,
+        onward=NextLink(f"/issues/{issue.id}", msg("View letter")),
+    )
 
 
 @dataclass(frozen=True)

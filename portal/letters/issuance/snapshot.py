@@ -254,22 +254,7 @@ def _build_letter_content(
         log=house.log_facts(),
         seal=house.seal_facts(),
         verify_url=_build_verify_url(reference, house) if reference else "",
-        exhibits=tuple(
-            records.ExhibitRecord(
-                title=exhibit["title"],
-                captured_at=exhibit["captured_at"],
-                sha256=exhibit["sha256"],
-                url=exhibit["url"],
-                note=exhibit["note"],
-                number=exhibit["number"],
-                picture=exhibit.get("picture"),
-                prompt=exhibit.get("prompt"),
-                product_version=exhibit.get("product_version"),
-                work=exhibit.get("work"),
-                addressee_only=exhibit.get("addressee_only", False),
-            )
-            for exhibit in frame["exhibits"]
-        ),
+        exhibits=tuple(_to_exhibit_record(exhibit) for exhibit in frame["exhibits"]),
         countersignatures=tuple(
             records.CountersignatureRecord(
                 names=signature.names,
@@ -286,6 +271,22 @@ def _build_letter_content(
         annexed=frame.get("translation") == "annex",
         has_schedule=has_schedule(frame),
         options=describe_presentation(frame, zone),
+    )
+
+
+def _to_exhibit_record(exhibit: Mapping[str, Any]) -> records.ExhibitRecord:
+    return records.ExhibitRecord(
+        title=exhibit["title"],
+        captured_at=exhibit["captured_at"],
+        sha256=exhibit["sha256"],
+        url=exhibit["url"],
+        note=exhibit["note"],
+        number=exhibit["number"],
+        picture=exhibit.get("picture"),
+        prompt=exhibit.get("prompt"),
+        product_version=exhibit.get("product_version"),
+        work=exhibit.get("work"),
+        addressee_only=exhibit.get("addressee_only", False),
     )
 
 

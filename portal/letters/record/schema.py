@@ -249,16 +249,7 @@ def build_full_record(
         "exhibits": [
             _serialize_exhibit(number, exhibit) for number, exhibit in enumerate(letter.exhibits, start=1)
         ],
-        "countersignatures": [
-            {
-                "names": dict(signature.names),
-                "title": dict(signature.title),
-                "at": signature.at,
-                "digest": signature.digest,
-                **signature.signature,
-            }
-            for signature in letter.countersignatures
-        ],
+        "countersignatures": [_serialize_countersignature(entry) for entry in letter.countersignatures],
         "mandate": dict(letter.mandate),
         "log": dict(letter.log),
         "seal": dict(letter.seal),
@@ -266,6 +257,14 @@ def build_full_record(
         "salt": salt,
         **letter.options,
     }
+    _add_optional_parts(record, letter, signatories)
+    return record if counted is None else {**record, "counted": dict(counted)}
+
+
+def _add_optional_parts(
+    record: dict[str, Any], letter: LetterContent, signatories: Sequence[Signatory]
+) -> None:
+    """Add the keys that only some letters have. An annexed translation also changes the languages' order."""
     if letter.coalition is not None:
         words = coalition.get_industry_labels(
             (signatory.category for signatory in signatories), letter.languages
@@ -287,7 +286,16 @@ def build_full_record(
     if letter.annexed and len(letter.languages) > 1:
         record["languages"] = sorted(letter.languages, key=lambda language: language != letter.prevails)
         record["annexed"] = True
-    return record if counted is None else {**record, "counted": dict(counted)}
+
+
+def _serialize_countersignature(signature: CountersignatureRecord) -> dict[str, Any]:
+    return {
+        "names": dict(signature.names),
+        "title": dict(signature.title),
+        "at": signature.at,
+        "digest": signature.digest,
+        **signature.signature,
+    }
 
 
 def compute_commitment(full: Mapping[str, Any]) -> str:

@@ -351,7 +351,14 @@ def _apply_correction(
     session.add(new)
     session.flush()
     log.append(session, act, "signoffs:amendment:joined", new.id, {"round": view.id, "act": new.digest})
-    updated = tally.build_round_view(session, session.get_one(Round, view.id))
+    _notify_of_amendment(session, act, new, correction)
+
+
+def _notify_of_amendment(
+    session: Session, act: Actor, amendment: Amendment, correction: CorrectionView
+) -> None:
+    """Email each member and supporter what changed, and what that means for its answer."""
+    view = tally.build_round_view(session, session.get_one(Round, amendment.round_id))
     supporting = tally.get_latest_answers(session, view.id, supporters=True)
     answers = {**tally.get_latest_answers(session, view.id), **supporting}
     validities = tally.get_answer_validities(session, view.id, answers, act.at)
@@ -362,7 +369,7 @@ def _apply_correction(
         context = {
             "reason": "" if member_id in supporting else correction.reason,
             "changes": changes,
-            "until": format_evidence_time(until),
+            "until": format_evidence_time(amendment.object_until),
             "approves": approves,
             "waits": validity is AnswerValidity.waits,
             "stale": validity is AnswerValidity.stale,
@@ -371,9 +378,9 @@ def _apply_correction(
             session,
             act,
             template="signoffs/corrected",
-            round_=updated,
+            round_=view,
             member_ids=[member_id],
-            about=new.id,
+            about=amendment.id,
             context=context,
         )
 

@@ -98,8 +98,6 @@ def build_frame(
     lines = tuple(lines)
     bound = resolve_letter_coalition(session, letter, lines)
     campaign = campaigns.get_campaign(session, act, letter.campaign_id)
-    association = members.get_association(session)
-    addressee = campaign.addressee
     issuer_ids = {(aliases or {}).get(key, key) for key in campaign.issuers}
     marked = names.sort_members([line for line in lines if line.member_id in issuer_ids], campaign.order_rule)
     issuers = [{"member": line.member_id, "names": dict(line.names)} for line in marked]
@@ -108,21 +106,8 @@ def build_frame(
         "format": FORMAT,
         "layout": layouts.CURRENT,
         **assurance,
-        "association": {
-            "names": dict(association.names),
-            "address": {language: list(lines) for language, lines in association.address.items()},
-            "contact": association.contact,
-            **association.pictures,
-        },
-        "addressee": {
-            "names": dict(addressee["names"]),
-            "office": addressee.get("office"),
-            "person": addressee.get("person"),
-            "address": format_address_with_agent(
-                addressee.get("address") or {}, (letter.brief.get("addressee") or {}).get("agent")
-            ),
-            **campaigns.get_recipient_lists(addressee),
-        },
+        "association": _describe_association(session),
+        "addressee": _describe_addressee(campaign.addressee, letter.brief),
         "delivery": dict(letter.brief.get("delivery") or {}),
         **({} if campaign.collects_works else {"schedule": False}),
         **{key: letter.brief[key] for key in ("paper", "translation") if letter.brief.get(key)},
@@ -131,21 +116,46 @@ def build_frame(
         **({"published_list": cited} if cited else {}),
         "order": str(campaign.order_rule),
         "exhibits": [
-            {
-                "number": exhibit.number,
-                "title": dict(exhibit.title),
-                "url": exhibit.url,
-                "captured_at": exhibit.captured_at.strftime("%Y-%m-%dT%H:%M:%SZ"),
-                "sha256": exhibit.sha256,
-                "note": dict(exhibit.note) or None,
-                **({"picture": dict(exhibit.picture)} if exhibit.picture else {}),
-                **get_printed_details(exhibit),
-                **({"addressee_only": True} if exhibit.addressee_only else {}),
-            }
-            for exhibit in evidence.load_exhibits(session, letter.campaign_id)
+            _describe_exhibit(exhibit) for exhibit in evidence.load_exhibits(session, letter.campaign_id)
         ],
         # The salt prevents guessing the featured works from the digest in `redact_frame`.
         **({} if bound is None else {"coalition": {**bound.wanted, "salt": secrets.token_hex(16)}}),
+    }
+
+
+def _describe_association(session: Session) -> dict[str, Any]:
+    association = members.get_association(session)
+    return {
+        "names": dict(association.names),
+        "address": {language: list(lines) for language, lines in association.address.items()},
+        "contact": association.contact,
+        **association.pictures,
+    }
+
+
+def _describe_addressee(addressee: Mapping[str, Any], brief: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        "names": dict(addressee["names"]),
+        "office": addressee.get("office"),
+        "person": addressee.get("person"),
+        "address": format_address_with_agent(
+            addressee.get("address") or {}, (brief.get("addressee") or {}).get("agent")
+        ),
+        **campaigns.get_recipient_lists(addressee),
+    }
+
+
+def _describe_exhibit(exhibit: evidence.ExhibitView) -> dict[str, Any]:
+    return {
+        "number": exhibit.number,
+        "title": dict(exhibit.title),
+        "url": exhibit.url,
+        "captured_at": exhibit.captured_at.strftime("%Y-%m-%dT%H:%M:%SZ"),
+        "sha256": exhibit.sha256,
+        "note": dict(exhibit.note) or None,
+        **({"picture": dict(exhibit.picture)} if exhibit.picture else {}),
+        **get_printed_details(exhibit),
+        **({"addressee_only": True} if exhibit.addressee_only else {}),
     }
 
 

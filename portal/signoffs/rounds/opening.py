@@ -106,13 +106,12 @@ def open_round(
         raise ValidationError(
             [FieldError("officers_needed", msg("The number of countersignatures must be between 1 and 20."))]
         )
-    deadline = deadline.astimezone(UTC)
+    terms = RoundTerms(deadline.astimezone(UTC), visibility, officers_needed)
     letter_frame = frame.build_frame(session, act, letter, lines)
     if seen is not None:
-        terms = RoundTerms(deadline, visibility, officers_needed)
         _require_preview_current(seen, compute_opening_digests(letter, lines, bound, letter_frame, terms))
     facts = collect_readiness_facts(
-        session, act, letter, lines, bound, deadline, officers_needed=officers_needed, seal=seal
+        session, act, letter, lines, bound, terms.deadline, officers_needed=officers_needed, seal=seal
     )
     items = readiness.check_round_readiness(facts)
     if readiness.allows_opening(items):
@@ -121,25 +120,48 @@ def open_round(
         raise Conflict(next(item.told for item in items if item.standing is readiness.Severity.stop))
     if not accept_typed_signatories:
         _reject_typed_signatories(items)
+    row = _insert_round(session, act, letter, lines=lines, rule=bound, letter_frame=letter_frame, terms=terms)
+    view = tally.build_round_view(session, row)
+    log.append(session, act, "signoffs:round:opened", row.id, _build_log_payload(view, len(lines)))
+    lapse_requests(session, act, view)
+    carry_over_supporters(session, act, view)
+    if notify:
+        member_ids = [line.member_id for line in lines]
+        emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=member_ids)
+    return view
+
+
+def _insert_round(
+    session: Session,
+    act: Actor,
+    letter: drafting.LetterView,
+    *,
+    lines: tuple[RollLine, ...],
+    rule: dict[str, Any],
+    letter_frame: dict[str, Any],
+    terms: RoundTerms,
+) -> Round:
+    """Store the letter's next round and its roll, with the digest of everything that it freezes."""
+    assert letter.latest is not None
     texts = frame.build_consent_texts(letter_frame)
-    bound = require_members(bound, frame.list_issuer_ids(letter_frame))
-    number = session.scalar(sa.select(sa.func.max(Round.number)).where(Round.letter_id == letter_id)) or 0
+    rule = require_members(rule, frame.list_issuer_ids(letter_frame))
+    number = session.scalar(sa.select(sa.func.max(Round.number)).where(Round.letter_id == letter.id)) or 0
     row = Round(
         id=new_id(),
-        letter_id=letter_id,
+        letter_id=letter.id,
         number=number + 1,
         revision_id=letter.latest.id,
         revision_digest=letter.latest.digest,
-        rule=bound,
-        rule_digest=digest_of(bound),
+        rule=rule,
+        rule_digest=digest_of(rule),
         consent_texts=texts,
         consent_digest=consents.digest_consent_texts(texts),
         roll_digest=digest_roll(lines),
         frame=letter_frame,
         frame_digest=frame.digest_frame(letter_frame),
-        visibility=visibility,
-        officers_needed=officers_needed,
-        deadline=deadline,
+        visibility=terms.visibility,
+        officers_needed=terms.officers_needed,
+        deadline=terms.deadline,
         state=RoundState.open,
         opened_at=act.at,
         opened_by=act.person_id,
@@ -149,14 +171,7 @@ def open_round(
     db.bulk_insert(
         session, RollEntry.__table__, [{"round_id": row.id, **serialize_roll_line(line)} for line in lines]
     )
-    view = tally.build_round_view(session, row)
-    log.append(session, act, "signoffs:round:opened", row.id, _build_log_payload(view, len(lines)))
-    lapse_requests(session, act, view)
-    carry_over_supporters(session, act, view)
-    if notify:
-        member_ids = [line.member_id for line in lines]
-        emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=member_ids)
-    return view
+    return row
 
 
 def _reject_typed_signatories(items: Iterable[readiness.CheckResult]) -> None:
