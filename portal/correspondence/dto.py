@@ -17,7 +17,7 @@ from portal.correspondence.models import (
     MemberAccess,
     Response,
 )
-from portal.letters.service import IssueView
+from portal.letters.dto import IssueView
 
 
 @dataclass(frozen=True)

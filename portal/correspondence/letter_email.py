@@ -36,9 +36,9 @@ from portal.correspondence.models import Delivery, DeliveryChannel, DeliveryStat
 from portal.correspondence.service import get_correspondence_issue, log_delivery
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
+from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
 from portal.letters.register.addenda import LetterAddenda
-from portal.letters.service import IssueView
 from portal.notifications import headers, outbox
 from portal.notifications.content.composition import MAX_ATTACHMENT_BYTES
 from portal.notifications.mailer import PermanentMailError

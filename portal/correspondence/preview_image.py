@@ -11,7 +11,7 @@ import uharfbuzz as hb
 from PIL import Image
 
 from portal.core.i18n.messages import get_localized_text, msg, msg_plural
-from portal.letters.service import PublicLetterPage
+from portal.letters.dto import PublicLetterPage
 from portal.lib.pdf.text.font_fallback import FontFamily, get_font_family, split_clusters
 from portal.lib.pdf.text.line_breaks import wrap_to_width
 

@@ -19,6 +19,7 @@ from portal.core.normalization import (
     parse_search_query,
 )
 from portal.letters import service as letters
+from portal.letters.dto import PublicLetterPage
 from portal.letters.record import schedule
 from portal.letters.record.redaction import get_localized_name, list_member_names
 from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow
@@ -70,7 +71,7 @@ class PublicSchedule:
 
 
 def load_public_schedule(
-    session: Session, _act: Actor, *, page: letters.PublicLetterPage, files: FileStore
+    session: Session, _act: Actor, *, page: PublicLetterPage, files: FileStore
 ) -> PublicSchedule:
     """Return the works of a published letter and its published supplements, or none once it has ended.
 
@@ -83,7 +84,7 @@ def load_public_schedule(
     return (_read_sources_cached if is_long else _read_sources)(files, sources)
 
 
-def _describe_source(page: letters.PublicLetterPage) -> _Source:
+def _describe_source(page: PublicLetterPage) -> _Source:
     record = page.projection
     removed = [
         signatory

@@ -55,7 +55,7 @@ from portal.correspondence.models import (
 )
 from portal.correspondence.visibility import get_member_access, require_participant, set_member_access
 from portal.letters import service as letters
-from portal.letters.service import IssueView
+from portal.letters.dto import IssueView
 
 __all__ = [
     "Assessment",

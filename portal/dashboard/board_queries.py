@@ -13,7 +13,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.campaigns import service as campaigns
-from portal.drafting import service as drafting
+from portal.drafting import read_confirmations
 from portal.members.contacts import select_members_with_address
 from portal.members.registry.ordering import select_member_names
 from portal.notifications.email_states import select_undelivered_addresses
@@ -39,7 +39,7 @@ def _select_facts(campaign_id: str, revision_id: str, round_id: str) -> sa.Selec
         member.c.kind,
         size.label("works"),
         submitted_at.label("submitted_at"),
-        drafting.select_read_time(revision_id, invited.c.member_id).label("read_at"),
+        read_confirmations.select_read_time(revision_id, invited.c.member_id).label("read_at"),
         vote_groups.is_on_roll(round_id, invited.c.member_id).label("on_roll"),
         vote_groups.select_answer_time(),
         *vote_groups.select_answer_columns(round_id),

@@ -18,9 +18,11 @@ from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.dashboard import board_queries
 from portal.dashboard.stages import LetterStage
+from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.drafting.discussion import comments
 from portal.letters import service as letters
+from portal.letters.dto import IssueView
 from portal.members.names import get_order_rule_for_language, sort_members
 from portal.members.registry.ordering import sort_ids_by_name
 from portal.signoffs import service as signoffs
@@ -87,7 +89,7 @@ class CampaignStatus:
     letter: drafting.LetterView | None
     round: signoffs.RoundView | None
     verdict: Verdict | None
-    issue: letters.IssueView | None
+    issue: IssueView | None
     asked: int
     claims: int
     objections_until: datetime | None = field(default=None, kw_only=True)
@@ -174,7 +176,7 @@ class MemberChecklist:
     revision: drafting.RevisionView | drafting.RevisionSummary | None
     read_at: datetime | None
     ballot: signoffs.MemberBallot | None
-    issue: letters.IssueView | None
+    issue: IssueView | None
     claims: int
     answered: int
     signed: str | None = None
@@ -433,7 +435,7 @@ def get_member_checklist(
         submission=works.get_latest_submission(session, campaign_id, act.member_id),
         letter=letter,
         revision=revision,
-        read_at=drafting.get_read_time(session, act, revision_id=revision.id) if revision else None,
+        read_at=read_confirmations.get_read_time(session, act, revision_id=revision.id) if revision else None,
         ballot=ballot,
         issue=letters.find_letter_issue(session, ended.letter_id) if ended else None,
         claims=works.count_open_claims(session, campaign_id, act.member_id),

@@ -22,6 +22,7 @@ from portal.evidence import service as evidence
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.letters import service as letters
+from portal.letters.dto import IssueReference
 from portal.members import service as members
 from portal.signoffs.requests.privacy import RequestedPerson
 from portal.works import service as works
@@ -51,7 +52,7 @@ class LetterHit:
     """A matching letter. ``issue`` is set if it has a reference number that the user may see."""
 
     letter: drafting_search.LetterTitle
-    issue: letters.IssueReference | None
+    issue: IssueReference | None
 
 
 @dataclass(frozen=True)

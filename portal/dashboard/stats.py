@@ -19,6 +19,7 @@ from portal.dashboard import progress
 from portal.drafting import service as drafting
 from portal.letters import service as letters
 from portal.letters import timeline
+from portal.letters.dto import IssueView
 from portal.letters.timeline import CampaignEvent
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -155,7 +156,7 @@ def _list_events(
     return tuple(sorted(events, key=lambda event: event.at))
 
 
-def _list_issue_events(issue: letters.IssueView) -> Iterator[CampaignEvent]:
+def _list_issue_events(issue: IssueView) -> Iterator[CampaignEvent]:
     if issue.sealed_at:
         yield CampaignEvent(issue.sealed_at, msg("%(reference)s issued", reference=issue.reference))
     if issue.published_at:

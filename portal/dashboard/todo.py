@@ -22,8 +22,9 @@ from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.discussion import policy
 from portal.letters import supplements
+from portal.letters.dto import IssueView
 from portal.letters.register.queries import select_any_issue
-from portal.letters.service import IssueView, get_embargo_end
+from portal.letters.service import get_embargo_end
 from portal.letters.signer_summary import find_letter_withdrawal
 from portal.members import service as members
 from portal.members.invitations.referrals import select_any_unsettled

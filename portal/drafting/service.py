@@ -1,4 +1,4 @@
-"""Create letters from briefs, edit their working copies, and publish and read revisions."""
+"""Create letters from briefs, edit their working copies, and publish and load revisions."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.composer import Composition, compose_draft
 from portal.drafting.composition.library import load_current_clauses
 from portal.drafting.images import require_stored_images
-from portal.drafting.models import Letter, ReadConfirmation, Revision, RevisionKind, WorkingText
+from portal.drafting.models import Letter, Revision, RevisionKind, WorkingText
 from portal.drafting.text import plain_text, redline
 from portal.drafting.text.alignment import PassageLocation, preserve_block_ids, restore_section_ids
 from portal.drafting.text.document import Document, document_from_json
@@ -493,69 +493,6 @@ def compare_revisions(
         old,
         new,
         {language: redline.compare_documents(old.document, new.document, language) for language in languages},
-    )
-
-
-def confirm_read(session: Session, act: Actor, *, revision_id: str) -> None:
-    """Record that the actor has read the revision on behalf of their member. Idempotent."""
-    require_permission(act, Permission.reading_confirm)
-    view = get_revision(session, act, revision_id=revision_id)
-    if act.member_id is None or act.person_id is None:
-        raise NotFound
-    added = session.execute(
-        db.dialect_insert(session, ReadConfirmation)
-        .values(revision_id=view.id, member_id=act.member_id, person_id=act.person_id, at=act.at)
-        .on_conflict_do_nothing()
-        .returning(ReadConfirmation.at)
-    ).first()
-    if added is not None:
-        log.append(session, act, "drafting:revision:read", view.id, {"digest": view.digest})
-
-
-def select_read_time(revision_id: str, member_id: sa.ColumnElement[str]) -> sa.ScalarSelect[datetime]:
-    """Return a subquery for when the member in column *member_id* first confirmed reading the revision."""
-    is_own = ReadConfirmation.revision_id == revision_id, ReadConfirmation.member_id == member_id
-    return sa.select(sa.func.min(ReadConfirmation.at)).where(*is_own).scalar_subquery()
-
-
-def list_revision_readers(session: Session, revision_id: str) -> dict[str, datetime]:
-    """Map the id of each member that has read the revision to the time of its first confirmation."""
-    rows = session.execute(
-        sa.select(ReadConfirmation.member_id, sa.func.min(ReadConfirmation.at))
-        .where(ReadConfirmation.revision_id == revision_id)
-        .group_by(ReadConfirmation.member_id)
-    )
-    return {member_id: at for member_id, at in rows}  # noqa: C416 - a SQLAlchemy result is not a mapping
-
-
-def get_read_time(session: Session, act: Actor, *, revision_id: str) -> datetime | None:
-    """Return when the actor confirmed reading the revision for their member, or None."""
-    if act.member_id is None or act.person_id is None:
-        return None
-    row = db.get_row(session, ReadConfirmation, revision_id, act.member_id, act.person_id)
-    return None if row is None else row.at
-
-
-def get_last_read_revision(session: Session, act: Actor, *, letter_id: str) -> tuple[str, datetime] | None:
-    """Return the id of the latest revision that the actor confirmed reading for their member, and when."""
-    if act.member_id is None or act.person_id is None:
-        return None
-    row = db.first_or_none(_select_last_read(session, letter_id, act.member_id, act.person_id))
-    return None if row is None else (row.revision_id, row.at)
-
-
-@db.prepared_query
-def _select_last_read(letter_id: str, member_id: str, person_id: str) -> sa.Select[ReadConfirmation]:
-    return (
-        sa.select(ReadConfirmation)
-        .join(Revision, Revision.id == ReadConfirmation.revision_id)
-        .where(
-            Revision.letter_id == letter_id,
-            ReadConfirmation.member_id == member_id,
-            ReadConfirmation.person_id == person_id,
-        )
-        .order_by(Revision.number.desc())
-        .limit(1)
     )
 
 

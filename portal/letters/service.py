@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from datetime import datetime
 from itertools import takewhile
 from typing import Any
@@ -16,12 +16,20 @@ from portal.audit import log, recovery
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.dates import lazy_date
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.core.statements import is_statement
 from portal.drafting import follow_ups
+from portal.letters.dto import (
+    CopyView,
+    EditionView,
+    IssueReference,
+    IssueView,
+    PublicLetter,
+    PublicLetterPage,
+    RegisterEntry,
+)
 from portal.letters.models import (
     IN_FORCE_STATES,
     TRANSITIONS,
@@ -40,139 +48,6 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.answers import merged_entries
-
-
-@dataclass(frozen=True)
-class CopyView:
-    """An archival copy of an edition: the file's digest and size (bytes), and its timestamp.
-
-    ``revocation`` is True if it includes the revocation status of the seal's certificate. ``within`` is the
-    size of the original letter at the start of the file.
-    """
-
-    number: int
-    file_digest: str
-    size: int
-    stamped_at: datetime
-    revocation: bool
-    within: int
-
-    @property
-    def sentence(self) -> LazyMessage:
-        """A description of the copy for the reader."""
-        day = lazy_date(self.stamped_at.date())
-        if self.revocation:
-            return msg(
-                "This is an archival copy of the issued letter with long-term validation data, "
-                "time-stamped on %(day)s.",
-                day=day,
-            )
-        return msg(
-            "This is an archival copy of the issued letter, time-stamped again on %(day)s. It does not "
-            "include the revocation status of the seal certificate.",
-            day=day,
-        )
-
-
-@dataclass(frozen=True)
-class EditionView:
-    """A registered original: the sealed PDF's digest and size (bytes), and the edition's projection."""
-
-    edition: str
-    file_digest: str
-    size: int
-    projection_digest: str
-    schedule_digest: str
-    projection: Mapping[str, Any]
-    copy: CopyView | None = None
-    """The latest archival copy."""
-
-
-@dataclass(frozen=True)
-class IssueView:
-    """An issued letter as staff and members see it. Times are UTC; ``editions`` is empty until sealed."""
-
-    id: str
-    letter_id: str
-    campaign_id: str
-    round_id: str
-    reference: str
-    state: str
-    reserved_at: datetime
-    sealed_at: datetime | None
-    published_at: datetime | None
-    end_reason: str | None
-    editions: tuple[EditionView, ...]
-    successor: str | None = None
-    """The reference of the letter that superseded this one."""
-
-    @property
-    def stands(self) -> bool:
-        """Whether the letter is in force: sealed, and neither withdrawn nor superseded."""
-        return self.state in IN_FORCE_STATES
-
-    @property
-    def is_statement(self) -> bool:
-        """Whether this is a sealed statement, which has no recipient and only the public edition."""
-        return bool(self.editions) and is_statement(self.editions[0].projection["addressee"])
-
-    @property
-    def supplements(self) -> str | None:
-        """For a sealed supplement, the reference of the letter that it supplements."""
-        first = self.editions[0].projection.get("supplements") if self.editions else None
-        return first["reference"] if first else None
-
-
-@dataclass(frozen=True)
-class RegisterEntry:
-    """The register data for a file: the letter and edition it belongs to, and the letter's state."""
-
-    issue_id: str
-    reference: str
-    edition: str
-    state: str
-    end_reason: str | None
-    projection: Mapping[str, Any]
-    date: str
-    is_published: bool
-    withdrawn: WithdrawalSummary
-    copy: CopyView | None = None
-    """The archival copy that the file is, or None for the original."""
-    successor: str | None = None
-    """The reference of the letter that superseded this one."""
-    sequel: LetterAddenda = field(default_factory=LetterAddenda)
-
-
-@dataclass(frozen=True)
-class PublicLetter:
-    """A published letter in a list. Texts are keyed by language."""
-
-    reference: str
-    date: str
-    subject: Mapping[str, str]
-    addressee_names: Mapping[str, str]
-    association_names: Mapping[str, str]
-    total: int
-    state: str
-    supplements: str | None = None
-
-
-@dataclass(frozen=True)
-class PublicLetterPage:
-    """The data for a letter's public page: the public edition's projection and the issue."""
-
-    projection: Mapping[str, Any]
-    issue: IssueView
-    withdrawn: WithdrawalSummary
-    sequel: LetterAddenda
-    embargo: datetime | None = None
-    """The scheduled publication time. Staff can preview the page before then."""
-
-    @property
-    def edition(self) -> EditionView:
-        """The public edition."""
-        return next(edition for edition in self.issue.editions if edition.edition == "public")
-
 
 # --- Publishing and withdrawing ---
 
@@ -345,16 +220,6 @@ def get_issue(session: Session, act: Actor, issue_id: str) -> IssueView:
         raise NotFound
     _require_reader(session, act, row)
     return build_issue_view(session, row)
-
-
-@dataclass(frozen=True)
-class IssueReference:
-    """An issue's reference and state, for lists that span campaigns."""
-
-    issue_id: str
-    letter_id: str
-    reference: str
-    state: str
 
 
 def list_issue_references(session: Session, act: Actor) -> tuple[IssueReference, ...]:

@@ -27,6 +27,7 @@ from portal.drafting import service as drafting
 from portal.drafting.service import SupplementedLetter, load_revision
 from portal.drafting.text import document
 from portal.letters import service
+from portal.letters.dto import IssueView
 from portal.letters.models import IN_FORCE_STATES, Issue, Notice, NoticeKind
 from portal.letters.record.supporters import list_all_named
 from portal.letters.register import queries
@@ -58,7 +59,7 @@ class SupplementOptions:
     the supplement in progress. ``unentered`` is the number of withdrawals that have no notice yet.
     """
 
-    issue: service.IssueView
+    issue: IssueView
     sequel: LetterAddenda
     unsigned: tuple[Mapping[str, str], ...]
     pending: str | None
@@ -228,7 +229,7 @@ def _list_unsigned_ids(session: Session, row: Issue) -> list[str]:
 # --- Register notices ---
 
 
-def list_unrecorded_withdrawals(session: Session, issue: service.IssueView) -> list[str]:
+def list_unrecorded_withdrawals(session: Session, issue: IssueView) -> list[str]:
     """Return the IDs of members whose withdrawal has no notice yet. The caller checks access."""
     withdrawn = [signoff.member_id for signoff in tally.list_late_withdrawals(session, issue.round_id)]
     entered = queries.list_notices(session, issue.id) if withdrawn else ()

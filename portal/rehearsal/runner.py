@@ -30,8 +30,8 @@ from portal.drafting.readiness.signatory_checks import check_typed_signatories
 from portal.identity import service as identity
 from portal.jobs.worker import Worker
 from portal.letters import service as letters
+from portal.letters.dto import IssueView
 from portal.letters.installation import Installation, open_installation
-from portal.letters.service import IssueView
 from portal.letters.verification import service as verification
 from portal.members import service as members
 from portal.members.registry.branding import load_branding

@@ -23,15 +23,16 @@ from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.digest import canonical_json
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
 from portal.evidence import service as evidence
 from portal.jobs.worker import Worker
 from portal.letters import letterhead
 from portal.letters import service as letters
+from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
-from portal.letters.service import IssueView
 from portal.members import service as members
 from portal.notifications import headers
 from portal.rehearsal import inputs
@@ -313,7 +314,7 @@ def approve_round(
 ) -> signoffs.ReceiptView:
     """Mark the revision as read and sign it off, with the digests that the page would display."""
     ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
-    db.run(drafting.confirm_read, act, revision_id=ballot.round.revision_id)
+    db.run(read_confirmations.confirm_read, act, revision_id=ballot.round.revision_id)
     consents = {"text": True, "mandate": True, "naming": naming, "listing": listing, "corrections": True}
     return db.run(
         signoffs.submit_signoff,

@@ -19,6 +19,7 @@ from portal.core.errors import NotFound
 from portal.identity import service as identity
 from portal.identity.views.login import finish_sign_in
 from portal.letters import service as letters
+from portal.letters.dto import PublicLetter
 from portal.letters.verification import service as verification
 from portal.letters.views.letters import ReferenceForm, VerifyForm
 from portal.notifications.inbox import read_inbox_message
@@ -55,7 +56,7 @@ def find_demo_secretary() -> demo.DemoUser | None:
 
 
 @bp.app_template_global()
-def find_demo_sample() -> letters.PublicLetter | None:
+def find_demo_sample() -> PublicLetter | None:
     """Return the demo's first published letter. Outside the demo there is no sample."""
     published = db.fetch(letters.list_public_letters)
     return published[-1] if published and is_demo_available() else None

@@ -6,6 +6,7 @@ from portal import db
 from portal.core.actor import Actor
 from portal.letters import service as letters
 from portal.letters import supplements
+from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
 from portal.letters.issuance import service as issuance
 from portal.signoffs import service as signoffs
@@ -33,7 +34,7 @@ class IssuedLetterFixture:
         scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
         scenario.countersign()
 
-    def issue_with(self, *members: int) -> letters.IssueView:
+    def issue_with(self, *members: int) -> IssueView:
         """Have these members approve the scenario's current letter, then seal it."""
         self.pass_vote(*members)
         staff = self.scenario.staff
@@ -51,7 +52,7 @@ class IssuedLetterFixture:
         self.scenario.letter_id = self.run(supplements.start_supplement)
         return self.scenario.letter_id
 
-    def issue_supplement(self, *members: int) -> letters.IssueView:
+    def issue_supplement(self, *members: int) -> IssueView:
         self.start_supplement()
         return self.issue_with(*members)
 

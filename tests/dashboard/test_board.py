@@ -14,7 +14,7 @@ from portal.core.actor import system_actor
 from portal.core.permissions import Role
 from portal.dashboard import filters, progress
 from portal.dashboard.last_contact import get_last_contacts
-from portal.drafting import service as drafting
+from portal.drafting import read_confirmations
 from portal.members.invitations.service import create_invitation
 from portal.members.models import Seat
 from portal.notifications.models import Message
@@ -68,7 +68,7 @@ def test_board_shows_each_members_progress_steps(voting):
     scenario.sign(0, at=NOW - DAY)
     scenario.sign(1, "decline", reason="No.", at=NOW - DAY)
     db.run(
-        drafting.confirm_read,
+        read_confirmations.confirm_read,
         scenario.signatories[scenario.member_ids[2]],
         revision_id=scenario.round.revision_id,
     )

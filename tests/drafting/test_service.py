@@ -7,6 +7,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import Role
+from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.drafting.models import RevisionKind
 from portal.drafting.service import StaleTextError
@@ -185,12 +186,12 @@ def test_participant_can_read_revision_but_not_working_copy(scenario):
     signatory = scenario.signatories[scenario.member_ids[0]]
     (view,) = db.read(drafting.list_letters, signatory, campaign_id=scenario.campaign_id)
     revision = db.read(drafting.get_revision, signatory, revision_id=view.latest.id)
-    assert db.read(drafting.get_read_time, signatory, revision_id=revision.id) is None
-    db.run(drafting.confirm_read, signatory, revision_id=revision.id)
-    db.run(drafting.confirm_read, signatory, revision_id=revision.id)
-    assert db.read(drafting.get_read_time, signatory, revision_id=revision.id) == AT
+    assert db.read(read_confirmations.get_read_time, signatory, revision_id=revision.id) is None
+    db.run(read_confirmations.confirm_read, signatory, revision_id=revision.id)
+    db.run(read_confirmations.confirm_read, signatory, revision_id=revision.id)
+    assert db.read(read_confirmations.get_read_time, signatory, revision_id=revision.id) == AT
     assert db.read(
-        lambda session, _act: drafting.list_revision_readers(session, revision.id), scenario.staff
+        lambda session, _act: read_confirmations.list_revision_readers(session, revision.id), scenario.staff
     ) == {scenario.member_ids[0]: AT}
     with pytest.raises(Forbidden):
         db.read(drafting.get_working_copy, signatory, letter_id=scenario.letter_id)
@@ -201,7 +202,7 @@ def test_participant_can_read_revision_but_not_working_copy(scenario):
         (drafting.get_letter, {"letter_id": scenario.letter_id}),
         (drafting.list_letters, {"campaign_id": scenario.campaign_id}),
         (drafting.get_revision, {"revision_id": revision.id}),
-        (drafting.confirm_read, {"revision_id": revision.id}),
+        (read_confirmations.confirm_read, {"revision_id": revision.id}),
     ]:
         with pytest.raises(NotFound):
             db.run(query, outsider, **kw)

@@ -22,6 +22,7 @@ from portal.correspondence.escalation.documents import LANGUAGES
 from portal.letters import service as letters
 from portal.letters.bundles import archive
 from portal.letters.bundles import tasks as bundle_tasks
+from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
 from portal.members import service as members
 from portal.tasks import service as tasks
@@ -116,7 +117,7 @@ def _collect_files(
     }
 
 
-def _iter_letter_events(session: Session, act: Actor, issue: letters.IssueView) -> Iterator[_ChronologyEntry]:
+def _iter_letter_events(session: Session, act: Actor, issue: IssueView) -> Iterator[_ChronologyEntry]:
     reference = issue.reference
     yield _ChronologyEntry(issue.sealed_at, msg("%(reference)s issued", reference=reference))
     yield _ChronologyEntry(issue.published_at, msg("%(reference)s published", reference=reference))

@@ -17,8 +17,8 @@ from portal.correspondence import demand_status
 from portal.correspondence.escalation import documents
 from portal.letters import service as letters
 from portal.letters.bundles import archive
+from portal.letters.dto import PublicLetterPage
 from portal.letters.installation import Installation
-from portal.letters.service import PublicLetterPage
 from portal.members import service as members
 
 

@@ -20,6 +20,7 @@ from portal.drafting import follow_ups
 from portal.drafting.service import LetterView
 from portal.drafting.text.document import Document
 from portal.letters import service as letters
+from portal.letters.dto import IssueView
 
 
 def build_escalation_draft(
@@ -74,7 +75,7 @@ def start_follow_up_letter(
 
 def _load_case(
     session: Session, act: Actor, issue_id: str, today: date
-) -> tuple[letters.IssueView, documents.EscalationCase]:
+) -> tuple[IssueView, documents.EscalationCase]:
     page = letters.preview_public_letter(session, act, issue_id=issue_id)
     letters.require_in_force(service.get_correspondence_issue(session, act, issue_id=issue_id))
     view = service.get_correspondence(session, act, campaign_id=page.issue.campaign_id, today=today)

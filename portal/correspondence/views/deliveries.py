@@ -21,7 +21,7 @@ from portal.correspondence.views.base import (
     make_download_response,
 )
 from portal.identity import service as identity
-from portal.letters.service import IssueView
+from portal.letters.dto import IssueView
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.web.access import route

@@ -20,6 +20,7 @@ from portal.drafting.text.document import document_from_json, list_body_images
 from portal.drafting.views.images import send_image
 from portal.letters import embargo
 from portal.letters import service as letters
+from portal.letters.dto import PublicLetterPage
 from portal.letters.record.schedule import write_schedule
 from portal.letters.verification.service import count_verification
 from portal.signoffs.sign_on.links import SignOnLinkView, find_public_link
@@ -189,20 +190,20 @@ def cancel_embargo(issue_id: str) -> ResponseReturnValue:
     )
 
 
-def _get_published_letter(reference: str) -> letters.PublicLetterPage:
+def _get_published_letter(reference: str) -> PublicLetterPage:
     return db.fetch(letters.get_public_letter, reference)
 
 
-def _select_language(page: letters.PublicLetterPage) -> str:
+def _select_language(page: PublicLetterPage) -> str:
     wanted, languages = request.args.get("in") or current_language(), page.projection["languages"]
     return str(wanted if wanted in languages else languages[0])
 
 
-def _load_schedule(page: letters.PublicLetterPage) -> PublicSchedule:
+def _load_schedule(page: PublicLetterPage) -> PublicSchedule:
     return db.read(load_public_schedule, current_actor(), page=page, files=current_installation().files)
 
 
-def _find_sign_on_link(page: letters.PublicLetterPage) -> SignOnLinkView | None:
+def _find_sign_on_link(page: PublicLetterPage) -> SignOnLinkView | None:
     link = db.fetch(find_public_link, page.issue.letter_id)
     return link if link and link.path and page.sequel.stands else None
 
@@ -211,6 +212,6 @@ def _get_image_version(text: preview_image.PreviewText) -> str:
     return digest_of(asdict(text))[-12:]
 
 
-def _send_press_kit(page: letters.PublicLetterPage) -> ResponseReturnValue:
+def _send_press_kit(page: PublicLetterPage) -> ResponseReturnValue:
     data = db.read(press.build_press_kit, current_actor(), page=page, house=current_installation())
     return make_download_response(data, f"{page.issue.reference}.press-kit.zip", "application/zip")

@@ -9,7 +9,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-from portal.drafting import service
+from portal.drafting import read_confirmations, service
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
 from portal.drafting.service import order_languages
 from portal.drafting.views.base import bp
@@ -53,7 +53,7 @@ def revision(revision_id: str) -> ResponseReturnValue:
         letter=letter_view,
         addressee=db.read(campaigns.get_campaign, act, letter_view.campaign_id).addressee,
         codes=order_languages(view.document.languages, current_language()),
-        read_at=db.read(service.get_read_time, act, revision_id=revision_id),
+        read_at=db.read(read_confirmations.get_read_time, act, revision_id=revision_id),
         said=db.read(count_open_by_passage, act, revision_id=revision_id),
     )
 
@@ -62,7 +62,7 @@ def revision(revision_id: str) -> ResponseReturnValue:
 def read(revision_id: str) -> ResponseReturnValue:
     """Confirm that the user has read the revision."""
     act = current_actor()
-    db.run(service.confirm_read, act, revision_id=revision_id)
+    db.run(read_confirmations.confirm_read, act, revision_id=revision_id)
     view = db.read(service.get_revision, act, revision_id=revision_id)
     campaign_id = db.read(service.get_letter, act, letter_id=view.letter_id).campaign_id
     return flash_and_redirect(msg("Revision marked as read."), "desk.campaign", campaign_id=campaign_id)

@@ -23,12 +23,12 @@ from portal.core.permissions import Permission
 from portal.evidence import service as evidence
 from portal.letters import service
 from portal.letters.bundles import archive
+from portal.letters.dto import EditionView, IssueView
 from portal.letters.installation import Installation
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record import images
 from portal.letters.record.exhibits import select_exhibits
 from portal.letters.record.schedule import build_schedule_workbook, is_schedule_escaped
-from portal.letters.service import IssueView
 from portal.letters.verification import service as verification
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -167,7 +167,7 @@ def _render_certificate(house: Installation, record: Mapping[str, Any]) -> bytes
 
 
 def _collect_edition_files(
-    house: Installation, view: service.EditionView, projection: Mapping[str, Any], issue: IssueView
+    house: Installation, view: EditionView, projection: Mapping[str, Any], issue: IssueView
 ) -> dict[str, Fetch]:
     name = view.edition
 

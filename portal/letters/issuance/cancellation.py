@@ -19,9 +19,10 @@ from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.drafting.text.document import check_text
 from portal.jobs import queue
+from portal.letters.dto import IssueView
 from portal.letters.issuance.service import SEAL_JOB, get_seal_job_key
 from portal.letters.models import TRANSITIONS, Issue, IssueState
-from portal.letters.service import IssueView, build_issue_view
+from portal.letters.service import build_issue_view
 from portal.signoffs.rounds import closing
 from portal.tasks import service as tasks
 

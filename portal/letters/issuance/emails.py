@@ -7,10 +7,11 @@ from collections.abc import Iterable
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
+from portal.letters.dto import EditionView
 from portal.letters.models import Issue
 from portal.letters.record.supporters import list_all_named
 from portal.letters.register.emails import build_letter_context, iter_recipients
-from portal.letters.service import EditionView, list_addressee_edition_readers
+from portal.letters.service import list_addressee_edition_readers
 from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs.emails import build_link_secrets

@@ -32,6 +32,7 @@ from portal.drafting import service as drafting
 from portal.drafting.composition.brief import Publication
 from portal.jobs import queue
 from portal.letters import supplements
+from portal.letters.dto import EditionView, IssueView
 from portal.letters.installation import Installation
 from portal.letters.issuance import archive
 from portal.letters.issuance.emails import notify_issued
@@ -55,13 +56,7 @@ from portal.letters.register.queries import find_live_issue, get_issue_by_refere
 from portal.letters.seal.long_term import collect_letter_statuses
 from portal.letters.seal.revocation import has_revocation_source
 from portal.letters.seal.signer import SealKeyError, seal_pdf
-from portal.letters.service import (
-    EditionView,
-    IssueView,
-    build_issue_view,
-    find_letter_issue,
-    require_in_force,
-)
+from portal.letters.service import build_issue_view, find_letter_issue, require_in_force
 from portal.letters.verification.steps import ISSUED_ENTRY_KIND
 from portal.members import service as members
 from portal.signoffs import service as signoffs

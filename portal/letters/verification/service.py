@@ -25,12 +25,12 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.identity.rate_limits import count_attempt, get_rate_limits
 from portal.jobs import queue
 from portal.letters import service
+from portal.letters.dto import RegisterEntry
 from portal.letters.installation import Installation
 from portal.letters.register.withdrawals import WithdrawalSummary
 from portal.letters.seal.long_term import contains_seal_status
 from portal.letters.seal.signer import REVOKED, SELF_MADE_NOTICE
 from portal.letters.seal.trial import is_revoked
-from portal.letters.service import RegisterEntry
 from portal.letters.verification import lost_letters
 from portal.letters.verification.limits import GENEROUS_LIMITS, VERIFY_CPU_SECONDS, VerificationLimits
 from portal.letters.verification.signature import extract_certificates

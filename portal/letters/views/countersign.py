@@ -11,6 +11,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.letters import service
+from portal.letters.dto import IssueView
 from portal.letters.issuance import service as issuance
 from portal.letters.models import IssueState
 from portal.letters.views.base import bp
@@ -24,7 +25,7 @@ from portal.web.responses import flash_and_redirect
 
 
 @bp.app_template_global()
-def issue_of(letter_id: str) -> service.IssueView | None:
+def issue_of(letter_id: str) -> IssueView | None:
     """Return the letter's issue for the staff pages of its round, or None."""
     act = current_actor()
     return db.fetch(service.find_letter_issue, letter_id) if act.is_staff else None

@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor
 from portal.core.permissions import POLICY, Permission, Role
+from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.drafting.text import redline
 from portal.members import service as members
@@ -134,7 +135,9 @@ def _get_unseen_changes(
 ) -> UnseenChanges | None:
     if signed is not None:
         return _compare(session, view, signed, was_approved=True)
-    if (read := drafting.get_last_read_revision(session, act, letter_id=view.letter_id)) is not None:
+    if (
+        read := read_confirmations.get_last_read_revision(session, act, letter_id=view.letter_id)
+    ) is not None:
         return _compare(session, view, read[0], read_at=read[1])
     return get_changes_since_last_round(session, view, member_id)
 

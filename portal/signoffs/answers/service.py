@@ -1,11 +1,11 @@
-"""Submit and withdraw sign-offs, and answer and lift reservations."""
+"""Submit and withdraw sign-offs."""
 
 from __future__ import annotations
 
 import secrets
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import Any, Final
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -15,20 +15,18 @@ from portal.audit import log
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
+from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import transition
-from portal.drafting import service as drafting
+from portal.drafting import read_confirmations
 from portal.drafting.text.document import check_text
 from portal.signoffs import emails, tally
 from portal.signoffs.answers import merged_entries, preparation
 from portal.signoffs.answers.entry import add_latin_name, confirm_entry
 from portal.signoffs.consents import Consents, fit_consents, parse_consents
-from portal.signoffs.dto import ReceiptView, ReservationView, RollLine, RoundView, SignoffView
+from portal.signoffs.dto import ReceiptView, RollLine, RoundView, SignoffView
 from portal.signoffs.models import (
-    RESERVATION_TRANSITIONS,
     SUPPORTER_DECISIONS,
     SUPPORTER_KIND,
     Decision,
@@ -57,8 +55,6 @@ from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quorum_lost
 from portal.signoffs.rounds.frame import redact_frame, restrict_to_supporter
 from portal.signoffs.seat_check import require_live_seat
-
-RESERVATION_CHANGED_MESSAGE: Final = msg("The association’s reply has changed. Read the updated reply.")
 
 
 def submit_signoff(
@@ -287,98 +283,6 @@ def _select_signed(
     raise Conflict(msg("Your company has no signature to withdraw from this letter."))
 
 
-# --- Reservations ---
-
-
-def answer_reservation(
-    session: Session, act: Actor, *, reservation_id: str, answer: str, round_id: str | None = None
-) -> ReservationView:
-    """Record staff's answer to a reservation. It can be replaced until the reservation is lifted.
-
-    Raises `NotFound` if *round_id* is given and the reservation belongs to another round.
-    """
-    require_permission(act, Permission.reservation_answer)
-    reservation, signoff = _lock_reservation(session, reservation_id, round_id)
-    row = session.get_one(Round, signoff.round_id)
-    close_if_past_deadline(session, act, row)
-    view = tally.build_round_view(session, row)
-    if not view.settles:
-        raise Conflict(msg("Signing has ended, so the reservation cannot be changed."))
-    error = check_text(" ".join(answer.split()), MAX_REASON)
-    if error is not None:
-        raise ValidationError([FieldError("answer", error)])
-    reservation.state = transition(
-        RESERVATION_TRANSITIONS, reservation.state, ReservationState.answered, msg("The reservation")
-    )
-    reservation.answer, reservation.answered_at, reservation.answered_by = (
-        answer.strip(),
-        act.at,
-        act.person_id,
-    )
-    session.flush()
-    log.append(session, act, "signoffs:reservation:answered", reservation.id, {"round": signoff.round_id})
-    emails.notify_members(
-        session,
-        act,
-        template="signoffs/answered",
-        round_=view,
-        member_ids=[signoff.member_id],
-        roles=(Role.signatory, Role.manager),
-        about=tally.to_reservation_view(reservation).digest,
-    )
-    return tally.to_reservation_view(reservation)
-
-
-def lift_reservation(
-    session: Session, act: Actor, *, reservation_id: str, shown: str, round_id: str | None = None
-) -> ReservationView:
-    """Lift a reservation, so that the member's approval counts unconditionally.
-
-    *shown* is the `ReservationView.digest` that was displayed. Raises `StaleDataError` if staff's answer has
-    changed since, `Conflict` if the reservation is no longer current, and `NotFound` if *round_id* is given
-    and the reservation belongs to another round.
-    """
-    about = step_up_binding(reservation_id, shown)
-    require_permission(act, Permission.reservation_lift, about=about)
-    reservation, signoff = _lock_reservation(session, reservation_id, round_id)
-    require_permission(act, Permission.reservation_lift, member_id=signoff.member_id, about=about)
-    require_live_seat(session, act, Permission.reservation_lift)
-    row = session.get_one(Round, signoff.round_id)
-    close_if_past_deadline(session, act, row)
-    if not tally.build_round_view(session, row).settles:
-        raise Conflict(msg("Signing has ended, so the reservation cannot be changed."))
-    current = tally.get_latest_answers_for(session, signoff.round_id, [signoff.member_id]).get(
-        signoff.member_id
-    )
-    if current is None or current.id != signoff.id:
-        raise Conflict(msg("This reservation has been superseded by your company’s later answer."))
-    lifted = transition(
-        RESERVATION_TRANSITIONS, reservation.state, ReservationState.lifted, msg("The reservation")
-    )
-    if shown != tally.to_reservation_view(reservation).digest:
-        raise StaleDataError(RESERVATION_CHANGED_MESSAGE)
-    reservation.state = lifted
-    reservation.lifted_at, reservation.lifted_by = act.at, act.person_id
-    session.flush()
-    log.append(session, act, "signoffs:reservation:lifted", reservation.id, {"round": signoff.round_id})
-    return tally.to_reservation_view(reservation)
-
-
-def _lock_reservation(
-    session: Session, reservation_id: str, round_id: str | None
-) -> tuple[Reservation, Signoff]:
-    """Lock the reservation's round and return the reservation and its sign-off."""
-    reservation = session.get(Reservation, reservation_id)
-    if reservation is None:
-        raise NotFound
-    signoff = session.get_one(Signoff, reservation.signoff_id)
-    if round_id is not None and signoff.round_id != round_id:
-        raise NotFound
-    db.lock_row(session, Round, signoff.round_id)
-    session.refresh(reservation)
-    return reservation, signoff
-
-
 # --- Helpers ---
 
 
@@ -451,7 +355,7 @@ def insert_signoff(
         key=key,
         authority=authority,
         printed=printed,
-        read_at=drafting.get_read_time(session, act, revision_id=view.revision_id),
+        read_at=read_confirmations.get_read_time(session, act, revision_id=view.revision_id),
         prepared=prepared,
         recorded=recorded,
         after_number=after_number,

@@ -21,7 +21,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
-from portal.drafting import service as drafting
+from portal.drafting import read_confirmations
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import emails, tally, vote_groups
@@ -270,7 +270,7 @@ def _send_batch(
 ) -> int:
     """Remind up to `REMINDER_BATCH_SIZE` members and return how many. Requires the round's lock."""
     batch = sorted(people)[:REMINDER_BATCH_SIZE]
-    read = drafting.list_revision_readers(session, state.view.revision_id) if batch else {}
+    read = read_confirmations.list_revision_readers(session, state.view.revision_id) if batch else {}
     for member_id in batch:
         number = len(state.sent.get(member_id, ())) + 1
         seats = people[member_id]

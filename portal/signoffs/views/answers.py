@@ -32,7 +32,7 @@ from portal.signoffs.answers.entry import (
     describe_location,
     list_printed_names,
 )
-from portal.signoffs.answers.service import RESERVATION_CHANGED_MESSAGE
+from portal.signoffs.answers.reservations import RESERVATION_CHANGED_MESSAGE
 from portal.signoffs.answers.signing_page import SigningPage, load_signing_page
 from portal.signoffs.consents import describe_listing
 from portal.signoffs.dto import RollLine, RoundView

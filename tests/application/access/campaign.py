@@ -21,8 +21,8 @@ from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.escalation import mandates
 from portal.correspondence.service import Assessment, Attachment, DeliveryChannel
+from portal.drafting import read_confirmations, visibility
 from portal.drafting import service as drafting
-from portal.drafting import visibility
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
 from portal.drafting.corrections import load_revision_sources
@@ -245,7 +245,7 @@ def _open(staff: Actor, letter_id: str) -> signoffs.RoundView:
 
 def _sign(actor: Actor, round_id: str, decision: str, **more: Any) -> signoffs.ReceiptView:
     ballot = db.read(signoffs.get_ballot, actor, round_id=round_id)
-    db.run(drafting.confirm_read, actor, revision_id=ballot.round.revision_id)
+    db.run(read_confirmations.confirm_read, actor, revision_id=ballot.round.revision_id)
     return db.run(
         signoffs.submit_signoff,
         actor,

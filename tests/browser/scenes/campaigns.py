@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 from portal import db
 from portal.core.ids import new_id
 from portal.core.permissions import Role
+from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
@@ -199,7 +200,7 @@ def show_reservation(director: Director) -> None:
     ballot = db.read(signoffs.get_ballot, act, round_id=round_id)
     revision = db.read(drafting.get_revision, act, revision_id=ballot.round.revision_id)
     section = next(iter(revision.document.sections.values()))[0].id
-    db.run(drafting.confirm_read, act, revision_id=ballot.round.revision_id)
+    db.run(read_confirmations.confirm_read, act, revision_id=ballot.round.revision_id)
     db.run(
         signoffs.submit_signoff,
         act,

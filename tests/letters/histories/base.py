@@ -16,6 +16,7 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.letters import service as letters
+from portal.letters.dto import IssueView
 from portal.letters.installation import Installation
 from portal.letters.issuance import cancellation
 from portal.letters.issuance import service as issuance
@@ -100,7 +101,7 @@ class CheckedCampaign(RuleBasedStateMachine):
     def get_round(self):
         return db.read(signoffs.get_round, self.staff, round_id=self.vote.id)
 
-    def get_issue(self) -> letters.IssueView | None:
+    def get_issue(self) -> IssueView | None:
         return db.read(lambda session, _: letters.find_letter_issue(session, self.letter_id), self.staff)
 
     def get_stage(self) -> str:

@@ -17,6 +17,7 @@ from portal.audit import log
 from portal.jobs.models import Job
 from portal.letters import service
 from portal.letters.bundles import tasks
+from portal.letters.dto import CopyView
 from portal.letters.issuance import archive
 from portal.letters.issuance import service as issuance
 from portal.letters.seal.long_term import ArchivalPdf, CertificateStatusError, create_archival_pdf
@@ -159,7 +160,7 @@ def test_archival_copy_of_a_self_made_seal_reports_no_revocation_status(authorit
         make_sealed_letter()[0], authority=TimestampAuthority(authorities.url + "tsa")
     )
     assert not archival.revocation
-    view = service.CopyView(1, "", 0, archival.stamped_at, archival.revocation, 0)
+    view = CopyView(1, "", 0, archival.stamped_at, archival.revocation, 0)
     assert "does not include the revocation status" in str(view.sentence)
 
 

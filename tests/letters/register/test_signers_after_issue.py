@@ -13,6 +13,7 @@ from portal.core.actor import system_actor
 from portal.core.errors import Conflict, NotFound
 from portal.letters import embargo, supplements
 from portal.letters import service as letters
+from portal.letters.dto import IssueView
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.download_links import build_download_context, resolve_download
 from portal.notifications.content.rendering import render_email
@@ -40,7 +41,7 @@ class Issued:
 
     app: Flask
     scenario: SignoffScenario
-    issue: letters.IssueView
+    issue: IssueView
     token: str
     silent_token: str
 

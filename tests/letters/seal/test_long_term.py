@@ -11,6 +11,7 @@ from pyhanko.sign.validation import DocumentSecurityStore, validate_pdf_signatur
 
 from portal import db
 from portal.letters import service
+from portal.letters.dto import CopyView
 from portal.letters.issuance import service as issuance
 from portal.letters.seal import long_term, signer
 from portal.letters.seal.long_term import (
@@ -112,7 +113,7 @@ def test_archival_copy_can_be_renewed_after_the_seal_has_expired(ca, page, autho
 def test_registered_revocation_claim_is_dropped_if_the_file_lacks_seal_status(ca, page, authority):
     """Earlier versions recorded revocation data for copies that hold only the timestamp authority's."""
     ca.down = {".crl"}
-    copy = service.CopyView(1, "", 0, AT, True, 0)
+    copy = CopyView(1, "", 0, AT, True, 0)
     entry = make_dataclass("Entry", ["copy"])(copy)
     assert not verification._confirm_copy_status(entry, seal(page, ca.load(), authority)).copy.revocation
     ca.down = set()

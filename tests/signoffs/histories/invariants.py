@@ -14,6 +14,7 @@ from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
 from portal.letters import service as letters
+from portal.letters.dto import IssueView
 from portal.signoffs import service as signoffs
 from portal.signoffs.receipts.document import DisplayedDigests, verify_receipt
 from portal.works import service as works
@@ -101,7 +102,7 @@ class InvariantChecks:
         assert signoff["evidence"]["proof"]["at"] == signoff["evidence"]["signed_at"]
         assert self.model.two_people <= (signoff["prepared"] is not None)
 
-    def check_record(self, issue: letters.IssueView) -> None:
+    def check_record(self, issue: IssueView) -> None:
         """Check that the record lists the approving members in order, with their naming consents."""
         vote = self.model.carried()
         assert vote is not None

@@ -17,6 +17,7 @@ from portal.core.errors import (
     ValidationError,
 )
 from portal.core.permissions import Permission, Role
+from portal.drafting import read_confirmations
 from portal.drafting import service as drafting
 from portal.signoffs import service as signoffs
 from portal.signoffs.models import Countersigning, RoundState
@@ -592,7 +593,7 @@ def test_receipt_verifies_records_evidence_and_omits_other_members(scenario):
     assert evidence["proof"]["at"]
     assert evidence["read_at"] is None
     signatory = scenario.signatories[scenario.member_ids[2]]
-    db.run(drafting.confirm_read, signatory, revision_id=scenario.round.revision_id)
+    db.run(read_confirmations.confirm_read, signatory, revision_id=scenario.round.revision_id)
     assert scenario.sign(2).document["act"]["evidence"]["read_at"] == "2026-11-21T09:00:00.000000Z"
 
 

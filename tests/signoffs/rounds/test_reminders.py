@@ -13,7 +13,7 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.permissions import Role
-from portal.drafting import service as drafting
+from portal.drafting import read_confirmations
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.notifications import delivery
@@ -225,7 +225,7 @@ def test_manual_reminders_skip_answered_and_recently_reminded_members(scenario):
     scenario.open()
     scenario.sign(0)
     reader = scenario.signatories[scenario.member_ids[1]]
-    db.run(drafting.confirm_read, reader, revision_id=scenario.round.revision_id)
+    db.run(read_confirmations.confirm_read, reader, revision_id=scenario.round.revision_id)
     assert remind(scenario, 1).sent == 1
     result = remind(scenario, 0, 1, at=AT + timedelta(hours=23))
     assert (result.sent, result.answered, result.recent) == (0, 1, 1)  # never twice within a day
