@@ -30,7 +30,7 @@ from portal.letters.pdf.page_template import (
     build_letterhead,
     build_small_text,
 )
-from portal.letters.pdf.signatories import layout_countersignatures
+from portal.letters.pdf.v3.signatories import layout_countersignatures
 from portal.letters.record.schema import compute_commitment
 from portal.letters.record.supporters import list_supporters
 from portal.lib.pdf.canvas import BLACK, GREY, PdfCanvas, get_sans_family, get_serif_family

@@ -20,7 +20,7 @@ from portal.letters.pdf.labels import (
 )
 from portal.letters.pdf.labels import label as word
 from portal.letters.pdf.page_template import WIDTH, LayoutContext, build_heading, build_small_text
-from portal.letters.pdf.signatories import join_translations
+from portal.letters.pdf.v3.signatories import join_translations
 from portal.lib.charts import bars, maps, timelines
 from portal.lib.charts.bars import QuorumMeter, StackedBar
 from portal.lib.charts.shapes import ChartDrawing, ChartLabels

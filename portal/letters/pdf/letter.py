@@ -11,14 +11,14 @@ from datetime import UTC, datetime, time
 from typing import Any
 
 from portal.core.digest import canonical_json
-from portal.letters.pdf.annexes import layout_exhibits, layout_schedule
-from portal.letters.pdf.body import layout_letter_body, layout_translations
 from portal.letters.pdf.labels import label
 from portal.letters.pdf.page_template import LayoutContext, PageDecorator
-from portal.letters.pdf.signatories import layout_countersignatures, layout_signatories
+from portal.letters.pdf.v3.annexes import layout_exhibits, layout_schedule
+from portal.letters.pdf.v3.body import layout_letter_body, layout_translations
+from portal.letters.pdf.v3.signatories import layout_countersignatures, layout_signatories
+from portal.letters.pdf.v3.verification_page import layout_draft_notice, layout_verification_page
 from portal.letters.pdf.v5 import assembly
 from portal.letters.pdf.v5.pages import RunningHeads
-from portal.letters.pdf.verification_page import layout_draft_notice, layout_verification_page
 from portal.letters.record.images import iter_image_refs
 from portal.letters.record.schedule import ScheduleRow, is_schedule_escaped, read_schedule
 from portal.letters.record.schema import LAYOUT, OLDEST_LAYOUT

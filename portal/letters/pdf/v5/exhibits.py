@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from portal.letters.pdf.annexes import build_exhibit_image
 from portal.letters.pdf.labels import multilingual_label
 from portal.letters.pdf.page_template import (
     WIDTH,
@@ -14,6 +13,7 @@ from portal.letters.pdf.page_template import (
     build_paragraph,
     build_small_text,
 )
+from portal.letters.pdf.v3.annexes import build_exhibit_image
 from portal.letters.pdf.v5.annex_headings import build_annex_heading, get_annex_letters
 from portal.letters.pdf.v5.conventions import format_date, to_local_time
 from portal.letters.record.schedule import ScheduleRow

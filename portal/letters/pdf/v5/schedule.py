@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from portal.core.list_annex import MARK
-from portal.letters.pdf.annexes import build_totals_table, build_works_table
 from portal.letters.pdf.labels import format_count
 from portal.letters.pdf.page_template import LayoutContext, build_paragraph, build_small_text
+from portal.letters.pdf.v3.annexes import build_totals_table, build_works_table
 from portal.letters.pdf.v5.annex_headings import build_annex_heading, get_annex_letters
 from portal.letters.record.schedule import ScheduleRow
 from portal.letters.record.supporters import count_supporters

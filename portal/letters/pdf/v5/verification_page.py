@@ -7,8 +7,8 @@ from dataclasses import replace
 from typing import Final
 
 from portal.letters.pdf.page_template import WIDTH, LayoutContext, build_heading, build_paragraph
+from portal.letters.pdf.v3.verification_page import QR_SIZE, build_qr_code
 from portal.letters.pdf.v5.conventions import format_date, format_person_name, to_local_time
-from portal.letters.pdf.verification_page import QR_SIZE, build_qr_code
 from portal.letters.record.supporters import count_supporters
 from portal.lib.pdf.canvas import GREY, get_sans_family, get_serif_family
 from portal.lib.pdf.pagination import FlowBlock, PageBreak, TextBlock, paginate_blocks
