@@ -1,11 +1,14 @@
-"""Read query parameters, file names and redirect targets safely."""
+"""Read query parameters, hidden fields, file names and redirect targets safely."""
 
 from __future__ import annotations
 
+import re
 import unicodedata
 
 from flask import request
 from werkzeug.datastructures import FileStorage
+
+from portal.core.errors import NotFound
 
 
 def get_int_parameter(name: str, default: int, most: int = 99_999_999) -> int:
@@ -13,6 +16,14 @@ def get_int_parameter(name: str, default: int, most: int = 99_999_999) -> int:
     text = request.args.get(name, "")
     number = int(text) if text.isascii() and text.isdigit() and len(text) < 20 else 0
     return number if 1 <= number <= most else default
+
+
+def require_form_number(name: str) -> int:
+    """Return the hidden form field *name* as an integer of up to nine digits, or raise `NotFound`."""
+    text = request.form.get(name, "")
+    if not re.fullmatch(r"[0-9]{1,9}", text):
+        raise NotFound
+    return int(text)
 
 
 def get_upload_name(upload: FileStorage | None) -> str:

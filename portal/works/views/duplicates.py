@@ -17,6 +17,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.parameters import require_form_number
 from portal.web.responses import flash_and_redirect, flash_undo_and_redirect
 from portal.works import service, tasks
 from portal.works.fields.columns import COLUMN_HEADERS, WorkField
@@ -77,9 +78,9 @@ def decide_double(campaign_id: str) -> ResponseReturnValue:
     act = current_actor()
     scope = member_scope(act, campaign_id)
     pair: dict[str, Any] = {
-        "first": _get_form_int("first"),
-        "second": _get_form_int("second"),
-        "shown": _get_form_int("version"),
+        "first": require_form_number("first"),
+        "second": require_form_number("second"),
+        "shown": require_form_number("version"),
     }
     action = request.form.get("do")
     if action == "ask":
@@ -108,13 +109,6 @@ def look_for_doubles(campaign_id: str) -> ResponseReturnValue:
     """Start a background scan of a long list for duplicates."""
     act = current_actor()
     return redirect_to_task(db.run(tasks.enqueue_duplicate_scan, act, **member_scope(act, campaign_id)))
-
-
-def _get_form_int(field: str) -> int:
-    text = request.form.get(field, "")
-    if not (text.isascii() and text.isdigit() and len(text) < 10):
-        raise NotFound
-    return int(text)
 
 
 def compare_work_fields(one: WorkRow, other: WorkRow, tag: str) -> list[tuple[str, str, str]]:

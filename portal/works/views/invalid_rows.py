@@ -10,12 +10,13 @@ from flask import request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import FieldError, NotFound
+from portal.core.errors import FieldError
 from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_recovery import preserve_fields
+from portal.web.parameters import get_int_parameter, require_form_number
 from portal.works import service
 from portal.works.fields import cell_parsers
 from portal.works.fields.cell_parsers import CellError
@@ -31,13 +32,12 @@ from portal.works.views.lists import get_error_location, redirect_to_list_with_u
 @route(bp, "/campaigns/<campaign_id>/works/mend", Permission.works_edit)
 def to_mend(campaign_id: str) -> ResponseReturnValue:
     """List the invalid rows."""
-    act, page = current_actor(), request.args.get("page", "1")
-    number = int(page) if page.isascii() and page.isdigit() and len(page) < 6 else 1
+    act, page = current_actor(), get_int_parameter("page", 1, most=99_999)
     scope = member_scope(act, campaign_id)
-    rows, total = db.read(service.list_invalid_rows, act, **scope, page=max(1, number))
+    rows, total = db.read(service.list_invalid_rows, act, **scope, page=page)
     view = db.read(service.get_works_list, act, **scope)
     pages = max(1, -(-total // invalid_rows.INVALID_ROWS_PAGE_SIZE))
-    return render_page("mend", act, campaign_id, rows=rows, found=total, page=number, pages=pages, list=view)
+    return render_page("mend", act, campaign_id, rows=rows, found=total, page=page, pages=pages, list=view)
 
 
 @route(bp, "/campaigns/<campaign_id>/works/mend/<int:number>", Permission.works_edit, methods=("GET", "POST"))
@@ -70,19 +70,13 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/works/mend/take-out", Permission.works_edit, methods=("POST",))
 def take_out(campaign_id: str) -> ResponseReturnValue:
     """Delete one invalid row, or all of them."""
-    act, version, row_number = (
-        current_actor(),
-        request.form.get("version", ""),
-        request.form.get("number", ""),
-    )
-    if not all(text.isascii() and text.isdigit() and len(text) < 9 for text in (version, row_number or "0")):
-        raise NotFound
+    act = current_actor()
     number = db.run(
         invalid_rows.delete_invalid_rows,
         act,
         **member_scope(act, campaign_id),
-        number=int(row_number) if row_number else None,
-        shown=int(version),
+        number=require_form_number("number") if request.form.get("number") else None,
+        shown=require_form_number("version"),
     )
     message = msg_plural("%(n)s row removed.", "%(n)s rows removed.", number)
     return redirect_to_list_with_undo(message, act, campaign_id)

@@ -10,7 +10,7 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
-from portal.core.errors import Conflict, FieldError, NotFound, PortalError, StaleDataError, ValidationError
+from portal.core.errors import Conflict, FieldError, PortalError, StaleDataError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.members import service as members
@@ -19,6 +19,7 @@ from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import TablePage
 from portal.web.context import current_actor, current_language
 from portal.web.form_recovery import preserve_fields
+from portal.web.parameters import require_form_number
 from portal.web.responses import flash_and_redirect, flash_undo_and_redirect
 from portal.works import filters, service, stats, tasks
 from portal.works.formats import spreadsheet
@@ -211,10 +212,8 @@ def _render_table_row(campaign_id: str, number: int, *, saved: bool = False) -> 
 )
 def delete_row(campaign_id: str, number: int) -> ResponseReturnValue:
     """Delete a work from the list."""
-    act, version = current_actor(), request.form.get("version", "")
-    if not (version.isascii() and version.isdigit() and len(version) < 9):
-        raise NotFound
-    db.run(service.delete_row, act, **member_scope(act, campaign_id), number=number, shown=int(version))
+    act, version = current_actor(), require_form_number("version")
+    db.run(service.delete_row, act, **member_scope(act, campaign_id), number=number, shown=version)
     return redirect_to_list_with_undo(msg("Work removed from the list."), act, campaign_id)
 
 
@@ -230,10 +229,8 @@ def redirect_to_list_with_undo(sentence: LazyMessage, act: Actor, campaign_id: s
 @route(bp, "/campaigns/<campaign_id>/works/undo", Permission.works_edit, methods=("POST",))
 def undo(campaign_id: str) -> ResponseReturnValue:
     """Undo the list's last change."""
-    act, version = current_actor(), request.form.get("version", "")
-    if not (version.isascii() and version.isdigit() and len(version) < 9):
-        raise NotFound
-    db.run(service.undo_last_change, act, **member_scope(act, campaign_id), shown=int(version))
+    act, version = current_actor(), require_form_number("version")
+    db.run(service.undo_last_change, act, **member_scope(act, campaign_id), shown=version)
     return flash_and_redirect(msg("Last change undone."), ".show", campaign_id=campaign_id)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from flask import request, url_for
+from flask import url_for
 from flask.typing import ResponseReturnValue
 from wtforms import IntegerField, StringField
 from wtforms.validators import InputRequired, Length, Optional
@@ -17,6 +17,7 @@ from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
+from portal.web.parameters import get_int_parameter
 from portal.web.responses import flash_undo_and_redirect
 from portal.works import service
 from portal.works.lists import missing_readings
@@ -39,8 +40,7 @@ def _build_form(page: missing_readings.MissingReadingsPage, version: int) -> For
 def readings(campaign_id: str) -> ResponseReturnValue:
     """Show works without a reading, 50 at a time, each with a suggestion to accept or correct."""
     act = current_actor()
-    scope, after = member_scope(act, campaign_id), request.args.get("after", "")
-    first = int(after) if after.isascii() and after.isdigit() and len(after) < 9 else 0
+    scope, first = member_scope(act, campaign_id), get_int_parameter("after", 0)
     missing = db.read(missing_readings.list_missing_readings, act, **scope, after=first)
     version = db.read(service.get_works_list, act, **scope).version
     form = _build_form(missing, version)
