@@ -38,7 +38,7 @@ from portal.core.i18n.messages import msg
 from portal.web.access import public
 from portal.web.context import current_actor
 from portal.web.installation import current_installation
-from portal.web.responses import build_content_disposition
+from portal.web.responses import make_download_response
 
 bp = Blueprint("v1", __name__)
 
@@ -93,11 +93,7 @@ def _handle_operation(operation: Operation, parts: dict[str, str]) -> Response:
     result = db.read(use_case, act)
     if isinstance(result, Download):
         data = current_installation().files.get(result.digest)
-        return Response(
-            data,
-            mimetype="application/octet-stream",
-            headers={"Content-Disposition": build_content_disposition(result.name)},
-        )
+        return make_download_response(data, result.name, "application/octet-stream")
     return _build_json_response(operation, serialize_response(result))
 
 

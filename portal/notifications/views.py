@@ -28,7 +28,7 @@ from portal.web.context import current_actor
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_settings
 from portal.web.local_access import is_inbox_available
-from portal.web.responses import build_content_disposition, flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 
 bp = Blueprint("notifications", __name__)
 
@@ -294,5 +294,4 @@ def _send_inbox_file(message: InboxMessage, index: int) -> Response:
     if not 0 <= index < len(message.files):
         raise NotFound
     file = message.files[index]
-    disposition = build_content_disposition(file.name)
-    return Response(file.data, mimetype=file.mimetype, headers={"Content-Disposition": disposition})
+    return make_download_response(file.data, file.name, file.mimetype)

@@ -6,7 +6,7 @@ import json
 import logging
 from functools import cache
 
-from flask import Response, render_template, request, url_for
+from flask import render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from wtforms import HiddenField, IntegerField
 from wtforms.validators import InputRequired, NumberRange
@@ -27,7 +27,7 @@ from portal.privacy import data_export, erasure, retention
 from portal.web.access import public, route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form, StepUpForm
-from portal.web.responses import build_content_disposition, flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 
 log = logging.getLogger(__name__)
 
@@ -102,11 +102,7 @@ def own_file() -> ResponseReturnValue:
     """Download the user's personal data as JSON."""
     data = db.read(data_export.export_personal_data, current_actor())
     text = json.dumps(data, ensure_ascii=False, indent=2)
-    return Response(
-        text,
-        mimetype="application/json",
-        headers={"Content-Disposition": build_content_disposition("my-data.json")},
-    )
+    return make_download_response(text, "my-data.json", "application/json")
 
 
 @route(bp, "/account/data/erasure", Permission.own_account_use, methods=["POST"])

@@ -112,6 +112,11 @@ def build_content_disposition(name: str) -> str:
     return f"attachment; filename=\"{ascii_name}\"; filename*=UTF-8''{quote(name, safe='')}"
 
 
+def make_download_response(data: bytes | str, name: str, mimetype: str) -> Response:
+    """Return a response that downloads *data* as a file called *name*."""
+    return Response(data, mimetype=mimetype, headers={"Content-Disposition": build_content_disposition(name)})
+
+
 def wants_json() -> bool:
     """Return True if errors should be returned as problem+json instead of HTML."""
     is_api_request = (

@@ -14,12 +14,7 @@ from portal.core.permissions import Permission
 from portal.correspondence import email_outcomes, forms, service
 from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState, MemberAccess
 from portal.correspondence.service import Attachment
-from portal.correspondence.views.base import (
-    bp,
-    form_time_to_utc,
-    get_association_date,
-    make_download_response,
-)
+from portal.correspondence.views.base import bp, form_time_to_utc, get_association_date
 from portal.identity import service as identity
 from portal.letters.dto import IssueView
 from portal.members import service as members
@@ -30,7 +25,7 @@ from portal.web.forms import FormRedisplay, submit_form
 from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.parameters import get_upload_name
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 
 STATE_TONES = {
     DeliveryState.prepared: "plain",

@@ -14,12 +14,12 @@ from portal.correspondence.escalation import case_file as escalation_case_file
 from portal.correspondence.escalation import mandates
 from portal.correspondence.escalation import service as escalation
 from portal.correspondence.escalation.suggestions import suggest_escalation_steps
-from portal.correspondence.views.base import bp, get_association_date, make_download_response
+from portal.correspondence.views.base import bp, get_association_date
 from portal.drafting.docx import writer
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import FormRedisplay, submit_form
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 
 
 @route(bp, "/campaigns/<campaign_id>/next", Permission.record_read)

@@ -15,7 +15,7 @@ from portal.core.permissions import Permission
 from portal.correspondence import forms, preview_image
 from portal.correspondence.escalation import documents, press
 from portal.correspondence.public_schedule import PublicSchedule, load_public_schedule
-from portal.correspondence.views.base import bp, form_time_to_utc, make_download_response
+from portal.correspondence.views.base import bp, form_time_to_utc
 from portal.drafting.text.document import document_from_json, list_body_images
 from portal.drafting.views.images import send_image
 from portal.letters import embargo
@@ -29,7 +29,7 @@ from portal.web.components import tables
 from portal.web.context import current_actor, current_language
 from portal.web.forms import FormRedisplay, submit_form
 from portal.web.installation import current_installation
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 from portal.works.service import KIND_LABELS
 
 LOCALES = {"en": "en_GB", "ja": "ja_JP"}

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Final
 
-from flask import Response, current_app, redirect, render_template, request, url_for
+from flask import current_app, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from wtforms import FileField, HiddenField
@@ -41,7 +41,7 @@ from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.installation import current_installation
 from portal.web.parameters import get_upload_name
-from portal.web.responses import build_content_disposition, flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 
 CONTEXT_LENGTH: Final = 70
 """Number of characters of context shown on each side of a change."""
@@ -84,10 +84,8 @@ def word_file(revision_id: str) -> ResponseReturnValue:
     body_images = list_body_images(chain(*revision.document.sections.values()))
     images = {body_image.file: files.get(body_image.file) for body_image in body_images}
     data = writer.write_docx(revision.document, about, numbered=is_letter_numbered(letter.id), images=images)
-    response = Response(data, mimetype=MIMETYPE)
     subject = re.sub(r"[^\w ]+", "", revision.document.subject[revision.document.prevails])[:60].strip()
-    response.headers["Content-Disposition"] = build_content_disposition(f"{subject} ({revision.number}).docx")
-    return response
+    return make_download_response(data, f"{subject} ({revision.number}).docx", MIMETYPE)
 
 
 # --- Import ---

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from flask import Response, flash, redirect, render_template, request, url_for
+from flask import flash, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from markupsafe import Markup
 
@@ -53,7 +53,7 @@ from portal.drafting.wizard.steps import (
 )
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
-from portal.web.responses import build_content_disposition, flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 
 
 @route(bp, "/campaigns/<campaign_id>/brief", Permission.letter_create)
@@ -286,10 +286,8 @@ def _render_step(
 def brief_file(campaign_id: str) -> ResponseReturnValue:
     """Download the answers, even if incomplete, as a TOML brief for another campaign or a rehearsal."""
     view = db.read(wizard.get_wizard_state, current_actor(), campaign_id=campaign_id)
-    headers = {"Content-Disposition": build_content_disposition("brief.toml")}
-    return Response(
-        dump_toml(assemble_brief(view.parts, view.known)), mimetype="application/toml", headers=headers
-    )
+    text = dump_toml(assemble_brief(view.parts, view.known))
+    return make_download_response(text, "brief.toml", "application/toml")
 
 
 @route(bp, "/campaigns/<campaign_id>/brief/begin", Permission.letter_create, methods=("POST",))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 from collections.abc import Sequence
 
-from flask import Response, render_template, request, send_file
+from flask import render_template, request, send_file
 from flask.typing import ResponseReturnValue
 from flask_babel import gettext as _
 from wtforms import TextAreaField
@@ -23,7 +23,7 @@ from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
-from portal.web.responses import build_content_disposition, flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 
 
 def _build_notice_form(suggested: Sequence[takedowns.ExhibitSuggestion]) -> Form:
@@ -132,15 +132,14 @@ def notice(campaign_id: str, member_id: str, submission_id: str) -> ResponseRetu
         # Ignore prefilled values for exhibits that were not on the submitted page.
         named = {field.name: field.data or "" for field in fields if field.raw_data}
         with form.catch_errors(ValidationError, inline=False):
-            return _send_notice(
-                db.read(
-                    takedowns.build_takedown_notice,
-                    act,
-                    **scope,
-                    named=named,
-                    form=request.form.get("do", ""),
-                )
+            file = db.read(
+                takedowns.build_takedown_notice,
+                act,
+                **scope,
+                named=named,
+                form=request.form.get("do", ""),
             )
+            return make_download_response(file.data, file.name, file.mimetype)
     names = db.fetch(members.member_names, [member_id])[member_id]
     page = render_template(
         "evidence/notice.html",
@@ -153,9 +152,3 @@ def notice(campaign_id: str, member_id: str, submission_id: str) -> ResponseRetu
         **scope,
     )
     return page, form.status_code
-
-
-def _send_notice(file: takedown_formats.TakedownNotice) -> Response:
-    response = Response(file.data, mimetype=file.mimetype)
-    response.headers["Content-Disposition"] = build_content_disposition(file.name)
-    return response

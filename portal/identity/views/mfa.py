@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from flask import Response, redirect, render_template, request, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from markupsafe import Markup
 
@@ -44,9 +44,9 @@ from portal.web.hooks import get_hooks
 from portal.web.local_access import is_demo_available
 from portal.web.parameters import validate_local_path
 from portal.web.responses import (
-    build_content_disposition,
     flash_and_redirect,
     handle_portal_error,
+    make_download_response,
     wants_json,
 )
 
@@ -216,8 +216,7 @@ def recovery_text() -> ResponseReturnValue:
         "Recovery codes for %(email)s. Each code can be used once.", email=get_signed_in_user().email
     )
     text = "\r\n".join([heading.render(get_signed_in_user().language), "", *offer.recovery, ""])
-    headers = {"Content-Disposition": build_content_disposition("rensho-recovery-codes.txt")}
-    return Response(text, mimetype="text/plain", headers=headers)
+    return make_download_response(text, "rensho-recovery-codes.txt", "text/plain")
 
 
 # --- Account page actions ---

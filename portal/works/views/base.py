@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, cast
 
-from flask import Blueprint, Response, current_app, redirect, render_template, request, url_for
+from flask import Blueprint, current_app, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -14,7 +14,6 @@ from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage
 from portal.tasks.service import TempFileStore
 from portal.web.context import current_actor
-from portal.web.responses import build_content_disposition
 from portal.works.fields.schema import FIELD_LABELS
 from portal.works.fields.work import (
     KIND_LABELS,
@@ -83,10 +82,3 @@ def redirect_to_task(errand_id: str) -> ResponseReturnValue:
 def get_temp_file_store() -> TempFileStore:
     """Return the temporary file store."""
     return cast("TempFileStore", current_app.extensions["rensho-passing"])
-
-
-def download_response(data: bytes, mimetype: str, name: str) -> Response:
-    """Return *data* as a file download."""
-    response = Response(data, mimetype=mimetype)
-    response.headers["Content-Disposition"] = build_content_disposition(name)
-    return response

@@ -12,8 +12,9 @@ from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.responses import make_download_response
 from portal.works.submissions import changes
-from portal.works.views.base import bp, download_response, member_scope, redirect_to_task, render_page
+from portal.works.views.base import bp, member_scope, redirect_to_task, render_page
 
 
 def _send_changes(act: Actor, campaign_id: str, **source: Any) -> ResponseReturnValue:
@@ -21,8 +22,8 @@ def _send_changes(act: Actor, campaign_id: str, **source: Any) -> ResponseReturn
     list_changes = db.read(changes.get_list_changes, act, **scope)
     listed = () if list_changes is None else list_changes.listed
     if listed is not None:
-        return download_response(
-            changes.write_changes_csv(listed, current_language()), "text/csv", "changes.csv"
+        return make_download_response(
+            changes.write_changes_csv(listed, current_language()), "changes.csv", "text/csv"
         )
     if request.method == "POST":
         return redirect_to_task(db.run(changes.enqueue_changes_export, act, **scope))

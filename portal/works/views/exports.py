@@ -12,9 +12,10 @@ from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.responses import make_download_response
 from portal.works import exports
 from portal.works.formats import spreadsheet_export
-from portal.works.views.base import bp, download_response, member_scope, redirect_to_task, render_page
+from portal.works.views.base import bp, member_scope, redirect_to_task, render_page
 
 
 def _send_export(act: Actor, kind: str, **scope: Any) -> ResponseReturnValue:
@@ -27,8 +28,8 @@ def _send_export(act: Actor, kind: str, **scope: Any) -> ResponseReturnValue:
     data = exports.write_works_export(
         db.read(exports.load_export_content, act, **scope, kind=kind), kind, current_language()
     )
-    return download_response(
-        data, exports.EXPORT_FORMATS[kind].mimetype, exports.export_file_name(scope["submission_id"], kind)
+    return make_download_response(
+        data, exports.export_file_name(scope["submission_id"], kind), exports.EXPORT_FORMATS[kind].mimetype
     )
 
 
@@ -65,7 +66,9 @@ def _render_formats(act: Actor, **scope: Any) -> ResponseReturnValue:
 @route(bp, "/works/template.csv", Permission.works_read)
 def template() -> ResponseReturnValue:
     """Download an empty CSV template."""
-    return download_response(spreadsheet_export.template_csv(current_language()), "text/csv", "works.csv")
+    return make_download_response(
+        spreadsheet_export.template_csv(current_language()), "works.csv", "text/csv"
+    )
 
 
 @route(bp, "/campaigns/<campaign_id>/works/files", Permission.works_read)

@@ -20,7 +20,7 @@ from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import TableColumn, TableFilter, TableSpec, paginate_rows
 from portal.web.context import current_actor, current_language
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 from portal.works.fields.columns import WorkField
 from portal.works.formats.spreadsheet_export import work_to_cells, write_safe_csv
 from portal.works.forms import PublishedListForm
@@ -28,7 +28,6 @@ from portal.works.published_lists import reading, service, tasks
 from portal.works.published_lists.results import Outcome, Result, list_results
 from portal.works.views.base import (
     bp,
-    download_response,
     get_temp_file_store,
     member_scope,
     redirect_to_task,
@@ -67,7 +66,7 @@ def _render_results(
     results = db.read(list_results, act, check=check) if check else []
     names = db.fetch(members.member_names, {result.member_id for result in results})
     if check and request.args.get("format") == "csv":
-        return download_response(_write_csv(results, names), "text/csv", "published-list-results.csv")
+        return make_download_response(_write_csv(results, names), "published-list-results.csv", "text/csv")
     table = replace(get_table_listing(_TABLE), endpoint="works.published_list")
     shown = [result for result in results if table.wanted.of("result") in {"", result.outcome.name}]
     page = paginate_rows(_TABLE, table.wanted, shown)

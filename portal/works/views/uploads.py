@@ -27,7 +27,7 @@ from portal.web.imports import (
     read_import_choices,
 )
 from portal.web.parameters import get_upload_name
-from portal.web.responses import flash_and_redirect, flash_message
+from portal.web.responses import flash_and_redirect, flash_message, make_download_response
 from portal.works import service, tasks
 from portal.works.dto import UploadPreview
 from portal.works.fields.columns import WorkField, normalize_header
@@ -39,7 +39,6 @@ from portal.works.forms import ConfirmUploadForm, PasteForm, UploadForm
 from portal.works.lists import uploads
 from portal.works.views.base import (
     bp,
-    download_response,
     get_temp_file_store,
     is_for_statement,
     member_scope,
@@ -228,7 +227,7 @@ def remarks(campaign_id: str) -> ResponseReturnValue:
     file = error_report.write_error_report(
         data, upload_preview.how, upload_preview.mapping.row, upload_preview.remarks, current_language()
     )
-    return download_response(file.data, file.mimetype, file.named(upload_preview.upload.file_name))
+    return make_download_response(file.data, file.named(upload_preview.upload.file_name), file.mimetype)
 
 
 # --- Confirming ---
