@@ -16,16 +16,14 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Final
 
-import sqlalchemy as sa
 from flask import Blueprint, Response, current_app, render_template, request
 from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.audit import attestation, log, recovery
+from portal.audit import attestation, log, recovery, tiles
 from portal.audit.keys import LogKey
 from portal.audit.log import AuditEntry, PublicAuditEntry, SignedCheckpoint
-from portal.audit.models import LogEntry, LogNode
 from portal.core.actor import Actor, system_actor
 from portal.core.digest import canonical_json
 from portal.core.errors import NotFound
@@ -194,14 +192,14 @@ def tile(level: int, tile: str) -> ResponseReturnValue:
     first, width = parse_tile(tile)
     if level > 63 or str(level) != request.path.split("/")[3]:
         raise NotFound
-    return _immutable_response(db.fetch(_load_tile_hashes, level=level, first=first, width=width))
+    return _immutable_response(db.fetch(tiles.load_hashes, level=level, first=first, width=width))
 
 
 @public(bp, "/log/tile/entries/<path:tile>")
 def bundle(tile: str) -> ResponseReturnValue:
     """Serve an entry bundle: up to 256 consecutive entries, each with a two-byte length prefix."""
     first, width = parse_tile(tile)
-    entries = db.fetch(_load_tile_entries, first=first, width=width)
+    entries = db.fetch(tiles.load_entries, first=first, width=width)
     return _immutable_response([len(data).to_bytes(2, "big") + data for data in entries])
 
 
@@ -219,32 +217,6 @@ def parse_tile(path: str) -> tuple[int, int]:
     if groups.startswith("x000/") or number * TILE_WIDTH >= 1 << 62 or (width and int(width) >= TILE_WIDTH):
         raise NotFound
     return number * TILE_WIDTH, int(width) if width else TILE_WIDTH
-
-
-def _load_tile_hashes(session: Session, *, level: int, first: int, width: int) -> Sequence[bytes]:
-    # Serve only what the latest checkpoint covers: tiles of an unsigned tree MUST NOT be served.
-    signed = log.get_latest_checkpoint(session)
-    height = 8 * level
-    if signed is None or height > 62 or first + width > signed.size >> height:
-        raise NotFound
-    query = (
-        sa.select(LogNode.hash)
-        .where(LogNode.level == height, LogNode.place >= first, LogNode.place < first + width)
-        .order_by(LogNode.place)
-    )
-    return list(session.scalars(query))
-
-
-def _load_tile_entries(session: Session, *, first: int, width: int) -> Sequence[bytes]:
-    signed = log.get_latest_checkpoint(session)
-    if signed is None or first + width > signed.size:
-        raise NotFound
-    query = (
-        sa.select(LogEntry.entry)
-        .where(LogEntry.position >= first, LogEntry.position < first + width)
-        .order_by(LogEntry.position)
-    )
-    return list(session.scalars(query))
 
 
 def _immutable_response(parts: Sequence[bytes]) -> Response:

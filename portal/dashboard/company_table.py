@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
+from datetime import datetime
 
 from sqlalchemy.orm import Session
 
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
-from portal.dashboard import board_queries, progress
+from portal.core.errors import NotFound
+from portal.core.i18n.messages import LazyMessage
+from portal.dashboard import board_queries, filters, progress
 from portal.dashboard.filters import rank_by_attention
 from portal.dashboard.last_contact import NO_CONTACT, LastContact, Signer, get_last_contacts
-from portal.dashboard.progress import BoardRow, CampaignBoard, MemberProgress
+from portal.dashboard.progress import BoardRow, CampaignBoard, CampaignStatus, MemberProgress
+from portal.drafting import service as drafting
 from portal.drafting.discussion.activity import query_contributions
 from portal.drafting.follow_ups import list_supplement_ids
 from portal.lib.company_names import get_exact_key
@@ -19,15 +24,82 @@ from portal.members.names import get_order_rule_for_language, sort_members
 from portal.members.registry.ordering import sort_ids_by_name
 from portal.sending import signers as planning
 from portal.sending.drafts import list_planned_signers
+from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
+from portal.signoffs.requests import overview
+from portal.signoffs.schedule.confirmation import find_unsigned_lists
+from portal.web.components.table_view import TableListing
 from portal.web.components.tables import TablePage, get_page_bounds
+from portal.works import service as works
 
 Contacts = Mapping[str, LastContact]
 
 
+@dataclass(frozen=True)
+class CompanyRow:
+    """A company's row. ``signoff`` is its answer if that counts or will count."""
+
+    line: BoardRow
+    contact: LastContact
+    answer: tuple[LazyMessage, str]
+    """The label and tone of the answer."""
+    signoff: signoffs.SignoffView | None
+    added_at: datetime | None
+    submission: works.SubmissionView | None
+    has_unsigned_list: bool
+
+
+def get_table_status(
+    session: Session, act: Actor, campaign_id: str, letter_id: str | None, round_id: str | None
+) -> CampaignStatus:
+    """Return the status of a letter in a round or, without one, as a draft.
+
+    Raises `NotFound` unless the round belongs to the letter, and the letter to the campaign.
+    """
+    campaign = campaigns.get_campaign(session, act, campaign_id)
+    letter = drafting.get_letter(session, act, letter_id=letter_id) if letter_id else None
+    round_ = signoffs.get_round(session, act, round_id=round_id) if round_id else None
+    if (letter and letter.campaign_id != campaign_id) or (round_ and round_.letter_id != letter_id):
+        raise NotFound
+    return replace(progress.get_letter_status(session, act, campaign, letter, round_), round=round_)
+
+
+def load_rows(
+    session: Session, act: Actor, status: CampaignStatus, listing: TableListing
+) -> tuple[TableListing, tuple[CompanyRow, ...]]:
+    """Return the rows that *listing* selects, and the listing with its page counts."""
+    spec, wanted, loaded = listing.spec, listing.wanted, None
+    if wanted.sort == spec.sort and not (wanted.filtered or wanted.descending):
+        loaded = load_default_page(session, act, status, page=wanted.page, size=spec.size)
+    if loaded is None:
+        board, all_contacts = load_all_companies(session, act, status)
+        loaded = filters.select_board_page(spec, wanted, board, all_contacts), all_contacts
+    page, contacts = loaded
+    ids, round_ = tuple(line.member_id for line in page.rows), status.round
+    answered = tuple(line.member_id for line in page.rows if line.answered_at)
+    answers = overview.get_answers(session, round_.id, answered) if round_ else {}
+    added = overview.get_late_additions(session, round_.id) if round_ else {}
+    submissions = works.get_latest_submissions_for(session, status.campaign.id, ids)
+    unsigned = {}
+    if round_ and round_.leads_to_letter and round_.frozen_at is None:
+        unsigned = find_unsigned_lists(session, round_, answers.values(), submissions)
+    return listing.of(page), tuple(
+        CompanyRow(
+            line,
+            contacts[member_id],
+            filters.ANSWER_LABELS[filters.get_answer(line, contacts[member_id])],
+            answers.get(member_id),
+            added.get(member_id),
+            submissions.get(member_id),
+            member_id in unsigned,
+        )
+        for member_id, line in zip(ids, page.rows, strict=True)
+    )
+
+
 def load_all_companies(
-    session: Session, act: Actor, status: progress.CampaignStatus
+    session: Session, act: Actor, status: CampaignStatus
 ) -> tuple[CampaignBoard, Contacts]:
     """Return every company in name order, with its last contact.
 
@@ -44,7 +116,7 @@ def load_all_companies(
 
 
 def load_default_page(
-    session: Session, act: Actor, status: progress.CampaignStatus, *, page: int, size: int
+    session: Session, act: Actor, status: CampaignStatus, *, page: int, size: int
 ) -> tuple[TablePage[BoardRow], Contacts] | None:
     """Return a page of `load_all_companies` in the order of `rank_by_attention`, without loading the rest.
 
@@ -63,9 +135,7 @@ def load_default_page(
     return TablePage(rows, page, pages, len(ids)), contacts
 
 
-def _order_by_answer(
-    session: Session, act: Actor, status: progress.CampaignStatus
-) -> tuple[list[str], set[str]]:
+def _order_by_answer(session: Session, act: Actor, status: CampaignStatus) -> tuple[list[str], set[str]]:
     """Return the members' ids by answer and then by name, and those that may have a delivery problem."""
     letter_id, round_id = status.letter.id if status.letter else "", status.round.id if status.round else ""
     omitted = _get_omitted_ids(session, status)
@@ -87,7 +157,7 @@ def _order_by_answer(
     return ids, {row.id for row in rows if row.is_suspect}
 
 
-def _get_omitted_ids(session: Session, status: progress.CampaignStatus) -> set[str]:
+def _get_omitted_ids(session: Session, status: CampaignStatus) -> set[str]:
     if status.letter and status.letter.supplements:
         return set(status.letter.supplements.signed)
     if not (status.issue and status.round):
@@ -101,13 +171,13 @@ def _get_omitted_ids(session: Session, status: progress.CampaignStatus) -> set[s
     return late and late - {line.member_id for line in tally.get_roll(session, status.round.id)}
 
 
-def _to_board(status: progress.CampaignStatus, lines: Sequence[BoardRow]) -> CampaignBoard:
+def _to_board(status: CampaignStatus, lines: Sequence[BoardRow]) -> CampaignBoard:
     return CampaignBoard(
         **vars(status), lines=tuple(lines), sums=progress.BoardTotals.of(lines), approvals=()
     )
 
 
-def _list_planned(session: Session, status: progress.CampaignStatus) -> Sequence[planning.Signer]:
+def _list_planned(session: Session, status: CampaignStatus) -> Sequence[planning.Signer]:
     return list_planned_signers(session, status.letter.id) if status.letter and not status.round else ()
 
 

@@ -11,9 +11,8 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.permissions import Permission
 from portal.dashboard import exports, filters, progress
-from portal.dashboard.company_table import load_all_companies
+from portal.dashboard.company_table import get_table_status, load_all_companies
 from portal.dashboard.views.base import bp
-from portal.dashboard.views.company_table import get_table_status
 from portal.dashboard.views.status import redirect_with_query
 from portal.web.access import route
 from portal.web.components.table_view import get_table_listing

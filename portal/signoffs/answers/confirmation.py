@@ -7,6 +7,7 @@ or `UNSEEN` for a link without a code, which shows neither those nor the works l
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from sqlalchemy.orm import Session
@@ -14,18 +15,21 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict
+from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.signoffs import tally
+from portal.signoffs import preconditions, tally
+from portal.signoffs.answers.entry import parse_latin_name
 from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
+from portal.signoffs.answers.signing_page import load_signing_page
 from portal.signoffs.consents import narrow_consents
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import Decision, Round
-from portal.signoffs.preconditions import get_current_submission, lock_roll_entry
+from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.grants import declare_authority
 
 UNSEEN: Final = "unseen"
+_APPROVALS: Final = frozenset({Decision.approve, Decision.approve_with_reservation})
 
 
 class ConfirmationRequiredError(Conflict):
@@ -40,6 +44,32 @@ def digest_earlier(consents: Mapping[str, Any] | None) -> str:
     return digest_of(consents and dict(consents))
 
 
+def check_link_answer(
+    session: Session, act: Actor, /, link: LinkView, *, key: str, title: str, latin_name: str, **answer: Any
+) -> None:
+    """Raise the error that `submit_answer` would raise, as far as a link without a code may know."""
+    page = load_signing_page(session, act, source=link)
+    if is_answer_recorded(session, page.round.id, link.member_id, key):
+        return  # The response was lost. Lead to the receipt, even if this answer closed the round.
+    preconditions.require_open(page.round, act)
+    no_list = preconditions.SubmissionRef(None, None, 0)
+    preconditions.require_current(page.round, no_list, replace(answer["shown"], submission=None))
+    approves = answer["decision"] in _APPROVALS
+    if approves and not page.is_title_optional and not title.strip():
+        raise ValidationError([FieldError("title", msg("Enter your job title."))])
+    preconditions.validate_answer_content(
+        session,
+        page.round,
+        preconditions.parse_decision(answer["decision"]),
+        answer["consents"],
+        answer["reason"],
+        answer["reservation"],
+        member_id=link.member_id,
+    )
+    if approves and page.asks_latin_name:
+        parse_latin_name(latin_name)
+
+
 def submit_answer(
     session: Session, act: Actor, /, *, round_id: str, title: str, earlier: str, **answer: Any
 ) -> ReceiptView:
@@ -48,12 +78,14 @@ def submit_answer(
     A link's form may leave *title* empty to keep the one declared before. *earlier* is empty for a client
     that chooses every consent itself. Raises `ConfirmationRequiredError`, and the errors of `submit_signoff`.
     """
-    approves = answer["decision"] in {Decision.approve, Decision.approve_with_reservation}
+    approves = answer["decision"] in _APPROVALS
     if approves and earlier == UNSEEN:
         title = title.strip() or act.authority
     if approves and earlier:
         row = db.lock_row_shared(session, Round, round_id)
-        member_id = lock_roll_entry(session, act, row).member_id  # So that no colleague answers in between.
+        member_id = preconditions.lock_roll_entry(
+            session, act, row
+        ).member_id  # So that no colleague answers in between.
         view = tally.build_round_view(session, row)
         if _needs_confirmation(session, view, member_id, title, earlier, answer) and not is_answer_recorded(
             session, round_id, member_id, answer["key"]
@@ -71,5 +103,5 @@ def _needs_confirmation(
         return True
     if earlier != UNSEEN:
         return False
-    submission = get_current_submission(session, view.campaign_id, member_id)
+    submission = preconditions.get_current_submission(session, view.campaign_id, member_id)
     return not title or (submission.id is not None and not answer["shown"].submission)

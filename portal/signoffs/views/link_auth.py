@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import UTC, datetime
 from typing import Final
 
 from flask import g, request, url_for
@@ -12,7 +11,7 @@ from flask_login import current_user
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Actor, RequestGrant, get_code_request_id, system_actor
+from portal.core.actor import Actor, RequestGrant, get_code_request_id
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.identity import service as identity
@@ -91,7 +90,7 @@ def find_stored_session() -> StoredSession | None:
     """
     endpoint, arguments = request.endpoint or "", request.view_args or {}
 
-    def find(session: Session, _act: Actor) -> StoredSession | None:
+    def find(session: Session) -> StoredSession | None:
         member_id, letter_id = scope.find_member_and_letter(session, arguments)
         seat_id = request.form.get(SEAT_FIELD)
         stored.sort(
@@ -107,7 +106,7 @@ def find_stored_session() -> StoredSession | None:
         return None
 
     stored = code_sessions.list_stored()
-    return db.read(find, system_actor(datetime.now(UTC))) if stored else None
+    return db.fetch(find) if stored else None
 
 
 def prove(permission: Permission, about: str) -> Actor:

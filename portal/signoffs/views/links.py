@@ -8,23 +8,19 @@ accepted.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
 from functools import wraps
 
 from flask import redirect, request, session, url_for
 from flask.typing import ResponseReturnValue
 from flask_login import current_user
-from sqlalchemy.orm import Session
 
 from portal import db
-from portal.core.actor import Actor
-from portal.core.errors import FieldError, NotFound, PortalError, ValidationError
-from portal.core.i18n.messages import LANGUAGES, msg
+from portal.core.errors import FieldError, NotFound, PortalError
+from portal.core.i18n.messages import LANGUAGES
 from portal.identity.views.security import hide_url_from_referrer
 from portal.members.views.logo import send_logo
-from portal.signoffs import preconditions
-from portal.signoffs.answers.entry import get_signatory_style, parse_latin_name
-from portal.signoffs.answers.service import is_answer_recorded
+from portal.signoffs.answers.confirmation import check_link_answer
+from portal.signoffs.answers.entry import get_signatory_style
 from portal.signoffs.answers.signing_page import load_signing_page
 from portal.signoffs.forms.links import LinkForm, LinkTask
 from portal.signoffs.requests.service import LinkView
@@ -132,34 +128,18 @@ def _render_if_unready(opened: LinkView, token: str, form: LinkForm) -> Response
         return _render_letter(opened, token, form)
     try:
         if form.task.data == LinkTask.sign:
-            db.read(_check_answer, current_actor(), opened, form)
+            db.read(
+                check_link_answer,
+                current_actor(),
+                opened,
+                key=form.key.data or "",
+                title=form.title.data or "",
+                latin_name=form.latin_name.data or "",
+                **form.answer(),
+            )
     except PortalError as error:
         return _render_letter(opened, token, form, to_form_errors(error))
     return None
-
-
-def _check_answer(db_session: Session, act: Actor, opened: LinkView, form: LinkForm) -> None:
-    """Raise the error that would get the answer rejected, as far as the link may know."""
-    page, answer = load_signing_page(db_session, act, source=opened), form.answer()
-    if is_answer_recorded(db_session, page.round.id, opened.member_id, form.key.data or ""):
-        return  # The response was lost. Lead to the receipt, even if this answer closed the vote.
-    preconditions.require_open(page.round, act)
-    no_list = preconditions.SubmissionRef(None, None, 0)
-    preconditions.require_current(page.round, no_list, replace(form.shown, submission=None))
-    if form.approves and not page.is_title_optional and not (form.title.data or "").strip():
-        raise ValidationError([FieldError("title", msg("Enter your job title."))])
-    decision = preconditions.parse_decision(answer["decision"])
-    preconditions.validate_answer_content(
-        db_session,
-        page.round,
-        decision,
-        answer["consents"],
-        answer["reason"],
-        answer["reservation"],
-        member_id=opened.member_id,
-    )
-    if form.approves and page.asks_latin_name:
-        parse_latin_name(form.latin_name.data or "")
 
 
 def _render_letter(
