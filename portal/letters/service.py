@@ -171,9 +171,7 @@ def _end_supplements(session: Session, act: Actor, row: Issue) -> list[str]:
 def list_successors(session: Session, act: Actor, *, issue_id: str) -> tuple[str, ...]:
     """Return the references of the campaign's later letters that are in force and can supersede this one."""
     require_permission(act, Permission.letter_withdraw, to_look=True)
-    old = session.get(Issue, issue_id)
-    if old is None:
-        raise NotFound
+    old = queries.get_issue_row(session, issue_id)
     later = sa.select(Issue).where(
         Issue.campaign_id == old.campaign_id,
         Issue.reserved_at > old.reserved_at,
@@ -215,9 +213,7 @@ def _transition_issue(
 
 def get_issue(session: Session, act: Actor, issue_id: str) -> IssueView:
     """Return an issue for staff or a member on its roll. Raise `NotFound` for anyone else."""
-    row = session.get(Issue, issue_id)
-    if row is None:
-        raise NotFound
+    row = queries.get_issue_row(session, issue_id)
     _require_reader(session, act, row)
     return build_issue_view(session, row)
 
@@ -258,9 +254,7 @@ def list_campaign_issues(session: Session, campaign_id: str) -> tuple[IssueView,
 def get_full_record(session: Session, act: Actor, issue_id: str) -> Mapping[str, Any]:
     """Return the full record, which must never leave the association."""
     require_permission(act, Permission.record_read)
-    row = session.get(Issue, issue_id)
-    if row is None:
-        raise NotFound
+    row = queries.get_issue_row(session, issue_id)
     _require_not_void(row)
     return dict(row.record)
 
@@ -273,9 +267,7 @@ def get_edition(
     Staff may read both editions. Members on the roll may read the public edition, and signatories may also
     read the addressee edition if the association allows it.
     """
-    row = session.get(Issue, issue_id)
-    if row is None:
-        raise NotFound
+    row = queries.get_issue_row(session, issue_id)
     _require_reader(session, act, row)
     if not may_read_edition(session, act, issue_id, name):
         raise NotFound

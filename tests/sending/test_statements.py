@@ -9,7 +9,7 @@ from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
 from portal.core.errors import ValidationError
-from portal.letters.preflight.statements import check_statement
+from portal.letters.preflight.service import check_statement
 from portal.letters.record.schema import Consent, ScheduledWork
 from portal.signoffs import service as signoffs
 from tests.sending.test_joint_issuers import set_addressee

@@ -26,12 +26,14 @@ from portal.drafting.readiness.signatory_checks import check_typed_signatories
 from portal.drafting.text.document import Document
 from portal.letters.installation import Installation
 from portal.letters.issuance import snapshot
-from portal.letters.preflight import deadlines, disclosure, layout, publication, statements, supporters
+from portal.letters.preflight import deadlines, disclosure, layout, publication
 from portal.letters.preflight.contents import LetterContents, count_contents
 from portal.letters.preflight.findings import Finding
 from portal.letters.preflight.planned import build_planned_record
 from portal.letters.record import schema as records
+from portal.letters.record.supporters import list_supporters
 from portal.letters.register import queries
+from portal.lib.company_names import get_base_key
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.dto import IssuanceSnapshot
@@ -79,12 +81,47 @@ def run_preflight(
         *disclosure.check_disclosure(full, works, is_final=is_final),
         *disclosure.check_images(full),
         *publication.check_publication(full, works, choice),
-        *statements.check_statement(full, works),
-        *supporters.check_supporters(full),
+        *check_statement(full, works),
+        *_check_supporters(full),
         *layout.check_printing(publication.apply_publication_choice(full, choice), works),
         *(deadlines.check_deadlines(full, opened_on) if opened_on else ()),
     ]
     return tuple(sorted(findings, key=lambda finding: not finding.blocking))
+
+
+def check_statement(full: Mapping[str, Any], works: Sequence[records.ScheduledWork]) -> Iterator[Finding]:
+    """Warn of a salutation, and of the exhibits and works that the statement's one edition leaves out."""
+    if not is_statement(full["addressee"]):
+        return
+    blocks = (block for parts in full["sections"].values() for part in parts for block in part["blocks"])
+    if "supplements" not in full and any(block["kind"] == "salutation" for block in blocks):
+        message = msg("This statement has a salutation but no recipient. Remove it, or add a recipient.")
+        yield Finding("statement", message, fix="text")
+    for exhibit in full["exhibits"]:
+        if exhibit.get("addressee_only"):
+            message = msg(
+                "Exhibit %(n)s is for the recipient only, so this statement will show only its number.",
+                n=exhibit["number"],
+            )
+            yield Finding("statement", message, fix="exhibit")
+    if any(work.consent is records.Consent.addressee for work in works):
+        message = msg("Some works are for the recipient only, so this statement will not list them.")
+        yield Finding("statement", message, fix="works")
+
+
+def _check_supporters(full: Mapping[str, Any]) -> Iterator[Finding]:
+    """Warn of each supporter that is named like a member that signed. Staff may have added it later."""
+    member_keys = {
+        get_base_key(name) for entry in full["signatories"]["named"] for name in entry["names"].values()
+    }
+    for supporter in list_supporters(full):
+        for name in {name for name in supporter["names"].values() if get_base_key(name) in member_keys}:
+            message = msg(
+                "The supporter %(name)s has the same name as a member that signed. If they are one "
+                "organisation, void the supporter’s signature.",
+                name=name,
+            )
+            yield Finding("supporters", message)
 
 
 # --- Before the vote ---

@@ -9,7 +9,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.core.errors import Conflict
+from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.drafting import follow_ups
 from portal.letters.models import IN_FORCE_STATES, Edition, Issue, IssueState, Notice, NoticeKind
@@ -74,6 +74,14 @@ def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
 def get_issue_by_reference(session: Session, reference: str) -> Issue:
     """Return the issue with a reference taken from a record. It must exist."""
     return session.scalars(sa.select(Issue).where(Issue.reference == reference)).one()
+
+
+def get_issue_row(session: Session, issue_id: str) -> Issue:
+    """Return an issue by its id, or raise `NotFound`. The caller checks access."""
+    row = session.get(Issue, issue_id)
+    if row is None:
+        raise NotFound
+    return row
 
 
 def select_any_issue(campaign_id: str) -> sa.Exists:

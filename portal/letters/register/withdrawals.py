@@ -14,7 +14,6 @@ from typing import Any
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
-from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg_plural
 from portal.core.permissions import Permission
 from portal.letters.models import Issue
@@ -111,9 +110,7 @@ def list_withdrawal_details(
 ) -> tuple[tuple[WithdrawalDetail, ...], bool]:
     """Return the withdrawals, oldest first, and whether the quorum holds without them. For staff only."""
     require_permission(act, Permission.record_read)
-    row = session.get(Issue, issue_id)
-    if row is None:
-        raise NotFound
+    row = queries.get_issue_row(session, issue_id)
     withdrawn = tally.list_late_withdrawals(session, row.round_id)
     if not withdrawn:
         return (), True

@@ -7,9 +7,9 @@ reminders to a member that has just answered.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -30,15 +30,14 @@ from portal.signoffs.dto import ReminderView, RoundView
 from portal.signoffs.models import IS_MEMBER, Reminder, ReminderStage, RollEntry, Round, RoundState
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.extension import get_deadline_extensions
-from portal.signoffs.rounds.reminder_schedule import (
-    MIN_MANUAL_INTERVAL,
-    compute_next_reminder,
-    is_reminder_due,
-)
 from portal.signoffs.tally import get_round_row
 
 REMINDER_BATCH_SIZE: Final = 200
 """Maximum members reminded per transaction, since nobody can sign while it holds the round's lock."""
+MIN_SCHEDULED_INTERVAL: Final = timedelta(hours=12)
+"""A scheduled reminder is skipped if it would follow the last message about the round by less than this."""
+MIN_MANUAL_INTERVAL: Final = timedelta(days=1)
+"""The minimum time between a member's last reminder and a manual one."""
 
 
 @dataclass(frozen=True)
@@ -53,6 +52,23 @@ class ReminderResult:
     """Members with no requested signer, signatory or manager to email."""
     left: int = 0
     """Members deferred to the next batch."""
+
+
+def compute_next_reminder(days: Iterable[int], *, deadline: datetime, last: datetime) -> datetime | None:
+    """Return the time of the next scheduled reminder, or None if none is left before the deadline.
+
+    *days* lists days before the deadline (see `portal.members.reminder_settings`). *last* is when the member
+    was last notified: at opening, on an extension or by a reminder. Reminders missed during downtime are
+    coalesced into one, because sending it moves *last* past them all.
+    """
+    times = (deadline - timedelta(days=day) for day in sorted(days, reverse=True))
+    return next((at for at in times if at >= last + MIN_SCHEDULED_INTERVAL), None)
+
+
+def is_reminder_due(days: Iterable[int], *, deadline: datetime, last: datetime, at: datetime) -> bool:
+    """Return True if a scheduled reminder is due at time *at*."""
+    due = compute_next_reminder(days, deadline=deadline, last=last)
+    return due is not None and due <= at < deadline
 
 
 @dataclass(frozen=True)

@@ -18,7 +18,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.notifications import delivery
 from portal.signoffs import service as signoffs
-from portal.signoffs.rounds import reminder_schedule, reminders
+from portal.signoffs.rounds import reminders
 from tests.signoffs.rounds.test_extension import extend, publish_new_revision
 from tests.signoffs.scenario import AT, DEADLINE
 from tests.signoffs.test_emails import MAIL
@@ -43,7 +43,7 @@ NOON = datetime(2026, 12, 1, 12, tzinfo=UTC)
     ],
 )
 def test_next_reminder_is_computed_from_schedule_and_last_reminder(last, due):
-    assert reminder_schedule.compute_next_reminder((7, 3, 1), deadline=NOON, last=last) == due
+    assert reminders.compute_next_reminder((7, 3, 1), deadline=NOON, last=last) == due
 
 
 @given(
@@ -57,13 +57,11 @@ def test_reminder_schedule_respects_limits_after_any_downtime(days, open_hours, 
     at = opened
     for gap in gaps:
         at += timedelta(hours=gap)
-        if reminder_schedule.is_reminder_due(days, deadline=NOON, last=(sent or [opened])[-1], at=at):
+        if reminders.is_reminder_due(days, deadline=NOON, last=(sent or [opened])[-1], at=at):
             sent.append(at)
     assert len(sent) <= len(days)
     assert all(opened < sent_at < NOON for sent_at in sent)
-    assert all(
-        b - a >= reminder_schedule.MIN_SCHEDULED_INTERVAL for a, b in zip([opened, *sent], sent, strict=False)
-    )
+    assert all(b - a >= reminders.MIN_SCHEDULED_INTERVAL for a, b in zip([opened, *sent], sent, strict=False))
 
 
 # --- Scheduled reminders ---
