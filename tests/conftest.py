@@ -30,11 +30,9 @@ from portal.signoffs.rounds.preflight import configure_preflight
 from tests.support.column_limits import build_limit_triggers
 from tests.support.network import no_network  # noqa: F401 - autouse: blocks network access
 from tests.support.programs import POSTGRES, postgres_program
-from tests.support.statement_events import report_prepared_statements
 from tests.support.tiers import SHARED_DATA, SOAK, sample_size
 
 pytest_plugins = ["pytester", "tests.support.speedups"]
-report_prepared_statements()
 
 
 _MIN_FREE_BYTES = 6 << 30

@@ -10,7 +10,7 @@ from itertools import islice
 from typing import Any, Concatenate, Final, ParamSpec, TypeVar, overload
 
 import sqlalchemy as sa
-from sqlalchemy import types
+from sqlalchemy import exc, types
 from sqlalchemy.dialects import postgresql, sqlite
 from sqlalchemy.ext.compiler import compiles
 from sqlalchemy.orm import Session
@@ -18,16 +18,22 @@ from sqlalchemy.sql.compiler import SQLCompiler
 from sqlalchemy.sql.functions import FunctionElement
 
 from portal.db.columns import Base
-from portal.db.compiled import CompiledStatement, wrap_driver_error
-from portal.db.sessions import ReadOnlySession, cached_query, is_sqlite, prime_query
+from portal.db.sessions import cached_query, is_sqlite, prime_query
 
 P = ParamSpec("P")
 T = TypeVar("T")
 M = TypeVar("M", bound=Base)
 
-_MAX_PRECOMPILED_ITEMS: Final = 8
-"""Up to this many ids in an IN list, or rows in an INSERT, each count gets its own compiled statement."""
-_compiled: dict[Hashable, CompiledStatement] = {}
+_ERROR_CLASSES: Final = (
+    exc.DataError,
+    exc.IntegrityError,
+    exc.InterfaceError,
+    exc.InternalError,
+    exc.NotSupportedError,
+    exc.OperationalError,
+    exc.ProgrammingError,
+)
+"""SQLAlchemy's wrappers for the driver's exceptions of the same names (PEP 249)."""
 
 
 def execute_compiled(
@@ -38,20 +44,16 @@ def execute_compiled(
 ) -> Sequence[Any]:
     """Execute ``build(*shape)`` with the parameters *given*, and return its rows.
 
-    The statement is built once per *shape*. Internal to `portal.db`.
+    The statement is built once per *shape*: building it and computing its key in SQLAlchemy's cache of
+    compiled SQL take longer than a simple query. Internal to `portal.db`.
     """
-    bind = session.get_bind()
-    key = bind.dialect.name, build, shape
-    if (statement := _compiled.get(key)) is None:
-        statement = _compiled[key] = CompiledStatement(build(*shape), bind.dialect)
-    # No transaction is needed: at READ COMMITTED each statement has its own snapshot, and plain reads hold no
-    # locks.
-    is_alone = (
-        isinstance(session, ReadOnlySession) and not session.in_transaction() and not is_sqlite(session)
-    )
-    if is_alone and statement.only_reads and isinstance(bind, sa.Engine):
-        return statement.rows_alone(bind, given)
-    return statement.rows(_flush_and_get_connection(session), given)
+    result = _flush_and_get_connection(session).execute(_build_once(build, *shape), given)
+    return result.all() if result.returns_rows else []
+
+
+@cache
+def _build_once(build: Callable[..., sa.Executable], *shape: Hashable) -> sa.Executable:
+    return build(*shape)
 
 
 def _flush_and_get_connection(session: Session) -> sa.Connection:
@@ -76,33 +78,17 @@ def prepared_query(build: Callable[..., Any]) -> Callable[..., Sequence[Any]]:
     """
     # Without the prefix, an UPDATE would also set any column that has the name of a parameter.
     names = tuple(f"arg_{name}" for name in inspect.signature(build).parameters)
-    for_many = cache(lambda: build(*map(sa.bindparam, names)))
 
-    def for_few(*param_names: str | tuple[str, ...]) -> Any:
-        return build(
-            *(
-                sa.bindparam(name) if isinstance(name, str) else [*map(sa.bindparam, name)]
-                for name in param_names
-            )
-        )
+    def build_with_placeholders() -> Any:
+        return build(*map(sa.bindparam, names))
 
-    def afresh(session: Session, *args: Any) -> Sequence[Any]:
-        values = dict(zip(names, args, strict=True))
-        param_names: list[str | tuple[str, ...]] = [*names]
-        for number, arg in enumerate(args):
-            if isinstance(arg, tuple):
-                if len(arg) > _MAX_PRECOMPILED_ITEMS:
-                    return _flush_and_get_connection(session).execute(for_many(), values).all()
-                expanded = {f"{names[number]}__{index}": value for index, value in enumerate(arg)}
-                values, param_names[number] = values | expanded, tuple(expanded)
-        return execute_compiled(session, for_few, tuple(param_names), values)
+    @cached_query
+    def execute(session: Session, *args: Any) -> Sequence[Any]:
+        if () in args:
+            return ()
+        return execute_compiled(session, build_with_placeholders, (), dict(zip(names, args, strict=True)))
 
-    remembered = cached_query(afresh)
-
-    def ask(session: Session, *args: Any) -> Sequence[Any]:
-        return () if () in args else remembered(session, *args)
-
-    return ask
+    return execute
 
 
 def get_row(session: Session, model: type[M], *key: Any) -> M | None:
@@ -215,7 +201,7 @@ def dialect_insert(session: Session, table: type[Base]) -> Any:
 def insert_if_absent(session: Session, table: type[Base], key: str, /, **values: Any) -> bool:
     """Insert a row unless the unique column *key* conflicts, and return whether it was inserted.
 
-    The statement is precompiled, for rows that every action writes.
+    The statement is built once, for rows that every action writes.
     """
     return bool(
         execute_compiled(
@@ -230,34 +216,15 @@ def _build_insert_if_absent(on_sqlite: bool, table: sa.Table, key: str, *names: 
     return statement.on_conflict_do_nothing(index_elements=[key]).returning(table.c[key])
 
 
-def _build_multirow_insert(table: sa.Table, count: int, *names: str) -> sa.Insert:
-    return table.insert().values(
-        [
-            {name: sa.bindparam(f"{name}__{n}", type_=table.c[name].type) for name in names}
-            for n in range(count)
-        ]
-    )
-
-
 def bulk_insert(
     session: Session, table: sa.FromClause, rows: Iterable[Mapping[str, Any]], *, batch: int = 5_000
 ) -> int:
     """Insert rows without the ORM, in batches to bound memory use, and return their count."""
     assert isinstance(table, sa.Table)
     remaining, count = iter(rows), 0
-    # A multi-row INSERT saves round trips, which SQLite does not have, but is compiled for each row count.
-    max_precompiled = 1 if is_sqlite(session) else _MAX_PRECOMPILED_ITEMS
     while chunk := list(islice(remaining, batch)):
         count += len(chunk)
-        if len(chunk) > max_precompiled or len(chunk[0]) < len(
-            table.columns
-        ):  # Only SQLAlchemy can fill in defaults.
-            session.execute(table.insert(), chunk)
-        else:
-            params = {
-                f"{name}__{n}": value for n, record in enumerate(chunk) for name, value in record.items()
-            }
-            execute_compiled(session, _build_multirow_insert, (table, len(chunk), *chunk[0]), params)
+        _flush_and_get_connection(session).execute(_build_once(sa.insert, table), chunk)
     return count
 
 
@@ -284,10 +251,24 @@ def bulk_copy(session: Session, table: sa.FromClause, columns: Mapping[str, Sequ
 
 
 def _copy_rows(connection: sa.Connection, sql: str, rows: Iterable[Sequence[Any]]) -> None:
+    """Run COPY on the driver's connection, because SQLAlchemy has no API for it."""
     driver: Any = connection.connection.driver_connection
     try:
         with driver.cursor() as cursor, cursor.copy(sql) as copy:
             for row in rows:
                 copy.write_row(row)
     except connection.dialect.loaded_dbapi.Error as error:
-        raise wrap_driver_error(connection, sql, error) from error
+        raise _wrap_driver_error(connection, sql, error) from error
+
+
+def _wrap_driver_error(connection: sa.Connection, sql: str, error: Any) -> Exception:
+    """Wrap an *error* from *sql* that ran on the driver in a `DBAPIError`.
+
+    After a disconnect the pool is replaced. Otherwise each pooled connection would wait for the same timeout.
+    """
+    if connection.dialect.is_disconnect(error, connection.connection, None):
+        connection.invalidate(error)
+        connection.engine.dispose()
+    driver = connection.dialect.loaded_dbapi
+    matching = (kind for kind in _ERROR_CLASSES if isinstance(error, getattr(driver, kind.__name__)))
+    return next(matching, exc.DBAPIError)(sql, None, error)

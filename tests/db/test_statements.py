@@ -72,7 +72,7 @@ def test_bulk_insert_fails_in_a_read_transaction(database):
 
 @ON_POSTGRES
 @pytest.mark.parametrize("divisor", [1, 0, object()], ids=["row", "server error", "client error"])
-def test_transaction_still_rolls_back_after_an_autocommit_read(database, divisor):
+def test_transaction_still_rolls_back_after_a_prepared_read(database, divisor):
     with suppress(DBAPIError):
         read(db.prepared_query(lambda by: sa.select(sa.literal(1) // sa.cast(by, sa.Integer))), divisor)
     with suppress(KeyError), db.transaction() as session:
@@ -157,3 +157,22 @@ def test_listeners_see_every_execution_of_a_prepared_query(database):
 def test_a_prepared_query_accepts_a_constant_without_a_literal_form(database):
     constant = sa.literal({"a": 1}, sa.JSON)
     assert read(db.prepared_query(lambda: sa.select(constant))) == [({"a": 1},)]
+
+
+@ON_POSTGRES
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_deprecated_statement_classes_return_the_same_rows(database):
+    from portal.db.compiled import CompiledStatement
+    from portal.db.reused_cursors import ReusedCursorQuery
+
+    run(db.bulk_insert, LogHead.__table__, [{"id": 1, "size": 5}])
+    select = sa.select(LogHead.size, sa.literal({"a": 1}, db.Json).label("constant"))
+    select = select.where(LogHead.id == sa.bindparam("key"))
+    statement = CompiledStatement(select, database.read.dialect)
+    query = ReusedCursorQuery(select, database.read.dialect)
+    assert statement.only_reads
+    assert query.is_supported
+    with database.read.connect() as connection:
+        [row] = query.fetch(connection.connection, {"key": 1})
+    assert (row.size, row.constant) == (5, {"a": 1})
+    assert statement.rows_alone(database.read, {"key": 1}) == [row]
