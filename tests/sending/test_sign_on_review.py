@@ -19,7 +19,7 @@ from portal.notifications.delivery import deliver_due
 from portal.notifications.inbox import read_inbox_message
 from portal.rehearsal import scenario
 from portal.sending.sign_on import queue, review
-from portal.sending.sign_on.flags import is_free_mail
+from portal.sending.sign_on.queue import is_free_mail
 from portal.signoffs import service as signoffs
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import SignOnRequest

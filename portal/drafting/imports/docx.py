@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import io
+import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import takewhile
-from typing import Any
+from typing import Any, Final
+
+from PIL import Image
 
 from portal.core.errors import ValidationError
 from portal.core.gc_pause import pause_gc
@@ -24,12 +28,18 @@ from portal.drafting.docx.drawings import DocxImage
 from portal.drafting.docx.package import DocxParts
 from portal.drafting.docx.reader import get_source_digest, read_char_stream
 from portal.drafting.docx.structure import APPENDIX_STYLE, PassageKind, W
-from portal.drafting.imports.images import prepare_imported_image
+from portal.drafting.images import prepare_image
 from portal.drafting.imports.languages import detect_language
 from portal.drafting.imports.losses import Body, Loss
 from portal.drafting.text.blocks import HEAD_KINDS, Heading
-from portal.drafting.text.document import LANGUAGE, MAX_IMAGES, Block, BlockKind
+from portal.drafting.text.document import LANGUAGE, MAX_IMAGES, Block, BlockKind, BodyImage
 from portal.drafting.text.inline import Run, escape_inline, normalize_inline, write_inline
+from portal.lib.pdf.images import describe_image
+
+_MAX_SIZE: Final = (1_800, 1_800)
+"""In pixels. A PNG of this size is never too large for `prepare_image`."""
+_METADATA_OR_END: Final = re.compile(rb"\xff[\xe0-\xef\xfe\xd9]")
+"""The JPEG markers of application data, of a comment and of the end of the image."""
 
 
 @dataclass
@@ -140,3 +150,36 @@ def _add_exported_paragraph(body: WordBody, runs: Sequence[Run], mark: Paragraph
         body.add_heading(runs, mark.format.heading, appendix=mark.style.startswith(APPENDIX_STYLE))
     else:
         _add_paragraph(body, runs, mark)
+
+
+def prepare_imported_image(image: DocxImage) -> tuple[BodyImage, bytes]:
+    """Like `prepare_image`, but keep only what the document shows: the rest may be confidential.
+
+    A JPEG file that was prepared before is returned as it is, so that it survives an export and import.
+    Raises `ValidationError` for an unusable file, and `ValueError` if cropping leaves nothing.
+    """
+    body_image, prepared = prepare_image(image.data)  # This also rejects files that are unsafe to decode.
+    if image.is_transformed:
+        return prepare_image(_transform(image))
+    if _is_prepared_jpeg(image.data, prepared):
+        return BodyImage(**describe_image(image.data)), image.data
+    return body_image, prepared
+
+
+def _is_prepared_jpeg(data: bytes, prepared: bytes) -> bool:
+    """Return True if *data* has the same header as its *prepared* copy, and nothing else but the pixels."""
+    header, is_jpeg, _ = prepared.partition(b"\xff\xc4")  # Everything before the Huffman tables.
+    is_plain = data.endswith(b"\xff\xd9") and not _METADATA_OR_END.search(data[len(header) : -2])
+    return bool(is_jpeg) and data.startswith(header) and is_plain
+
+
+def _transform(image: DocxImage) -> bytes:
+    left, top, right, bottom = image.crop
+    with Image.open(io.BytesIO(image.data)) as source:
+        width, height = source.size
+        box = (left * width, top * height, (1 - right) * width, (1 - bottom) * height)
+        shown = source.convert("RGBA").crop(box)
+    shown.thumbnail(_MAX_SIZE)
+    file = io.BytesIO()
+    shown.rotate(-image.angle, Image.Resampling.BICUBIC, expand=True).save(file, "PNG", compress_level=1)
+    return file.getvalue()

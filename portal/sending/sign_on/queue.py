@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -14,12 +16,13 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import follow_ups
 from portal.drafting import service as drafting
+from portal.identity.people.email_addresses import address_key
 from portal.letters.register.queries import find_live_issue
 from portal.letters.signer_summary import find_letter_withdrawal
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
+from portal.lib.company_names import list_similarity_keys
 from portal.members.service import MemberView, list_members
-from portal.sending.matching import list_possible_members
-from portal.sending.sign_on.flags import NameIndex, find_lookalikes, get_domain, is_free_mail
+from portal.sending.matching import get_name_keys, list_possible_members
 from portal.sending.signers import Signer
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
@@ -28,6 +31,15 @@ from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.sign_on.links import get_link
 from portal.signoffs.sign_on.models import RequestState, SignOnRequest
 from portal.signoffs.supporters import SignOnAnswer, Supporter, find_signed_text, list_supporters
+
+_FREE_MAIL_HOSTS: Final = frozenset(
+    "126 163 aol daum docomo ezweb fastmail gmail gmx googlemail hotmail icloud live msn naver "  # noqa: SIM905
+    "outlook proton protonmail qq tutanota yahoo yandex ymail zoho".split()
+)
+"""Providers that have a domain in many countries, such as ``yahoo.co.jp``."""
+_FREE_MAIL_DOMAINS: Final = frozenset(
+    {"au.com", "free.fr", "i.softbank.jp", "mac.com", "mail.com", "mail.ru", "me.com", "pm.me", "web.de"}
+)
 
 
 @dataclass(frozen=True)
@@ -70,7 +82,7 @@ class Queue:
     """Why no request can be accepted now. Rejecting is always possible."""
     requests: Sequence[PendingRequest]
     supporters: Sequence[Supporter]
-    listed: NameIndex
+    listed: _NameIndex
 
     @property
     def unflagged(self) -> list[PendingRequest]:
@@ -129,9 +141,11 @@ def _is_sealed(session: Session, view: RoundView) -> bool:
     return issue is not None and issue.sealed_at is not None
 
 
-def _index_names(session: Session, rounds: Sequence[RoundView], supporters: Sequence[Supporter]) -> NameIndex:
+def _index_names(
+    session: Session, rounds: Sequence[RoundView], supporters: Sequence[Supporter]
+) -> _NameIndex:
     """Index everyone who is printed, or who may still be printed by using a personal link."""
-    index = NameIndex()
+    index = _NameIndex()
     for view in rounds:
         unissued = () if view.frozen_at else tally.get_roll(session, view.id, supporters=True)
         for line in (*tally.get_roll(session, view.id), *unissued):
@@ -165,7 +179,7 @@ def _load_requests(
     original: RoundView,
     gathering: RoundView | None,
     supporters: Sequence[Supporter],
-    listed: NameIndex,
+    listed: _NameIndex,
 ) -> list[PendingRequest]:
     query = sa.select(SignOnRequest).filter_by(letter_id=original.letter_id, state=RequestState.pending)
     rows = session.scalars(query.order_by(SignOnRequest.confirmed_at, SignOnRequest.id))
@@ -178,7 +192,7 @@ def _load_requests(
         if find_signed_text(session, original, shown)
         and (gathering is original or shown.revision == original.revision_digest)
     }
-    lookalikes = find_lookalikes(
+    lookalikes = _find_lookalikes(
         [(answer.organisation, answer.email) for answer in answers.values()],
         [(name, _get_email(one)) for one in supporters for name in one.line.names.values()],
     )
@@ -224,7 +238,7 @@ def _match_members(session: Session, act: Actor, answers: Sequence[SignOnAnswer]
     """Return the members that each answer resembles, or else the one with the same email domain."""
     registry = list_members(session, act)
     by_domain = {
-        get_domain(member.contact_email): [member]
+        _get_domain(member.contact_email): [member]
         for member in registry
         if member.contact_email and not is_free_mail(member.contact_email)
     }
@@ -232,7 +246,7 @@ def _match_members(session: Session, act: Actor, answers: Sequence[SignOnAnswer]
         registry, (Signer(one.organisation, one.name, one.email) for one in answers)
     )
     return [
-        found or by_domain.get(get_domain(one.email), []) for one, found in zip(answers, named, strict=True)
+        found or by_domain.get(_get_domain(one.email), []) for one, found in zip(answers, named, strict=True)
     ]
 
 
@@ -245,3 +259,43 @@ def _list_unanswered_ids(session: Session, act: Actor, view: RoundView | None) -
         *tally.list_members_with_withdrawals(session, view.id),
     }
     return {line.member_id for line in tally.get_roll(session, view.id)} - answered
+
+
+def _get_domain(email: str) -> str:
+    """Return the normalised domain of an email address."""
+    return address_key(email).rpartition("@")[2]
+
+
+def is_free_mail(email: str) -> bool:
+    """Return True if a well-known provider gives such addresses to the public."""
+    domain = _get_domain(email)
+    return domain in _FREE_MAIL_DOMAINS or domain.partition(".")[0] in _FREE_MAIL_HOSTS
+
+
+class _NameIndex:
+    """The organisations on a letter. "Nova" and "Nova Ltd" are the same one, but "Nova GmbH" is another."""
+
+    def __init__(self) -> None:
+        self._names: dict[str, Mapping[str, str]] = {}
+
+    def add(self, names: Mapping[str, str]) -> None:
+        """Record an organisation's names, which are keyed by language."""
+        self._names |= {key: names for name in names.values() for key in get_name_keys(name)[0]}
+
+    def find(self, name: str) -> Mapping[str, str] | None:
+        """Return the names of the recorded organisation that *name* refers to."""
+        return next((self._names[key] for key in sorted(get_name_keys(name)[1]) if key in self._names), None)
+
+
+def _find_lookalikes(entries: Sequence[tuple[str, str]], others: Iterable[tuple[str, str]]) -> list[str]:
+    """Return, for each (name, email), the name of another with a similar name or the same address, or ""."""
+    everyone = [*entries, *others]
+    keys = [[*list_similarity_keys(name), address_key(email) or name] for name, email in everyone]
+    holders = defaultdict(list)
+    for position, own in enumerate(keys):
+        for key in set(own):
+            holders[key].append(position)
+    return [
+        next((everyone[other][0] for key in own for other in holders[key][:2] if other != position), "")
+        for position, own in enumerate(keys[: len(entries)])
+    ]

@@ -6,7 +6,7 @@ import pytest
 
 from portal.drafting.docx.drawings import DocxImage
 from portal.drafting.docx.writer import write_docx
-from portal.drafting.imports.images import prepare_imported_image
+from portal.drafting.imports.docx import prepare_imported_image
 from portal.drafting.imports.reader import ImportedLetter, import_file
 from portal.drafting.text.blocks import Heading, build_sections, list_entries
 from portal.drafting.text.document import Block, BlockKind

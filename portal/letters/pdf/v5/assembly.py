@@ -7,9 +7,8 @@ from collections.abc import Iterator, Sequence
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.v5.body import layout_signed_text, layout_translations
 from portal.letters.pdf.v5.exhibits import layout_exhibits
-from portal.letters.pdf.v5.list_annex import layout_list_annex
 from portal.letters.pdf.v5.pages import mark_language
-from portal.letters.pdf.v5.schedule import layout_schedule
+from portal.letters.pdf.v5.schedule import layout_list_annex, layout_schedule
 from portal.letters.pdf.v5.signatories import layout_signatories
 from portal.letters.pdf.v5.verification_page import layout_verification_page
 from portal.letters.record.schedule import ScheduleRow
