@@ -94,11 +94,6 @@ def build_board_spec(board: CampaignBoard, language: str) -> TableSpec:
     return replace(spec, columns=columns, sort="name", choices=(*spec.choices, *more))
 
 
-def needs_contacts(wanted: TableQuery) -> bool:
-    """Return True if `select_board_page` needs every member's last contact for this query."""
-    return wanted.sort in {"answer", "last"} or wanted.of("vote") in {"lost", "locked"}
-
-
 def select_board_page(
     table: TableSpec, wanted: TableQuery, board: CampaignBoard, contacts: Mapping[str, LastContact]
 ) -> TablePage[BoardRow]:

@@ -67,17 +67,6 @@ def _compile_names_pattern(
     return re.compile("|".join(map(re.escape, all_names)) or r"(?!)"), frozenset(secret)
 
 
-def find_hidden_names(
-    value: Any, shown: Sequence[Mapping[str, Any]], hidden: Sequence[Mapping[str, Any]]
-) -> tuple[str, ...]:
-    """Return the distinct names of hidden members that occur in the strings of *value*."""
-    matcher = Matcher(
-        (name for member in hidden for name in list_member_names(member)),
-        visible_names=(name for member in shown for name in list_member_names(member)),
-    )
-    return tuple(dict.fromkeys(mention.term for mention in matcher.find(value) if mention.is_certain))
-
-
 def list_member_names(member: Mapping[str, Any]) -> list[str]:
     """Return a member's names in all languages, and its legal name."""
     return [name for name in (*member["names"].values(), member.get("legal_name")) if name]

@@ -24,7 +24,6 @@ from portal.lib.pdf.text.font_fallback import (
     FontFamily,
     GlyphRun,
     NeedsShapingError,
-    total_width,
 )
 from portal.lib.pdf.text.font_files import FontFace, Glyph
 from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter
@@ -297,8 +296,3 @@ def _build_to_unicode_cmap(used: _FontUsage) -> bytes:
         out.append("endbfchar")
     out.append("endcmap CMapName currentdict /CMap defineresource pop end end")
     return "\n".join(out).encode("ascii")
-
-
-def get_text_width(family: FontFamily, text: str, size: float) -> float:
-    """Return the width of *text* in points."""
-    return total_width(family.runs(text)) * size / 1000
