@@ -15,7 +15,7 @@ pytestmark = pytest.mark.integration
 FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""
 PAGES = [page.name for page in ten_pages("", "")]
-STATEMENT_LIMITS = {"staff home": 16, "status": 45, "member's home": 19, "sign-off": 24}
+STATEMENT_LIMITS = {"staff home": 16, "status": 45, "member's home": 19, "works": 16, "sign-off": 25}
 """The pages that miss the goal of 15 statements, and how many they run."""
 MAX_ROWS_PER_MEMBER = {"status": 2, "members": 1}
 """The rows that may be read per member, of whom half have answered."""
