@@ -38,7 +38,7 @@ def test_label_is_printable_in_both_languages_with_the_same_placeholders(key):
 def test_every_pdf_label_is_used():
     source = "".join(
         path.read_text(encoding="utf-8")
-        for path in (ROOT / "portal/letters/pdf").glob("*.py")
+        for path in (ROOT / "portal/letters/pdf").rglob("*.py")
         if path.name != "labels.py"
     )
     dynamic_prefixes = (
