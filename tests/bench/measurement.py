@@ -54,12 +54,12 @@ class Row:
 
     If *theirs* is given (the baseline named *against*, interleaved with *ours*), *goal* bounds their ratio.
     Otherwise it bounds *ours*, in its unit. *note* says what was measured, such as the worst page. With
-    *percent*, the ratio and the goal are percentages.
+    *percent*, the ratio and the goal are percentages. A row without a goal is only reported.
     """
 
     work: str
     ours: Attempts
-    goal: float
+    goal: float | None
     against: str = ""
     theirs: Attempts | None = None
     at_least: bool = False
@@ -77,7 +77,9 @@ class Row:
 
     @property
     def is_met(self) -> bool:
-        """Whether the median is within the goal."""
+        """Whether the median is within the goal, if there is one."""
+        if self.goal is None:
+            return True
         return self.result.middle >= self.goal if self.at_least else self.result.middle <= self.goal
 
 

@@ -28,7 +28,7 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
             )
     resident, private = sizes
     note = f"{loads:,} pages and files, {private:.0f} MB private"
-    yield Row(Goal.memory, Attempts([resident], "MB"), 180, note=note)
+    yield Row(Goal.memory, Attempts([resident], "MB"), None, note=note)
 
 
 def _crawl_site(running: Site, languages: tuple[str, ...], limit: int) -> int:

@@ -25,7 +25,8 @@ def format_rows(results: Sequence[Result]) -> dict[str, str]:
     for work in dict.fromkeys(str(row.work) for row in rows):
         own = [row for row in rows if row.work == work]
         cells = ["; ".join(filter(None, column)) for column in zip(*map(_format_cells, own), strict=True)]
-        lines[work] = format_line([work, *cells, "met" if all(row.is_met for row in own) else MISSED])
+        result = "met" if all(row.is_met for row in own) else MISSED
+        lines[work] = format_line([work, *cells, result if cells[-1] else ""])
     return lines
 
 
@@ -39,7 +40,7 @@ def _format_cells(row: Row) -> tuple[str, str, str, str]:
         f"{row.note}: {row.ours}" if row.note else str(row.ours),
         ": ".join(filter(None, (row.against, str(row.theirs)))) if row.theirs else "",
         str(row.result) if row.theirs else "",
-        f"{'≥' if row.at_least else '≤'} {Attempts([row.goal], row.result.unit)}",
+        "" if row.goal is None else f"{'≥' if row.at_least else '≤'} {Attempts([row.goal], row.result.unit)}",
     )
 
 

@@ -55,3 +55,8 @@ def test_performance_page_lists_every_goal_and_explains_missed_ones():
     page = PAGE.read_text("utf-8")
     assert all(f"| {goal} |" in table.read_block(page, "goals") for goal in Goal)
     assert all(table.find_causes(page).values())
+
+
+def test_row_without_a_goal_is_neither_met_nor_missed():
+    (line,) = table.format_rows([Row(Goal.memory, Attempts([200], "MB"), None)]).values()
+    assert line == f"| {Goal.memory} | 200 MB |  |  |  |  |"

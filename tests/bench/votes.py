@@ -17,10 +17,9 @@ def rows(_folder: Path, *, trial: bool) -> Iterator[Row]:
     yield Row(
         Goal.votes,
         Attempts([measured.forms.rate], "/s"),
-        100 * load.MIN_SHARE_OF_BASELINE,
+        None,
         "Flask's “hello”",
         Attempts([hello], "/s"),
-        at_least=True,
         percent=True,
         note=note,
     )

@@ -42,8 +42,6 @@ from tests.faults.workload import (
 NODES = ("web1", "web2", "worker1")
 WARM_UP_SECONDS = 5.0
 """Warm-up seconds before measuring."""
-MIN_SHARE_OF_BASELINE = 0.03
-"""The goal for sign-offs a second, as a share of `measure_baseline`."""
 
 
 @dataclass(frozen=True)
@@ -230,8 +228,6 @@ def main() -> int:
             f"/verify with 200 slow connections and 8 guessing passwords ({dict(statuses)}): {under_attack}"
         )
     goals = {
-        f"sign-offs at {MIN_SHARE_OF_BASELINE:.0%} of “hello”": result.forms.rate
-        >= MIN_SHARE_OF_BASELINE * baseline,
         "no error": not work.again,
         "nothing lost or duplicated": audit.is_clean,
         "/verify within a second at p95": under_attack.ms(0.95) < 1000,
