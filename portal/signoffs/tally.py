@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import msg_plural
+from portal.core.i18n.messages import msg, msg_plural
 from portal.drafting import service as drafting
 from portal.signoffs import amendment_rules, consents, vote_groups
 from portal.signoffs.amendment_rules import AmendmentView, AnswerTerms, AnswerValidity, get_answer_validity
@@ -117,6 +117,14 @@ def get_round_row(session: Session, round_id: str) -> Round:
 def get_roll(session: Session, round_id: str, *, supporters: bool = False) -> tuple[RollLine, ...]:
     """Return the frozen roll's members, or its *supporters* instead, ordered by member id."""
     return tuple(to_roll_line(row) for row in _query_roll(session, round_id, supporters))
+
+
+def get_roll_line(session: Session, round_id: str, member_id: str) -> RollLine:
+    """Return a member's or a supporter's line of the roll. Raises `NotFound`."""
+    row = db.get_row(session, RollEntry, round_id, member_id)
+    if row is None:
+        raise NotFound(msg("This company was not asked to sign this letter."))
+    return to_roll_line(row)
 
 
 def get_member_round_ids(session: Session, member_id: str) -> frozenset[str]:

@@ -18,10 +18,10 @@ from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.signoffs import preconditions, tally
-from portal.signoffs.answers.entry import parse_latin_name
+from portal.signoffs.answers.entry import get_printed_signer, parse_latin_name, wants_latin_name
 from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
-from portal.signoffs.answers.signing_page import load_signing_page
+from portal.signoffs.answers.signing_page import may_have_signed
 from portal.signoffs.consents import narrow_consents
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import Decision, Round
@@ -48,25 +48,26 @@ def check_link_answer(
     session: Session, act: Actor, /, link: LinkView, *, key: str, title: str, latin_name: str, **answer: Any
 ) -> None:
     """Raise the error that `submit_answer` would raise, as far as a link without a code may know."""
-    page = load_signing_page(session, act, source=link)
-    if is_answer_recorded(session, page.round.id, link.member_id, key):
+    view = link.round
+    assert view is not None  # A draft takes no answers.
+    if is_answer_recorded(session, view.id, link.member_id, key):
         return  # The response was lost. Lead to the receipt, even if this answer closed the round.
-    preconditions.require_open(page.round, act)
+    preconditions.require_open(view, act)
     no_list = preconditions.SubmissionRef(None, None, 0)
-    preconditions.require_current(page.round, no_list, replace(answer["shown"], submission=None))
+    preconditions.require_current(view, no_list, replace(answer["shown"], submission=None))
     approves = answer["decision"] in _APPROVALS
-    if approves and not page.is_title_optional and not title.strip():
+    if approves and not may_have_signed(view, is_supporter=link.for_supporter) and not title.strip():
         raise ValidationError([FieldError("title", msg("Enter your job title."))])
     preconditions.validate_answer_content(
         session,
-        page.round,
+        view,
         preconditions.parse_decision(answer["decision"]),
         answer["consents"],
         answer["reason"],
         answer["reservation"],
         member_id=link.member_id,
     )
-    if approves and page.asks_latin_name:
+    if approves and wants_latin_name(get_printed_signer(view.frame, link.member_id, link.name), view.subject):
         parse_latin_name(latin_name)
 
 
@@ -83,9 +84,8 @@ def submit_answer(
         title = title.strip() or act.authority
     if approves and earlier:
         row = db.lock_row_shared(session, Round, round_id)
-        member_id = preconditions.lock_roll_entry(
-            session, act, row
-        ).member_id  # So that no colleague answers in between.
+        # Lock the roll entry now, so that no colleague answers between this check and the sign-off.
+        member_id = preconditions.lock_roll_entry(session, act, row).member_id
         view = tally.build_round_view(session, row)
         if _needs_confirmation(session, view, member_id, title, earlier, answer) and not is_answer_recorded(
             session, round_id, member_id, answer["key"]

@@ -75,6 +75,11 @@ def _if_printable(text: str) -> str:
     return "" if is_refused else text
 
 
+def get_printed_signer(frame: Mapping[str, Any], member_id: str, signer: str) -> str:
+    """Return the signer's name as the letter would print it, or "" if it would not."""
+    return _if_printable(signer) if _prints_signer(frame, member_id) else ""
+
+
 def _clean_title(title: Mapping[str, str]) -> dict[str, str]:
     return {language: line for language, text in title.items() if (line := _if_printable(text))}
 

@@ -476,7 +476,7 @@ def _create_reservation(
 
 def build_receipt_view(session: Session, row: Signoff, view: RoundView | None = None) -> ReceiptView:
     """Return a sign-off's receipt. Pass the round's *view* if already loaded. Package-internal."""
-    view = view or tally.build_round_view(session, session.get_one(Round, row.round_id))
+    view = view or tally.build_round_view(session, tally.get_round_row(session, row.round_id))
     view = restrict_to_supporter(view) if row.act.get("supporter") else view
     about = row.act["round"]
     if "subject" not in about:  # Early sign-offs stored only the letter's id.

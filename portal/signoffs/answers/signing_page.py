@@ -80,13 +80,17 @@ class SigningPage:
     @property
     def is_title_optional(self) -> bool:
         """Whether a link may leave the job title empty, because the company may have given one before."""
-        may_have_signed = self.round.number > 1 or bool(self.round.amendments) or self.line.is_supporter
-        return self.own is None and may_have_signed
+        return self.own is None and may_have_signed(self.round, is_supporter=self.line.is_supporter)
 
     @property
     def asks_latin_name(self) -> bool:
         """Whether the signer can give their name in Latin script as well."""
         return wants_latin_name(self.entry.signer, self.document.languages)
+
+
+def may_have_signed(view: RoundView, *, is_supporter: bool) -> bool:
+    """Return True if a company could have signed an earlier text. This reveals nothing about its answers."""
+    return view.number > 1 or bool(view.amendments) or is_supporter
 
 
 def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -> SigningPage:
@@ -142,7 +146,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
 def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
     view = link.round
     assert view is not None  # A draft has a page of its own.
-    line = tally.to_roll_line(session.get_one(RollEntry, (view.id, link.member_id)))
+    line = tally.get_roll_line(session, view.id, link.member_id)
     return SigningPage(
         round=view,
         line=line,

@@ -26,7 +26,7 @@ from portal.identity import service as identity
 from portal.notifications import mailer, outbox
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.requests.stage import get_request_stage
+from portal.signoffs.requests.stage import Stage
 from portal.signoffs.sign_on.models import SignOnRequest
 
 CODE_LIFETIME: Final = timedelta(minutes=10)
@@ -52,14 +52,14 @@ def send_code(session: Session, act: Actor, *, token: str) -> None:
 
 def send_request_code(session: Session, act: Actor, *, request_id: str | None) -> None:
     """Like `send_code`, for a request that the caller has already identified."""
-    row = _lock_for_code(session, act, request_id)
+    row, stage = _lock_for_code(session, act, request_id)
     limits = rate_limits.get_rate_limits("code-email", act, request=row.id)
     rate_limits.count_attempt(session, act, limits=limits)
     log.append(session, act, "signoffs:code:sent", row.id, {})
     context = {
         "reader": row.name,
-        "member": links.get_member_names(session, row),
-        "subject": dict(get_request_stage(session, row).subject),
+        "member": links.get_stage_names(session, stage, row.member_id),
+        "subject": dict(stage.subject),
     }
     email_code(session, act, row, context)
 
@@ -136,7 +136,7 @@ def _use_code(
     """
 
     def attempt(session: Session, act: Actor) -> Result | None:
-        row = _lock_for_code(session, act, request_id)
+        row, _stage = _lock_for_code(session, act, request_id)
         return (
             on_success(session, act, row) if consume_code(session, act, row, code, counter=row.id) else None
         )
@@ -147,13 +147,13 @@ def _use_code(
     return result
 
 
-def _lock_for_code(session: Session, act: Actor, request_id: str | None) -> SignatureRequest:
-    row = links.get_request(session, act, request_id, lock=True)
-    if links.needs_sign_in(session, row):
+def _lock_for_code(session: Session, act: Actor, request_id: str | None) -> tuple[SignatureRequest, Stage]:
+    row, stage = links.load_request(session, act, request_id, lock=True)
+    if links.list_needing_sign_in(session, [row], stage):
         raise Forbidden(msg("You cannot use an emailed code here. Sign in to continue."))
     if row.wrong_codes >= MAX_WRONG_CODES:
         raise Forbidden(msg("Too many incorrect codes. Ask the association for a new link."))
-    return row
+    return row, stage
 
 
 def _is_correct(act: Actor, row: _CodeHolder, code: str) -> bool:

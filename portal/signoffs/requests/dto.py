@@ -59,6 +59,7 @@ class LinkView:
     comments_due: datetime | None = None
     needs_invitation: bool = False
     for_supporter: bool = False
+    campaign_id: str = ""
 
     @property
     def round_id(self) -> str | None:

@@ -15,9 +15,9 @@ from portal.notifications import outbox
 from portal.notifications.failures.resend import FailedEmail
 from portal.signoffs import tally
 from portal.signoffs.models import Round
-from portal.signoffs.requests import links
+from portal.signoffs.requests import dispatch, links
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
-from portal.signoffs.requests.stage import awaits_answer, get_letter_id, get_request_stage, lock_stage
+from portal.signoffs.requests.stage import awaits_answer, get_letter_id, lock_stage
 
 _OPEN_ROUND_TEMPLATES: Final = frozenset(
     {"signoffs/opened", "signoffs/extended", "signoffs/reminder", "signoffs/prepared"}
@@ -42,9 +42,8 @@ def has_round_email_expired(session: Session, act: Actor, email: FailedEmail) ->
     link = session.get(SignatureLink, email.key[-32:]) if email.template == "signoffs/request" else None
     if link is None:
         return not is_round_email_relevant(session, act, email)
-    row = session.get_one(SignatureRequest, link.request_id)
-    is_wanted = email.context.get("link_only") or get_request_stage(session, row).is_open(act.at)
-    return not (is_wanted and links.is_valid(session, act, row))
+    stage = links.find_valid_stage(session, act, session.get_one(SignatureRequest, link.request_id))
+    return stage is None or not (email.context.get("link_only") or stage.is_open(act.at))
 
 
 def reissue_request_email(session: Session, act: Actor, email: FailedEmail) -> bool:
@@ -68,7 +67,6 @@ def reissue_request_email(session: Session, act: Actor, email: FailedEmail) -> b
         return False
     is_delivered = any(status.state == "sent" for status in statuses.values())
     purpose = links.Purpose.remind if is_delivered and stage.round else links.Purpose.ask
-    signing_in = links.list_needing_sign_in(session, [row], stage)
-    links.queue_request_emails(session, act, [row], stage, signing_in=signing_in, purpose=purpose)
+    dispatch.email_requests(session, act, [row], stage, purpose)
     log.append(session, act, "signoffs:request:resent", row.id, {"round": stage.round_id})
     return True

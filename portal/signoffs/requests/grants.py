@@ -24,7 +24,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.requests.stage import Stage, get_request_stage
+from portal.signoffs.requests.stage import Stage
 
 MAX_TITLE = 200
 """Maximum length of a job title, in characters."""
@@ -50,10 +50,14 @@ def find_granted_role(
 ) -> GrantedRole | None:
     """Return the role that the request grants to this session, or None if it grants nothing."""
     row = session.get(SignatureRequest, request_id)
-    if row is None or not links.is_valid(session, act, row) or row.email_key != address_key(user.email):
+    if row is None or row.email_key != address_key(user.email):
         return None
-    stage = get_request_stage(session, row)
-    if stage.assurance is Assurance.strict or not _is_strong_enough(session, row, user, stage):
+    stage = links.find_valid_stage(session, act, row)
+    if (
+        stage is None
+        or stage.assurance is Assurance.strict
+        or not _is_strong_enough(session, row, user, stage)
+    ):
         return None
     grant = RequestGrant(
         row.id, stage.round_id, stage.campaign_id, stage.letter_id, row.for_works, stage.for_supporter
@@ -61,7 +65,12 @@ def find_granted_role(
     title = row.title if row.declared_at else ""
     name = row.name if get_code_request_id(user.factors) else user.person_name
     return GrantedRole(
-        grant, row.member_id, links.get_member_names(session, row), _get_role(row), title, name
+        grant,
+        row.member_id,
+        links.get_stage_names(session, stage, row.member_id),
+        _get_role(row),
+        title,
+        name,
     )
 
 
@@ -69,7 +78,7 @@ def _is_strong_enough(
     session: Session, row: SignatureRequest, user: identity.SessionView, stage: Stage
 ) -> bool:
     if get_code_request_id(user.factors) is not None:
-        return not links.needs_sign_in(session, row)
+        return not links.list_needing_sign_in(session, [row], stage)
     if links.needs_second_factor(session, stage) and not user.is_strong:
         return False
     return identity.may_act_for(session, session_id=user.id, member_id=row.member_id)

@@ -10,6 +10,7 @@ from typing import Any, Final
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
+from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.assurance import Assurance
@@ -50,18 +51,25 @@ class Purpose(Enum):
 
 def is_valid(session: Session, act: Actor, row: SignatureRequest) -> bool:
     """Return True unless the request was revoked, all its links have expired, or its member has left."""
+    return find_valid_stage(session, act, row) is not None
+
+
+def find_valid_stage(session: Session, act: Actor, row: SignatureRequest) -> Stage | None:
+    """Return the stage that the request opens, or None unless it `is_valid`."""
     if row.revoked_at is not None or not signers.is_current_member(session, row.member_id):
-        return False
+        return None
+    stage = get_request_stage(session, row)
+    if _is_recent(act, _get_deadline(stage, row)):
+        return stage
     last_sent = sa.select(sa.func.max(SignatureLink.sent_at)).where(SignatureLink.request_id == row.id)
-    return _is_recent(act, _get_deadline(session, row)) or _is_recent(act, session.scalar(last_sent))
+    return stage if _is_recent(act, session.scalar(last_sent)) else None
 
 
 def _is_recent(act: Actor, at: datetime | None) -> bool:
     return at is not None and act.at < at + VALID_AFTER_DEADLINE
 
 
-def _get_deadline(session: Session, row: SignatureRequest) -> datetime | None:
-    stage = get_request_stage(session, row)
+def _get_deadline(stage: Stage, row: SignatureRequest) -> datetime | None:
     return stage.round.deadline if stage.round else row.comments_due
 
 
@@ -77,22 +85,29 @@ def find_unexpired_request_id(session: Session, act: Actor, token: str) -> str |
     if link is None or _is_recent(act, link.sent_at):
         return link.request_id if link else None
     row = session.get_one(SignatureRequest, link.request_id)
-    return row.id if _is_recent(act, _get_deadline(session, row)) else None
+    return row.id if _is_recent(act, _get_deadline(get_request_stage(session, row), row)) else None
 
 
 def get_request(session: Session, act: Actor, request_id: str | None, *, lock: bool) -> SignatureRequest:
     """Return a valid request. Unknown, revoked and expired ones raise the same `NotFound`."""
+    return load_request(session, act, request_id, lock=lock)[0]
+
+
+def load_request(
+    session: Session, act: Actor, request_id: str | None, *, lock: bool
+) -> tuple[SignatureRequest, Stage]:
+    """Like `get_request`, but also return the stage that the request opens."""
     row = None
     if request_id is not None:
         row = session.get(SignatureRequest, request_id, with_for_update=lock or None, populate_existing=True)
-    if row is None or not is_valid(session, act, row):
+    if row is None or (stage := find_valid_stage(session, act, row)) is None:
         raise NotFound(
             msg(
                 "This link is no longer valid. Use the link in the latest email, or ask the association "
                 "for a new one."
             )
         )
-    return row
+    return row, stage
 
 
 def needs_sign_in(session: Session, row: SignatureRequest) -> bool:
@@ -129,15 +144,14 @@ def _has_stronger_sign_in(session: Session, row: SignatureRequest) -> bool:
 
 def open_link(session: Session, act: Actor, *, token: str) -> LinkView:
     """Return what a link shows. Needs no permission and changes nothing. Raises `NotFound`."""
-    row = get_request(session, act, find_unexpired_request_id(session, act, token), lock=False)
-    stage = get_request_stage(session, row)
+    row, stage = load_request(session, act, find_unexpired_request_id(session, act, token), lock=False)
     must_sign_in = bool(list_needing_sign_in(session, [row], stage))
     can_enrol = signers.is_opened_by(session, act, row.invitation_id, token)
     return LinkView(
         id=row.id,
         round=stage.round,
         member_id=row.member_id,
-        member_names=get_member_names(session, row),
+        member_names=get_stage_names(session, stage, row.member_id),
         name=row.name,
         masked_email=mask_email(row.email),
         language=row.language,
@@ -149,6 +163,7 @@ def open_link(session: Session, act: Actor, *, token: str) -> LinkView:
         needs_sign_in=must_sign_in,
         awaits_enrolment=can_enrol,
         letter_id=stage.letter_id,
+        campaign_id=stage.campaign_id,
         subject=stage.subject,
         comments_due=row.comments_due,
         for_supporter=stage.for_supporter,
@@ -164,8 +179,13 @@ def mask_email(email: str) -> str:
 
 def get_member_names(session: Session, row: SignatureRequest) -> dict[str, str]:
     """Return the member's names as they are on the current roll or, before a vote, in the registry."""
-    round_id = get_request_stage(session, row).round_id
-    return _get_names(session, round_id, [row.member_id])[row.member_id]
+    return get_stage_names(session, get_request_stage(session, row), row.member_id)
+
+
+def get_stage_names(session: Session, stage: Stage, member_id: str) -> dict[str, str]:
+    """Like `get_member_names`, for a stage that is already loaded."""
+    entry = db.get_row(session, RollEntry, stage.round.id, member_id) if stage.round else None
+    return dict(entry.names) if entry else _get_names(session, None, [member_id])[member_id]
 
 
 def _get_names(
@@ -235,7 +255,7 @@ def queue_request_emails(
     senders = identity.get_people(session, {row.sent_by for row in rows if row.sent_by})
     shared_context, messages = _describe_stage(session, stage, purpose), []
     for row, (link_id, path) in zip(rows, _create_links(session, act, rows), strict=True):
-        deadline = stage.round.deadline if stage.round else row.comments_due
+        deadline = _get_deadline(stage, row)
         if purpose is not Purpose.remind:
             row.link_id = link_id
         messages.append(

@@ -16,10 +16,9 @@ from portal.core.assurance import Assurance
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
-from portal.members.invitations import signers
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
-from portal.signoffs.models import RollEntry, Round
+from portal.signoffs.models import SUPPORTER_KIND, RollEntry, Round
 from portal.signoffs.requests.models import SignatureRequest, is_for_letter
 from portal.signoffs.rounds.frame import (
     get_assurance,
@@ -77,12 +76,13 @@ def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
     A supporter never sees a draft. Raises `NotFound` if the member has been shown neither.
     The caller must check access.
     """
-    row = db.first_or_none(_query_latest_round(session, letter_id, member_id))
-    view = None if row is None else tally.build_round_view(session, row, reader=member_id)
-    if view is not None and signers.is_supporter(session, member_id):
-        return build_supporter_stage(view)
-    if view is not None and view.leads_to_letter:
-        return build_round_stage(view)
+    view = None
+    if row := db.first_or_none(_query_latest_round(session, letter_id, member_id)):
+        view = tally.build_round_view(session, row, reader=member_id)
+        if row.kind == SUPPORTER_KIND:
+            return build_supporter_stage(view)
+        if view.leads_to_letter:
+            return build_round_stage(view)
     letter = drafting.load_letter(session, letter_id)
     participant = campaigns.get_participant(session, letter.campaign_id, member_id)
     if view is not None and (
@@ -141,8 +141,8 @@ def build_draft_stage(session: Session, letter: drafting.LetterView) -> Stage:
 
 
 @db.prepared_query
-def _query_latest_round(letter_id: str, member_id: str) -> sa.Select[Round]:
-    query = sa.select(Round).join(RollEntry, RollEntry.round_id == Round.id)
+def _query_latest_round(letter_id: str, member_id: str) -> sa.Executable:
+    query = sa.select(Round, RollEntry.kind).join(RollEntry, RollEntry.round_id == Round.id)
     query = query.where(Round.letter_id == letter_id, RollEntry.member_id == member_id)
     return query.order_by(Round.number.desc()).limit(1)
 

@@ -42,6 +42,11 @@ def create_links(session: Session, act: Actor, request_ids: Sequence[str]) -> li
 
 
 def find_link(session: Session, token: str) -> SignatureLink | None:
-    """Return the link with this token, valid or not."""
+    """Return the link with this token, valid or not, for reading only."""
     hashed = hash_token(token) if token.isascii() else ""
-    return session.scalar(sa.select(SignatureLink).where(SignatureLink.token_hash == hashed))
+    return db.first_or_none(_query_link(session, hashed))
+
+
+@db.prepared_query
+def _query_link(token_hash: str) -> sa.Select[SignatureLink]:
+    return sa.select(SignatureLink).where(SignatureLink.token_hash == token_hash)

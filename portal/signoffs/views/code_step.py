@@ -28,7 +28,7 @@ def send_code(opened: LinkView, token: str, form: CodeForm, *, resent: bool = Fa
 def enter_code(opened: LinkView, token: str, form: CodeForm) -> ResponseReturnValue | None:
     """Start a code session and return None or, if the code is rejected, return its page with the error."""
     try:
-        link_auth.sign_in_with_code(token, form.email_code.data or "")
+        link_auth.sign_in_with_code(token, form.email_code.data or "", opened)
     except PortalError as error:
         form.email_code.data = ""
         problems = tuple(FieldError("email_code", problem.sentence) for problem in to_form_errors(error))

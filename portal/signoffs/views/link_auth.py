@@ -13,7 +13,6 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor, RequestGrant, get_code_request_id
 from portal.core.permissions import Permission
-from portal.drafting import service as drafting
 from portal.identity import service as identity
 from portal.identity.views.login import start_browser_session
 from portal.identity.views.security import resolve_link_token
@@ -54,20 +53,19 @@ def get_sign_in_url(link: LinkView, token: str) -> str:
     return url_for("identity.sign_in", next=url_for("signoffs.link", token=token))
 
 
-def sign_in_with_code(token: str, code: str) -> None:
-    """Start a code session, after which `current_actor` is the signer.
+def sign_in_with_code(token: str, code: str, link: LinkView | None = None) -> None:
+    """Start a code session, after which `current_actor` is the signer. Pass the *link* if it is loaded.
 
     Raises `ValidationError` for a wrong code, `RateLimitExceeded`, `Forbidden` if a code is not accepted,
     and `NotFound` for an invalid link.
     """
     act = current_actor()
     entered = codes.open_code_session(act, token=token, code=code)
-    link = db.read(links.open_link, act, token=token)
+    link = link or db.read(links.open_link, act, token=token)
     stored, csrf_secret = code_sessions.list_stored(), cookie.get("csrf_token")
     others = [entry for entry in stored if entry.request_id != link.id][: code_sessions.MAX_CODE_SESSIONS - 1]
     start_browser_session(entered, keep=others)
-    campaign_id = db.fetch(lambda session: drafting.load_letter(session, link.letter_id).campaign_id)
-    new = StoredSession(entered.token, token, link.id, link.member_id, campaign_id, link.letter_id)
+    new = StoredSession(entered.token, token, link.id, link.member_id, link.campaign_id, link.letter_id)
     code_sessions.store([new, *others])
     if stored and csrf_secret:  # The browser's first code replaced it, and the other tabs' forms now use it.
         cookie["csrf_token"] = csrf_secret
