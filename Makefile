@@ -185,8 +185,8 @@ faults: $(VENV)/.dev $(CATALOGUES) ## fail every statement of every use case onc
 	@$(BIN)/python -m pytest -q -n 2 --dist loadfile -p no:randomly -p tests.faults.every_use_case --all-on-postgres --cache-clear -m 'not browser and not slow' $(ARGS)
 
 .PHONY: soak
-soak: test-setup ## all tests, with the exhaustive walks, fuzzing and fault campaigns: hours [ARGS="tests/letters"]
-	@RENSHO_SOAK=yes $(BIN)/python -m pytest --timeout=3600 $(ARGS)
+soak: test-setup ## all tests, with the exhaustive walks, fuzzing and fault campaigns: hours [ARGS="tests/letters"] [SHORT=1]
+	@RENSHO_SOAK=$(if $(SHORT),short,yes) $(BIN)/python -m pytest --timeout=3600 $(ARGS)
 
 UPGRADE ?= --upgrade
 LOCK = uv pip compile -q $(UPGRADE) --universal --python-version 3.11 --generate-hashes --no-emit-index-url --custom-compile-command 'make lock'

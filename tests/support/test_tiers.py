@@ -35,6 +35,7 @@ def run(pytester, monkeypatch):
     monkeypatch.setenv("PATH", "/usr/bin:/bin")
     monkeypatch.delenv("RENSHO_NO_SKIP", raising=False)
     monkeypatch.setattr(tiers, "SOAK", False)
+    monkeypatch.setattr(tiers, "SHORT_SOAK", False)
     monkeypatch.setattr(tiers, "SHARED_DATA", pytester.path)
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     pytester.makeini(
@@ -64,9 +65,10 @@ def test_in_ci_a_skipped_integration_test_fails(run, monkeypatch):
     result.stdout.fnmatch_lines(["RENSHO_NO_SKIP is set*not installed"])
 
 
-def test_soak_tests_run_only_in_the_soak(run, monkeypatch):
+@pytest.mark.parametrize("setting", ["SOAK", "SHORT_SOAK"])
+def test_soak_tests_run_only_in_the_soak(run, monkeypatch, setting):
     run("-k", "test_long").assert_outcomes(deselected=7)
-    monkeypatch.setattr(tiers, "SOAK", True)
+    monkeypatch.setattr(tiers, setting, True)
     run("-k", "test_long").assert_outcomes(passed=1, deselected=6)
 
 

@@ -3,7 +3,8 @@
 - Unmarked tests need only Python. They run with nothing else on ``PATH``, and skipping one is a failure.
 - ``integration`` tests are slow or need other programs. They skip if one is missing, unless
   ``RENSHO_NO_SKIP=yes``.
-- ``soak`` tests are collected only with ``RENSHO_SOAK=yes``, which also gives sampled tests their full size.
+- ``soak`` tests are collected only with ``RENSHO_SOAK=yes``, which also gives sampled tests their full size,
+  or with ``RENSHO_SOAK=short``, which does not.
 
 The `database` fixture repeats a test on PostgreSQL only if it is marked ``both_databases``, in the soak,
 or with ``--all-on-postgres``.
@@ -18,7 +19,8 @@ import pytest
 
 from tests.support import programs
 
-SOAK = bool(os.environ.get("RENSHO_SOAK"))
+SHORT_SOAK = os.environ.get("RENSHO_SOAK") == "short"
+SOAK = bool(os.environ.get("RENSHO_SOAK")) and not SHORT_SOAK
 SHARED_DATA = Path(__file__).resolve().parents[3] / "shared" / "data"
 """Public data sets that may lie beside the checkout. Tests marked ``shared`` are collected only if they do."""
 
@@ -43,7 +45,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def _is_left_out(markers: set[str], config: pytest.Config) -> bool:
     if "shared" in markers and not SHARED_DATA.is_dir():
         return True
-    if SOAK:
+    if SOAK or SHORT_SOAK:
         return False
     if (
         "postgres_repeat" in markers
