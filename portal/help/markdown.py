@@ -9,14 +9,14 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from pathlib import Path
 from typing import Final, Literal
 
 from markdown_it import MarkdownIt
-from markdown_it.token import Token
+from markdown_it.tree import SyntaxTreeNode
 
 HELP_TEXTS_DIR: Final = Path(__file__).parent / "texts"
 
@@ -108,106 +108,65 @@ def load_help_text(name: str, language: str, folder: Path = HELP_TEXTS_DIR) -> H
 def parse_help_text(source: str) -> HelpDocument:
     """Parse Markdown into sections and blocks. Raises `MarkdownError`."""
     tokens = MarkdownIt("commonmark", {"html": False}).enable("table").parse(source)
-    blocks = list(_parse_blocks(tokens))
+    blocks = [_parse_block(node) for node in SyntaxTreeNode(tokens).children]
     if not blocks or blocks[0].kind != "heading" or blocks[0].level != 1:
         raise MarkdownError("A text begins with its title: # Title")
-    sections: list[HelpSection] = []
-    lead: list[HelpBlock] = []
-    inside: list[HelpBlock] = lead
-    for block in blocks[1:]:
+    groups: list[list[HelpBlock]] = [[]]  # Each starts with its heading, and the first with the title.
+    for block in blocks:
         if block.kind == "heading" and block.level == 2:
-            inside = []
-            sections.append(HelpSection(block.text, block.id, ()))
-        else:
-            inside.append(block)
-        if sections:
-            sections[-1] = HelpSection(sections[-1].title, sections[-1].id, tuple(inside))
-    return HelpDocument(blocks[0].text, tuple(lead), tuple(sections))
+            groups.append([])
+        groups[-1].append(block)
+    title, *lead = groups[0]
+    sections = tuple(HelpSection(heading.text, heading.id, tuple(body)) for heading, *body in groups[1:])
+    return HelpDocument(title.text, tuple(lead), sections)
 
 
-def _parse_blocks(tokens: Sequence[Token]) -> Iterator[HelpBlock]:
-    at = 0
-    while at < len(tokens):
-        token, end = tokens[at], _find_block_end(tokens, at)
-        inside = tokens[at + 1 : end]
-        match token.type:
-            case "heading_open":
-                words, heading_id = _split_heading_id(_parse_inline(inside[0]))
-                yield HelpBlock("heading", words=words, level=int(token.tag[1]), id=heading_id)
-            case "paragraph_open":
-                yield _parse_paragraph(inside[0])
-            case "bullet_list_open" | "ordered_list_open":
-                items = tuple(
-                    _parse_list_item(inside, start) for start in _find_outermost(inside, "list_item_open")
-                )
-                yield HelpBlock("list", items=items, ordered=token.type.startswith("ordered"))
-            case "table_open":
-                rows = [_parse_table_row(inside, start) for start in _find_outermost(inside, "tr_open")]
-                yield HelpBlock("table", head=rows[0], rows=tuple(rows[1:]))
-            case "blockquote_open":
-                yield HelpBlock("note", blocks=tuple(_parse_blocks(inside)))
-            case kind:
-                raise MarkdownError(f"line {(token.map or [0])[0] + 1}: nothing shows “{kind}”")
-        at = end + 1
+def _parse_block(node: SyntaxTreeNode) -> HelpBlock:
+    match node.type:
+        case "heading":
+            words, heading_id = _split_heading_id(_parse_inline(node[0]))
+            return HelpBlock("heading", words=words, level=int(node.tag[1]), id=heading_id)
+        case "paragraph":
+            return _parse_paragraph(node[0])
+        case "bullet_list" | "ordered_list":
+            items = tuple(map(_parse_list_item, node.children))
+            return HelpBlock("list", items=items, ordered=node.type == "ordered_list")
+        case "table":
+            rows = (row for row in node.walk() if row.type == "tr")
+            head, *body = (tuple(_parse_inline(cell[0]) for cell in row.children) for row in rows)
+            return HelpBlock("table", head=head, rows=tuple(body))
+        case "blockquote":
+            return HelpBlock("note", blocks=tuple(map(_parse_block, node.children)))
+    raise _make_error(node, f"nothing shows “{node.type}”")
 
 
-def _find_block_end(tokens: Sequence[Token], start: int) -> int:
-    """Return the index of the token that closes the block opened at *start*."""
-    depth = 0
-    for at in range(start, len(tokens)):
-        depth += tokens[at].nesting
-        if depth == 0:
-            return at
-    raise MarkdownError("a block does not end")
+def _make_error(node: SyntaxTreeNode, message: str) -> MarkdownError:
+    return MarkdownError(f"line {node.map[0] + 1 if node.map else 1}: {message}")
 
 
-def _find_outermost(tokens: Sequence[Token], kind: str) -> list[int]:
-    """Return the indexes of the outermost tokens of type *kind*."""
-    least = min((token.level for token in tokens if token.type == kind), default=0)
-    return [at for at, token in enumerate(tokens) if token.type == kind and token.level == least]
+def _parse_list_item(item: SyntaxTreeNode) -> HelpSpans:
+    if [child.type for child in item.children] != ["paragraph"]:
+        raise _make_error(item, "an item of a list is one paragraph")
+    return _parse_inline(item[0][0])
 
 
-def _parse_list_item(tokens: Sequence[Token], start: int) -> HelpSpans:
-    inside = tokens[start + 1 : _find_block_end(tokens, start)]
-    if len(inside) != 3 or inside[0].type != "paragraph_open":
-        raise MarkdownError(f"line {(tokens[start].map or [0])[0] + 1}: an item of a list is one paragraph")
-    return _parse_inline(inside[1])
+def _parse_paragraph(inline: SyntaxTreeNode) -> HelpBlock:
+    if [child.type for child in inline.children] != ["image"]:
+        return HelpBlock("paragraph", words=_parse_inline(inline))
+    image = inline[0]
+    caption = HelpSpan(str(image.attrs.get("title", "")))
+    return HelpBlock("picture", words=(caption,), name=str(image.attrs["src"]), alternative=image.content)
 
 
-def _parse_table_row(tokens: Sequence[Token], start: int) -> tuple[HelpSpans, ...]:
-    row = tokens[start + 1 : _find_block_end(tokens, start)]
-    return tuple(_parse_inline(token) for token in row if token.type == "inline")
-
-
-def _parse_paragraph(token: Token) -> HelpBlock:
-    children = token.children or []
-    if len(children) == 1 and children[0].type == "image":
-        image = children[0]
-        caption = str(image.attrs.get("title", ""))
-        return HelpBlock(
-            "picture",
-            words=(HelpSpan(caption),),
-            name=str(image.attrs["src"]),
-            alternative=image.content,
-        )
-    return HelpBlock("paragraph", words=_parse_inline(token))
-
-
-def _parse_inline(token: Token) -> HelpSpans:
+def _parse_inline(inline: SyntaxTreeNode) -> HelpSpans:
     spans: list[HelpSpan] = []
-    href = ""
-    for child in token.children or []:
-        match child.type:
-            case "text" | "code_inline":
-                spans.append(HelpSpan(child.content, href))
-            case "softbreak":
-                spans.append(HelpSpan("\n", href))
-            case "link_open":
-                href = str(child.attrs["href"])
-            case "link_close":
-                href = ""
-            case kind:
-                raise MarkdownError(f"line {(token.map or [0])[0] + 1}: nothing shows “{kind}”")
+    for child in inline.children:
+        href = str(child.attrs.get("href", ""))
+        for token in child.to_tokens():
+            if token.type in {"text", "code_inline", "softbreak"}:
+                spans.append(HelpSpan("\n" if token.type == "softbreak" else token.content, href))
+            elif token.type not in {"link_open", "link_close"}:
+                raise _make_error(inline, f"nothing shows “{token.type}”")
     return _merge_spans(spans)
 
 
@@ -216,18 +175,18 @@ def _merge_spans(spans: Sequence[HelpSpan]) -> HelpSpans:
 
     A soft line break becomes a space, or is dropped next to a wide (East Asian) character.
     """
-    out: list[HelpSpan] = []
+    merged: list[HelpSpan] = []
     for number, span in enumerate(spans):
         text = span.text
         if text == "\n":
-            before = out[-1].text[-1:] if out else ""
+            before = merged[-1].text[-1:] if merged else ""
             after = spans[number + 1].text[:1] if number + 1 < len(spans) else ""
             text = "" if _is_wide(before) or _is_wide(after) else " "
-        if out and out[-1].href == span.href:
-            out[-1] = HelpSpan(out[-1].text + text, span.href)
+        if merged and merged[-1].href == span.href:
+            merged[-1] = HelpSpan(merged[-1].text + text, span.href)
         elif text:
-            out.append(HelpSpan(text, span.href))
-    return tuple(out)
+            merged.append(HelpSpan(text, span.href))
+    return tuple(merged)
 
 
 def _is_wide(char: str) -> bool:
@@ -236,10 +195,7 @@ def _is_wide(char: str) -> bool:
 
 def _split_heading_id(words: HelpSpans) -> tuple[HelpSpans, str]:
     """Split the trailing ``{#id}`` off a heading. Return the remaining spans and the id."""
-    if not words:
-        return words, ""
-    last = words[-1]
-    match = _ID.search(last.text)
+    match = _ID.search(words[-1].text) if words else None
     if not match:
         return words, ""
-    return (*words[:-1], HelpSpan(last.text[: match.start()], last.href)), match[1]
+    return (*words[:-1], HelpSpan(match.string[: match.start()], words[-1].href)), match[1]
