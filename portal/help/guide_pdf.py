@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time
+from functools import partial
 from itertools import zip_longest
 from typing import Final
 
@@ -30,7 +31,6 @@ from portal.lib.pdf.images import PngImage
 from portal.lib.pdf.metadata import PdfMetadata, StructureNode
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PlacedBlock, draw_pages, paginate_blocks
 from portal.lib.pdf.tables import PdfColumn, PdfTableStyle, TableBlock
-from portal.lib.pdf.text.font_fallback import FontFamily
 from portal.lib.pdf.text.line_breaks import break_lines
 
 NOTE_BACKGROUND: Final[Colour] = (0.955, 0.965, 0.98)
@@ -77,23 +77,21 @@ def render_guide_pdf(
     *picture* loads an image by name; its exceptions propagate. Raises ValueError for text that cannot be
     printed.
     """
-    about = PdfMetadata(
+    metadata = PdfMetadata(
         title=f"{PRODUCT}: {text.title}",
         author=PRODUCT,
         language=language,
         made_at=datetime.combine(day, time(), UTC),
         subject=" ".join(block.text for block in text.lead if block.kind == "paragraph"),
     )
-    sheet = PdfCanvas(about, A4)
-    setting = _LayoutState(language, picture)
-    first_pages: dict[str, int] = {}
-    pages = paginate_guide(list(_lay_out_guide(text, setting, day, first_pages)))
-    starts = {id(start): section.id for section, start in setting.starts}
+    sheet = PdfCanvas(metadata, A4)
+    state = _LayoutState(language, picture)
+    pages = paginate_guide(list(_lay_out_guide(text, state, day)))
     for number, placed in enumerate(pages, 1):
         for placement in placed:
-            if placement.start == 0 and id(placement.block) in starts:
-                first_pages[starts[id(placement.block)]] = number
-    draw_pages(sheet, pages, FRAME, _HeaderAndFooter(text.title, language))
+            if placement.start == 0 and id(placement.block) in state.section_ids:
+                state.first_pages[state.section_ids[id(placement.block)]] = number
+    draw_pages(sheet, pages, FRAME, partial(_draw_header_and_footer, text.title, language))
     return sheet.finish()
 
 
@@ -144,32 +142,34 @@ def _move_figure(groups: list[GuideBlockGroup], at: int, past: int) -> list[Guid
 
 def _score_empty_space(pages: Sequence[Sequence[PlacedBlock]]) -> float:
     """Score the empty space at the bottom of all pages but the last. Large gaps and extra pages cost more."""
-    holes = 0.0
+    squared_gaps = 0.0
     for page in pages[:-1]:
         last = page[-1]
         heights = last.block.measure(FRAME.width)
         bottom = last.top - last.block.again(last.start) - sum(heights[last.start : last.end])
-        holes += max(bottom - FRAME.bottom, 0.0) ** 2
-    return math.sqrt(holes + len(pages) * 40_000)
+        squared_gaps += max(bottom - FRAME.bottom, 0.0) ** 2
+    return math.sqrt(squared_gaps + len(pages) * 40_000)
 
 
+@dataclass
 class _LayoutState:
     """The layout state of a guide: its language, image loader, figure count and section headings."""
 
-    def __init__(self, language: str, picture: Callable[[str], GuideImage]) -> None:
-        self.language, self.picture = language, picture
-        self.figures = 0
-        self.starts: list[tuple[HelpSection, FlowBlock]] = []
+    language: str
+    load_image: Callable[[str], GuideImage]
+    figures: int = 0
+    section_ids: dict[int, str] = field(default_factory=dict)
+    """The id of each section, by the identity of its heading's block."""
+    first_pages: dict[str, int] = field(default_factory=dict)
+    """The page on which each section starts, by id. Filled in after pagination."""
 
 
-def _lay_out_guide(
-    text: HelpDocument, setting: _LayoutState, day: date, first_pages: Mapping[str, int]
-) -> Iterator[GuideBlockGroup]:
-    language = setting.language
+def _lay_out_guide(text: HelpDocument, state: _LayoutState, day: date) -> Iterator[GuideBlockGroup]:
+    language = state.language
     yield GuideBlockGroup((_draw_title(text.title, language),))
     for block in text.lead:
-        yield GuideBlockGroup(tuple(_lay_out_block(block, setting, None)))
-    yield GuideBlockGroup((_draw_contents(text.sections, language, first_pages),))
+        yield GuideBlockGroup(tuple(_lay_out_block(block, state, None)))
+    yield GuideBlockGroup((_draw_contents(text.sections, language, state.first_pages),))
     stop = "\u3002" if language == "ja" else "."
     as_of = get_guide_label("as_of", language, day=format_western_date(day, language))
     note = f"{as_of}{stop} {get_guide_label('pictures', language)}"
@@ -188,10 +188,10 @@ def _lay_out_guide(
             after=6.0,
             bookmark=f"{number}  {section.title}",
         )
-        setting.starts.append((section, start))
+        state.section_ids[id(start)] = section.id
         yield GuideBlockGroup((start,), heads=True)
         for block, following in zip_longest(section.blocks, section.blocks[1:]):
-            placed = tuple(_lay_out_block(block, setting, following))
+            placed = tuple(_lay_out_block(block, state, following))
             yield GuideBlockGroup(placed, figure=block.kind == "picture", heads=block.kind == "heading")
 
 
@@ -199,14 +199,14 @@ def _draw_title(title: str, language: str) -> DrawingBlock:
     """Draw the title block: the product name, the title and a rule."""
     bold, note = get_serif_family(language, bold=True), get_sans_family(language)
     size = 25.0
-    broken = break_lines(title, bold.width, WIDTH * 1000 / size)
-    height = 34 + len(broken) * 33 + 8
+    wrapped = break_lines(title, bold.width, WIDTH * 1000 / size)
+    height = 34 + len(wrapped) * 33 + 8
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.marked(sheet.tags.root.add("P")):
             sheet.words(x, top - 12, PRODUCT, 10, style=note, colour=GREY)
         with sheet.marked(sheet.tags.root.add("H1", language=language)):
-            for number, line in enumerate(broken):
+            for number, line in enumerate(wrapped):
                 sheet.words(x, top - 44 - number * 33, line.rstrip(), size, style=bold, colour=INK)
         sheet.rule(x, top - height, x + WIDTH, weight=1.2, colour=INK)
 
@@ -228,10 +228,10 @@ def _draw_contents(
             y = top - 24 - (number - 1) * step - 12
             with sheet.marked(toc.add("TOCI")):
                 sheet.words(x, y, str(number), SIZE, style=body, colour=GREY)
-                wide = sheet.words(x + 20, y, section.title, SIZE, style=body)
+                title_width = sheet.words(x + 20, y, section.title, SIZE, style=body)
                 page = str(first_pages[section.id])
                 end = sheet.words(x + WIDTH, y, page, SIZE, style=body, align="right")
-            _draw_leader(sheet, x + 20 + wide + 6, x + WIDTH - end - 6, y)
+            _draw_leader(sheet, x + 20 + title_width + 6, x + WIDTH - end - 6, y)
 
     return DrawingBlock(height, paint, before=10, after=8)
 
@@ -239,7 +239,7 @@ def _draw_contents(
 def _draw_leader(sheet: PdfCanvas, left: float, right: float, y: float) -> None:
     """Draw the dot leader between a title and its page number, marked as an artifact."""
     if right > left:
-        rgb = f"{HAIRLINE_GREY[0]:g} {HAIRLINE_GREY[1]:g} {HAIRLINE_GREY[2]:g}"
+        rgb = _format_rgb(HAIRLINE_GREY)
         with sheet.artifact():
             sheet.put(
                 f"q {rgb} RG 1 J 1.1 w [0 4] 0 d {left:.2f} {y + 1.2:.2f} m {right:.2f} {y + 1.2:.2f} l S Q"
@@ -249,10 +249,8 @@ def _draw_leader(sheet: PdfCanvas, left: float, right: float, y: float) -> None:
 # --- Blocks ---
 
 
-def _lay_out_block(
-    block: HelpBlock, setting: _LayoutState, following: HelpBlock | None
-) -> Iterator[FlowBlock]:
-    language = setting.language
+def _lay_out_block(block: HelpBlock, state: _LayoutState, following: HelpBlock | None) -> Iterator[FlowBlock]:
+    language = state.language
     # Keep a lead-in such as "There are four answers:" on the same page as what follows.
     leads = (
         following is not None
@@ -271,7 +269,7 @@ def _lay_out_block(
         case "note":
             yield _draw_note([inner.text for inner in block.blocks], language)
         case "picture":
-            yield from _lay_out_figure(block, setting)
+            yield from _lay_out_figure(block, state)
 
 
 def _lay_out_list(block: HelpBlock, language: str) -> Iterator[FlowBlock]:
@@ -312,24 +310,23 @@ def _lay_out_table(block: HelpBlock, language: str) -> TableBlock:
     ]
     widths = _fit_columns(natural, WIDTH)
     columns = [PdfColumn(head, width) for head, width in zip(cells[0], widths, strict=True)]
-    look = PdfTableStyle(
+    table_style = PdfTableStyle(
         style, get_serif_family(language, bold=True), size=size, leading=size * 1.5, pad=3.2, gutter=gutter
     )
-    return _UnsplitTable(columns, cells[1:], look, before=5, after=12)
+    return _UnsplitTable(columns, cells[1:], table_style, before=5, after=12)
 
 
 def _fit_columns(natural: Sequence[float], available: float) -> list[float]:
     """Fit columns to the available width. Narrow ones keep their width; the others scale in proportion."""
-    widths = list(natural)
     fixed: set[int] = set()
     while True:
-        free = [at for at in range(len(widths)) if at not in fixed]
-        left = available - sum(widths[at] for at in fixed)
+        free = [at for at in range(len(natural)) if at not in fixed]
+        left = available - sum(natural[at] for at in fixed)
         total = sum(natural[at] for at in free)
-        small_ones = [at for at in free if total > left and natural[at] <= left / max(len(free), 1)]
-        if not small_ones:
-            return [left * natural[at] / total if at in free else widths[at] for at in range(len(widths))]
-        fixed.update(small_ones)
+        narrow = [at for at in free if total > left and natural[at] <= left / max(len(free), 1)]
+        if not narrow:
+            return [left * natural[at] / total if at in free else natural[at] for at in range(len(natural))]
+        fixed.update(narrow)
 
 
 def _draw_note(texts: Sequence[str], language: str) -> DrawingBlock:
@@ -337,8 +334,8 @@ def _draw_note(texts: Sequence[str], language: str) -> DrawingBlock:
     style, size = get_sans_family(language), 9.6
     step = size * (1.62 if language == "ja" else 1.48)
     pad, inner = 9.0, WIDTH - 28
-    broken = [_wrap_text(text, style, size, inner) for text in texts]
-    height = sum(len(text_lines) for text_lines in broken) * step + (len(broken) - 1) * 4 + pad * 2
+    wrapped = [break_lines(text, style.width, inner * 1000 / size) for text in texts]
+    height = sum(len(text_lines) for text_lines in wrapped) * step + (len(wrapped) - 1) * 4 + pad * 2
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.artifact():
@@ -347,7 +344,7 @@ def _draw_note(texts: Sequence[str], language: str) -> DrawingBlock:
             )
             sheet.put(f"{_format_rgb(INK)} rg {x:.2f} {top - height:.2f} 2.4 {height:.2f} re f")
         y = top - pad
-        for text_lines in broken:
+        for text_lines in wrapped:
             with sheet.marked(sheet.tags.root.add("P", language=language)):
                 for line in text_lines:
                     y -= step
@@ -358,14 +355,10 @@ def _draw_note(texts: Sequence[str], language: str) -> DrawingBlock:
     return DrawingBlock(height, paint, before=6, after=12)
 
 
-def _wrap_text(text: str, style: FontFamily, size: float, width: float) -> list[str]:
-    return break_lines(text, style.width, width * 1000 / size)
-
-
-def _lay_out_figure(block: HelpBlock, setting: _LayoutState) -> Iterator[FlowBlock]:
+def _lay_out_figure(block: HelpBlock, state: _LayoutState) -> Iterator[FlowBlock]:
     """Lay out an image with a thin border and a caption."""
-    language, image = setting.language, setting.picture(block.name)
-    setting.figures += 1
+    language, image = state.language, state.load_image(block.name)
+    state.figures += 1
     top_part, bottom_part = image.part
     ratio = image.picture.height * (bottom_part - top_part) / image.picture.width
     width = min(image.width, WIDTH)
@@ -384,7 +377,7 @@ def _lay_out_figure(block: HelpBlock, setting: _LayoutState) -> Iterator[FlowBlo
                 f"{x + left:.2f} {top - height:.2f} {width:.2f} {height:.2f} re S"
             )
 
-    caption = get_guide_label("figure", language, n=setting.figures, caption=block.text)
+    caption = get_guide_label("figure", language, n=state.figures, caption=block.text)
     yield DrawingBlock(height, paint, before=7, after=4, keep=True)
     yield build_small_text(caption, language, tag="Caption", colour=GREY, align="left", after=12, whole=True)
 
@@ -393,21 +386,14 @@ def _format_rgb(colour: Colour) -> str:
     return f"{colour[0]:g} {colour[1]:g} {colour[2]:g}"
 
 
-class _HeaderAndFooter:
-    """Draws the running header from page 2 on, and the page number on every page."""
-
-    def __init__(self, title: str, language: str) -> None:
-        self._title, self._language = title, language
-
-    def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
-        style = get_sans_family(self._language)
-        with sheet.artifact("Pagination"):
-            if page > 1:
-                sheet.words(FRAME.left, A4[1] - 52, PRODUCT, 8.5, style=style, colour=GREY)
-                sheet.words(
-                    FRAME.right, A4[1] - 52, self._title, 8.5, style=style, align="right", colour=GREY
-                )
-            foot = get_guide_label("page", self._language, page=page, pages=pages)
-            sheet.words(FRAME.right, 42, foot, 8.5, style=style, align="right", colour=GREY)
+def _draw_header_and_footer(title: str, language: str, sheet: PdfCanvas, page: int, pages: int) -> None:
+    """Draw the running header from page 2 on, and the page number on every page."""
+    style = get_sans_family(language)
+    with sheet.artifact("Pagination"):
         if page > 1:
-            sheet.rule(FRAME.left, A4[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)
+            sheet.words(FRAME.left, A4[1] - 52, PRODUCT, 8.5, style=style, colour=GREY)
+            sheet.words(FRAME.right, A4[1] - 52, title, 8.5, style=style, align="right", colour=GREY)
+        footer = get_guide_label("page", language, page=page, pages=pages)
+        sheet.words(FRAME.right, 42, footer, 8.5, style=style, align="right", colour=GREY)
+    if page > 1:
+        sheet.rule(FRAME.left, A4[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)

@@ -35,19 +35,12 @@ def words() -> ResponseReturnValue:
 @public(bp, "/help/roles")
 def roles() -> ResponseReturnValue:
     """Show each role's permissions from `POLICY`. Public, so that a company knows who can access its data."""
+    groups = [
+        ("members", gettext("Member roles"), permission_labels.HELP_MEMBER_ROLES),
+        ("staff", gettext("Association roles"), permission_labels.HELP_STAFF_ROLES),
+    ]
     parts = [
-        (
-            "members",
-            gettext("Member roles"),
-            permission_labels.HELP_MEMBER_ROLES,
-            permission_labels.list_role_permissions(permission_labels.HELP_MEMBER_ROLES),
-        ),
-        (
-            "staff",
-            gettext("Association roles"),
-            permission_labels.HELP_STAFF_ROLES,
-            permission_labels.list_role_permissions(permission_labels.HELP_STAFF_ROLES),
-        ),
+        (key, title, group, permission_labels.list_role_permissions(group)) for key, title, group in groups
     ]
     return render_template("desk/roles.html", parts=parts, names=members.ROLE_LABELS)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import partial
 from typing import Any, Final
 
 from portal.core.i18n.dates import DateStyle, format_instant
@@ -83,36 +84,41 @@ class RedlinePdfContent:
 
 def render_redline_pdf(printed: RedlinePdfContent) -> bytes:
     """Render the redline as a tagged PDF. Characters that no font covers are printed as 〓."""
-    about = PdfMetadata(
+    metadata = PdfMetadata(
         title=f"{REHEARSAL} {printed.title}" if printed.rehearsal else printed.title,
         author=str(get_localized_text(printed.association, printed.style.language)),
         language=printed.style.language,
         made_at=printed.new.published_at,
         subject=str(get_localized_text(printed.subject, printed.style.language)),
     )
-    sheet = PdfCanvas(about, PAGE)
-    draw_pages(sheet, paginate_blocks(_build_blocks(printed), FRAME), FRAME, _HeaderFooter(printed))
+    sheet = PdfCanvas(metadata, PAGE)
+    draw_pages(
+        sheet,
+        paginate_blocks(_build_blocks(printed), FRAME),
+        FRAME,
+        partial(_draw_header_and_footer, printed),
+    )
     return sheet.finish()
 
 
-def _build_blocks(printed: RedlinePdfContent) -> Iterator[FlowBlock | PageBreak]:
-    language = printed.style.language
-    yield make_small_text(get_localized_text(printed.association, language), language, colour=GREY, after=10)
+def _build_blocks(content: RedlinePdfContent) -> Iterator[FlowBlock | PageBreak]:
+    language = content.style.language
+    yield make_small_text(get_localized_text(content.association, language), language, colour=GREY, after=10)
     bold = get_serif_family(language, bold=True)
-    yield TextBlock(printed.title, bold, 16, 23, tag="H1", colour=INK, after=4, keep=True)
+    yield TextBlock(content.title, bold, 16, 23, tag="H1", colour=INK, after=4, keep=True)
     yield make_small_text(
-        get_localized_text(printed.subject, language), language, size=SIZE, colour=BLACK, after=8
+        get_localized_text(content.subject, language), language, size=SIZE, colour=BLACK, after=8
     )
-    for revision in (printed.old, printed.new):
-        at = " ".join(format_instant(revision.published_at, printed.style))
+    for revision in (content.old, content.new):
+        at = " ".join(format_instant(revision.published_at, content.style))
         label = msg("Revision %(n)s", n=revision.number)
-        yield make_small_text(f"{printed.says(label)}   {at}   {revision.digest}", language)
-    for number, note in printed.notes:
+        yield make_small_text(f"{content.says(label)}   {at}   {revision.digest}", language)
+    for number, note in content.notes:
         label = msg("Change summary for revision %(n)s:", n=number)
-        yield make_small_text(f"{printed.says(label)} {note}", language, size=9, colour=BLACK, before=5)
+        yield make_small_text(f"{content.says(label)} {note}", language, size=9, colour=BLACK, before=5)
     legend = msg("Additions are underlined and deletions are struck through.")
-    yield make_small_text(printed.says(legend), language, before=5, after=12)
-    for number, (code, lines) in enumerate(printed.lines.items()):
+    yield make_small_text(content.says(legend), language, before=5, after=12)
+    for number, (code, lines) in enumerate(content.lines.items()):
         if number:
             yield PageBreak()
         for line in lines:
@@ -246,30 +252,16 @@ def _slice_pieces(pieces: Sequence[DiffPiece], start: int, end: int) -> Iterator
         at += len(piece.text)
 
 
-class _HeaderFooter:
-    """The header and footer: revision numbers, page number and rehearsal stamp."""
-
-    def __init__(self, printed: RedlinePdfContent) -> None:
-        self._printed = printed
-
-    def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
-        printed = self._printed
-        style = get_sans_family(printed.style.language)
-        with sheet.artifact("Pagination"):
-            if printed.rehearsal:
-                middle, alarm = PAGE[0] / 2, COLOURS[DiffKind.removed]
-                sheet.words(
-                    middle,
-                    PAGE[1] - 32,
-                    REHEARSAL,
-                    10,
-                    style=get_sans_family("ja"),
-                    align="centre",
-                    colour=alarm,
-                )
-            if page > 1:
-                sheet.words(FRAME.left, PAGE[1] - 52, printed.title, 8.5, style=style, colour=GREY)
-            foot = printed.says(msg("Page %(page)s of %(pages)s", page=page, pages=pages))
-            sheet.words(FRAME.right, 42, foot, 8.5, style=style, align="right", colour=GREY)
+def _draw_header_and_footer(content: RedlinePdfContent, sheet: PdfCanvas, page: int, pages: int) -> None:
+    """Draw the revision numbers, the page number and the rehearsal stamp."""
+    style = get_sans_family(content.style.language)
+    with sheet.artifact("Pagination"):
+        if content.rehearsal:
+            font, red = get_sans_family("ja"), COLOURS[DiffKind.removed]
+            sheet.words(PAGE[0] / 2, PAGE[1] - 32, REHEARSAL, 10, style=font, align="centre", colour=red)
         if page > 1:
-            sheet.rule(FRAME.left, PAGE[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)
+            sheet.words(FRAME.left, PAGE[1] - 52, content.title, 8.5, style=style, colour=GREY)
+        footer = content.says(msg("Page %(page)s of %(pages)s", page=page, pages=pages))
+        sheet.words(FRAME.right, 42, footer, 8.5, style=style, align="right", colour=GREY)
+    if page > 1:
+        sheet.rule(FRAME.left, PAGE[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)
