@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 import tomllib
 import unicodedata
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import lru_cache
@@ -75,6 +75,16 @@ class _Phrase:
     concerns: tuple[AntitrustConcern, ...]
 
 
+@dataclass(frozen=True, order=True)
+class _Match:
+    """A phrase found in the normalized text. Those of the text's own language sort first."""
+
+    is_foreign: bool
+    start: int
+    end: int
+    concerns: tuple[AntitrustConcern, ...]
+
+
 @lru_cache(maxsize=1)
 def _load_phrases() -> tuple[_Phrase, ...]:
     value = tomllib.loads(FILE.read_text(encoding="utf-8"))
@@ -102,38 +112,37 @@ def screen_text(text: str, language: str) -> tuple[ScreeningFinding, ...]:
     for *language* (BCP 47) come first.
     """
     plain, places = _normalize_with_offsets(text)
-    base_language = language.partition("-")[0]
-    hits: list[tuple[bool, int, int, tuple[AntitrustConcern, ...]]] = []
-    exceptions: list[tuple[int, int]] = []
-    for phrase in _load_phrases():
-        for hit in phrase.pattern.finditer(plain):
-            if phrase.concerns:
-                hits.append((phrase.language != base_language, hit.start(), hit.end(), phrase.concerns))
-            else:
-                exceptions.append(hit.span())
+    matches = [
+        _Match(phrase.language != language.partition("-")[0], match.start(), match.end(), phrase.concerns)
+        for phrase in _load_phrases()
+        for match in phrase.pattern.finditer(plain)
+    ]
+    exceptions = [match for match in matches if not match.concerns]
     unsuppressed = [
-        hit for hit in hits if not any(start < hit[2] and hit[1] < end for start, end in exceptions)
+        match
+        for match in matches
+        if match.concerns
+        and not any(other.start < match.end and match.start < other.end for other in exceptions)
     ]
     return tuple(
-        ScreeningFinding(places[start][0], places[end - 1][1], concerns)
-        for start, end, concerns in _merge_overlapping(unsuppressed)
+        ScreeningFinding(
+            places[group[0].start][0],
+            places[max(match.end for match in group) - 1][1],
+            tuple(dict.fromkeys(concern for match in sorted(group) for concern in match.concerns)),
+        )
+        for group in _group_overlapping(unsuppressed)
     )
 
 
-def _merge_overlapping(
-    hits: Sequence[tuple[bool, int, int, tuple[AntitrustConcern, ...]]],
-) -> Iterator[tuple[int, int, tuple[AntitrustConcern, ...]]]:
-    """Merge overlapping matches and combine their concerns, those of the text's own language first."""
-    group: list[tuple[bool, int, int, tuple[AntitrustConcern, ...]]] = []
+def _group_overlapping(matches: Sequence[_Match]) -> list[list[_Match]]:
+    groups: list[list[_Match]] = []
     end = -1
-    for hit in [*sorted(hits, key=lambda hit: hit[1:3]), None]:
-        if group and (hit is None or hit[1] >= end):
-            concerns = dict.fromkeys(name for grouped in sorted(group) for name in grouped[3])
-            yield group[0][1], end, tuple(concerns)
-            group, end = [], -1
-        if hit is not None:
-            group.append(hit)
-            end = max(end, hit[2])
+    for match in sorted(matches, key=lambda match: (match.start, match.end)):
+        if match.start >= end:
+            groups.append([])
+        groups[-1].append(match)
+        end = max(end, match.end)
+    return groups
 
 
 def _normalize_with_offsets(text: str) -> tuple[str, list[tuple[int, int]]]:

@@ -7,7 +7,6 @@ revision. Any difference was made with tracking off, and is added to the stream 
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
@@ -16,7 +15,7 @@ from rapidfuzz.distance import Indel
 
 from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
 from portal.drafting.docx.structure import DocxPassage, PassageKind
-from portal.drafting.text.alignment import MIN_SIMILARITY, PassageLocation, match_blocks
+from portal.drafting.text.alignment import MIN_SIMILARITY, PassageLocation, find_unmoved, match_blocks
 from portal.drafting.text.document import Block, BlockKind, Section
 from portal.drafting.text.redline import split_tokens
 
@@ -118,8 +117,8 @@ def _match_by_similarity(
             new[current_section].append(Block(str(number), BlockKind.paragraph, text))
     if len(unmatched) * (len(texts) - len(matches)) > _MAX_PAIRS:
         return
-    for (_, number_), (_, passage) in match_blocks(to_sections(old), to_sections(new)).items():
-        yield int(number_), int(passage)
+    for (_, paragraph), (_, passage) in match_blocks(to_sections(old), to_sections(new)).items():
+        yield int(paragraph), int(passage)
 
 
 def to_sections(blocks: Mapping[str, Sequence[Block]]) -> list[Section]:
@@ -129,20 +128,9 @@ def to_sections(blocks: Mapping[str, Sequence[Block]]) -> list[Section]:
 
 def _keep_ordered_matches(matched: Mapping[int, int]) -> dict[int, int]:
     """Return the largest subset of *matched* that is in the letter's order. The rest were moved."""
-    ends: list[int] = []
-    chains: list[tuple[tuple[int, int], int | None]] = []
-    at: list[int] = []
-    for paragraph, passage in sorted(matched.items()):
-        place = bisect_left(ends, passage)
-        chains.append(((paragraph, passage), at[place - 1] if place else None))
-        ends[place : place + 1] = [passage]
-        at[place : place + 1] = [len(chains) - 1]
-    ordered: dict[int, int] = {}
-    link: int | None = at[-1] if at else None
-    while link is not None:
-        (paragraph, passage), link = chains[link]
-        ordered[paragraph] = passage
-    return ordered
+    in_file = [matched[paragraph] for paragraph in sorted(matched)]
+    unmoved = find_unmoved(sorted(in_file), in_file, [1] * len(in_file))
+    return {paragraph: passage for paragraph, passage in matched.items() if passage in unmoved}
 
 
 def _mark_as_inserted(paragraph: Sequence[TrackedChar], untracked: ChangeAuthor) -> Iterator[TrackedChar]:
@@ -215,8 +203,8 @@ def diff_char_states(old: str, new: str) -> Iterator[tuple[ChangeState, int]]:
     at, steps = 0, list(Indel.opcodes(before, after))
     for number, step in enumerate(steps):
         text = "".join(before[step.src_start : step.src_end])
-        between = 0 < number < len(steps) - 1 and len(text.strip()) < _MIN_UNCHANGED_LENGTH
-        if step.tag == "equal" and not between:
+        is_island = 0 < number < len(steps) - 1 and len(text.strip()) < _MIN_UNCHANGED_LENGTH
+        if step.tag == "equal" and not is_island:
             yield from ((ChangeState.same, at + n) for n in range(len(text)))
         else:
             yield from ((ChangeState.gone, at + n) for n in range(len(text)))

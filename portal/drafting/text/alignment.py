@@ -6,11 +6,11 @@ This keeps comments anchored and block ids stable across revisions.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from itertools import count, pairwise
-from typing import Final
+from typing import Final, TypeVar
 
 from rapidfuzz.distance import Indel
 
@@ -39,6 +39,7 @@ _MAX_DRIFT: Final = 2
 """Blocks within this distance of the expected position are candidates too."""
 
 _Blocks = dict[PassageLocation, Block]
+_Item = TypeVar("_Item", bound=Hashable)
 
 
 def match_blocks(old: Sequence[Section], new: Sequence[Section]) -> dict[PassageLocation, PassageLocation]:
@@ -122,8 +123,8 @@ def _iter_blocks(sections: Sequence[Section]) -> Iterator[tuple[PassageLocation,
 
 
 def _match_equal(
-    before: dict[PassageLocation, Block],
-    after: dict[PassageLocation, Block],
+    before: _Blocks,
+    after: _Blocks,
     matches: dict[PassageLocation, PassageLocation],
     *,
     same_section: bool,
@@ -146,8 +147,10 @@ def _score_similarity(old: Block, new: Block, *, same_section: bool) -> float:
     is_unique = old.image or old.kind in {BlockKind.salutation, BlockKind.closing}
     if is_unique and (old.kind, old.image) == (new.kind, new.image):
         return 2.0
-    least = MIN_SIMILARITY if same_section else MIN_SIMILARITY_ACROSS_SECTIONS
-    ratio = Indel.normalized_similarity(_split_words(old.text), _split_words(new.text), score_cutoff=least)
+    threshold = MIN_SIMILARITY if same_section else MIN_SIMILARITY_ACROSS_SECTIONS
+    ratio = Indel.normalized_similarity(
+        _split_words(old.text), _split_words(new.text), score_cutoff=threshold
+    )
     if not ratio and old.is_cell and same_section and old.row == new.row:
         return 0.1  # A rewritten row keeps its identity, unless either row has a better match.
     return ratio + 0.2 if ratio and same_section else ratio
@@ -279,3 +282,33 @@ def restore_section_ids(source: str, earlier: str) -> str:
         if not heading.id:
             lines[line - 1] = f"{lines[line - 1].rstrip()} {{#{ids[section.id] or next(unused)}}}"
     return "\n".join(lines)
+
+
+def find_unmoved(old: Sequence[_Item], new: Sequence[_Item], weights: Sequence[int]) -> set[_Item]:
+    """Return the items of *new* that count as unmoved.
+
+    They are the heaviest subsequence common to *old* and *new*. *weights* is parallel to *new*.
+    """
+    places = {item_id: place for place, item_id in enumerate(old, 1)}
+    # A Fenwick tree over old positions: the heaviest run that ends in each range, as (weight, last index).
+    tree = [(0, -1)] * (len(old) + 1)
+    predecessors: dict[int, int] = {}
+
+    def find_heaviest(end: int) -> tuple[int, int]:
+        best = (0, -1)
+        while end:
+            best, end = max(best, tree[end]), end & (end - 1)
+        return best
+
+    for index, (item_id, weight) in enumerate(zip(new, weights, strict=True)):
+        if place := places.get(item_id):
+            before, predecessors[index] = find_heaviest(place - 1)
+            while place < len(tree):
+                tree[place] = max(tree[place], (before + weight, index))
+                place += place & -place
+    staying: set[_Item] = set()
+    at = find_heaviest(len(old))[1]
+    while at >= 0:
+        staying.add(new[at])
+        at = predecessors[at]
+    return staying

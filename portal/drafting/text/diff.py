@@ -14,6 +14,8 @@ from dataclasses import dataclass
 from difflib import SequenceMatcher
 from enum import StrEnum
 from functools import lru_cache
+from itertools import groupby
+from operator import itemgetter
 from typing import Final
 
 from rapidfuzz.distance import Indel
@@ -49,6 +51,16 @@ _MAX_PAIRS: Final = 20_000
 
 Larger inputs use a faster algorithm whose result is less readable.
 """
+
+
+StyledRuns = tuple[tuple[str, int], ...]
+"""A passage as displayed: runs of text, each with the sum of its style flags."""
+
+
+ITALIC: Final = 1
+
+
+BOLD: Final = 2
 
 
 class DiffKind(StrEnum):
@@ -95,19 +107,32 @@ def split_phrases(text: str) -> list[str]:
 
 def diff_text(old: str, new: str) -> tuple[DiffPiece, ...]:
     """Return the pieces that turn *old* into *new*. Adjacent pieces of the same kind are joined."""
+    return diff_runs(((old, 0),), ((new, 0),)) if old or new else ()
+
+
+def diff_runs(old: StyledRuns, new: StyledRuns) -> tuple[DiffPiece, ...]:
+    """Diff like `diff_text`, but also treat a change of style as a change."""
     if old == new:
-        return (DiffPiece(DiffKind.same, old),) if old else ()
-    before, after = split_phrases(old), split_phrases(new)
+        return tuple(_make_piece(DiffKind.same, text, style) for text, style in new)
+    before = [(word, style) for text, style in old for word in split_phrases(text)]
+    after = [(word, style) for text, style in new for word in split_phrases(text)]
     pieces: list[DiffPiece] = []
-    for step in diff_tokens(before, after, before, after):
+    for step in diff_tokens(before, after, [word for word, _ in before], [word for word, _ in after]):
         if step.same:
-            pieces.append(DiffPiece(DiffKind.same, "".join(before[step.start : step.end])))
-            continue
-        if step.end > step.start:
-            pieces.append(DiffPiece(DiffKind.removed, "".join(before[step.start : step.end])))
-        if step.last > step.first:
-            pieces.append(DiffPiece(DiffKind.added, "".join(after[step.first : step.last])))
+            pieces += _join_words(DiffKind.same, before[step.start : step.end])
+        else:
+            pieces += _join_words(DiffKind.removed, before[step.start : step.end])
+            pieces += _join_words(DiffKind.added, after[step.first : step.last])
     return tuple(pieces)
+
+
+def _join_words(change: DiffKind, words: Sequence[tuple[str, int]]) -> Iterator[DiffPiece]:
+    for style, group in groupby(words, itemgetter(1)):
+        yield _make_piece(change, "".join(word for word, _ in group), style)
+
+
+def _make_piece(change: DiffKind, text: str, style: int) -> DiffPiece:
+    return DiffPiece(change, text, bool(style & ITALIC), bool(style & BOLD))
 
 
 def rebuild_old_text(pieces: Sequence[DiffPiece]) -> str:
@@ -175,16 +200,12 @@ def _compute_opcodes(
 
 def _find_matching_blocks(
     old: Sequence[Hashable], new: Sequence[Hashable], filler: AbstractSet[Hashable]
-) -> Iterator[tuple[int, int, int]]:
-    """Yield matching blocks as (old index, new index, length), ending with a zero-length sentinel."""
-    times = Counter(old)
-    if sum(times[token] for token in new if token not in filler) <= _MAX_PAIRS:
-        yield from SequenceMatcher(filler.__contains__, old, new, autojunk=False).get_matching_blocks()
-        return
-    for step in Indel.opcodes(old, new):
-        if step.tag == "equal":
-            yield step.src_start, step.dest_start, step.src_end - step.src_start
-    yield len(old), len(new), 0
+) -> Sequence[tuple[int, int, int]]:
+    """Return matching blocks as (old index, new index, length), ending with a zero-length sentinel."""
+    counts = Counter(old)
+    if sum(counts[token] for token in new if token not in filler) <= _MAX_PAIRS:
+        return SequenceMatcher(filler.__contains__, old, new, autojunk=False).get_matching_blocks()
+    return [(block.a, block.b, block.size) for block in Indel.opcodes(old, new).as_matching_blocks()]
 
 
 def _is_island(

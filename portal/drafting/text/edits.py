@@ -12,6 +12,8 @@ from datetime import date
 from enum import StrEnum
 from itertools import count, takewhile
 
+from rapidfuzz.distance import Postfix, Prefix
+
 from portal.drafting.text import redline
 from portal.drafting.text.alignment import PassageLocation, match_blocks
 from portal.drafting.text.blocks import HEAD_KINDS, Entry, Heading, build_sections, group_rows, number_demands
@@ -64,10 +66,8 @@ class EditConflict(ValueError):
 
 def make_rewording(place: PassageLocation, old: str, new: str) -> TextChange:
     """Return the shortest single replacement that turns *old*, the source at *place*, into *new*."""
-    shorter = min(len(old), len(new))
-    start = next((n for n in range(shorter) if old[n] != new[n]), shorter)
-    most = shorter - start
-    tail = next((n for n in range(most) if old[-1 - n] != new[-1 - n]), most)
+    start = Prefix.similarity(old, new)
+    tail = Postfix.similarity(old[start:], new[start:])
     return TextChange(ChangeKind.reword, place, start, len(old) - tail, new[start : len(new) - tail])
 
 
@@ -185,9 +185,13 @@ def _rebuild_blocks(
         if not (row[0].is_cell and row[0].row):
             yield from waiting
             waiting, starts_table = [], True
-        kept = [replace(block, text="") if (section_id, block.id) in outgoing else block for block in row]
-        if any(block.text for block in kept) or all((section_id, block.id) not in outgoing for block in row):
-            yield from (replace(block, row=0) if starts_table and block.row else block for block in kept)
+        remaining = [
+            replace(block, text="") if (section_id, block.id) in outgoing else block for block in row
+        ]
+        if any(block.text for block in remaining) or all(
+            (section_id, block.id) not in outgoing for block in row
+        ):
+            yield from (replace(block, row=0) if starts_table and block.row else block for block in remaining)
             starts_table = False
         for block in row:
             added = incoming.get((section_id, block.id), ())
@@ -245,21 +249,21 @@ def rebase_change(change: TextChange, published: ParsedText, working: ParsedText
 
     Return None if the affected words or block no longer exist; a user must then resolve the conflict.
     """
-    rebased = {
-        old_place: rebased
-        for rebased, old_place in match_blocks(published.sections, working.sections).items()
+    new_places = {
+        old_place: new_place
+        for new_place, old_place in match_blocks(published.sections, working.sections).items()
     }
 
-    def now(place: PassageLocation) -> PassageLocation | None:
+    def relocate(place: PassageLocation) -> PassageLocation | None:
         if place[1]:
-            return rebased.get(place)
+            return new_places.get(place)
         return place if get_passage_source(working, place) is not None else None
 
-    place = now(change.place)
+    place = relocate(change.place)
     if place is None:
         return None
     if change.kind is ChangeKind.move:
-        behind = now(change.behind) if change.behind is not None else None
+        behind = relocate(change.behind) if change.behind is not None else None
         return None if behind is None else replace(change, place=place, behind=behind)
     if change.kind is ChangeKind.reword and (change.text or change.start != change.end):
         old, new = get_passage_source(published, change.place) or "", get_passage_source(working, place) or ""
@@ -290,13 +294,10 @@ def map_range(old: str, new: str, start: int, end: int) -> tuple[int, int] | Non
     """Map the range *start* to *end* of *old* to *new*. Return None if the range itself was changed."""
     before = after = 0
     for piece in redline.diff_text(old, new):
-        if piece.change is redline.DiffKind.same:
-            if before <= start and end <= before + len(piece.text):
-                return start - before + after, end - before + after
+        if piece.change is redline.DiffKind.same and before <= start and end <= before + len(piece.text):
+            return start - before + after, end - before + after
+        if piece.change is not redline.DiffKind.added:
             before += len(piece.text)
-            after += len(piece.text)
-        elif piece.change is redline.DiffKind.removed:
-            before += len(piece.text)
-        else:
+        if piece.change is not redline.DiffKind.removed:
             after += len(piece.text)
     return (0, 0) if not old and not new and start == end == 0 else None

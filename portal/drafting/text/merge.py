@@ -33,11 +33,11 @@ class MergeResult:
 
 @dataclass(frozen=True)
 class _Edit:
-    """A replacement of base passages ``start`` to ``end``. ``who`` is 0 for theirs and 1 for yours."""
+    """A replacement of base passages ``start`` to ``end``. ``side`` is 0 for theirs and 1 for yours."""
 
     start: int
     end: int
-    who: int
+    side: int
     new: tuple[str, ...]
 
 
@@ -53,7 +53,7 @@ def merge_texts(base: str, theirs: str, yours: str) -> MergeResult:
     old = _split_normalized(base)
     edits = sorted(
         [*_find_edits(old, _split_normalized(theirs), 0), *_find_edits(old, _split_normalized(yours), 1)],
-        key=lambda edit: (edit.start, edit.end, edit.who),
+        key=lambda edit: (edit.start, edit.end, edit.side),
     )
     result: list[str] = []
     conflicts: list[tuple[str, str]] = []
@@ -62,9 +62,9 @@ def merge_texts(base: str, theirs: str, yours: str) -> MergeResult:
         start, end = group[0].start, max(edit.end for edit in group)
         result += old[at:start]
         at = end
-        first, second = (_apply_side(old, group, who, start, end) for who in (0, 1))
-        if len({edit.who for edit in group}) == 1:
-            result += _apply_side(old, group, group[0].who, start, end)
+        first, second = (_apply_side(old, group, side, start, end) for side in (0, 1))
+        if len({edit.side for edit in group}) == 1:
+            result += _apply_side(old, group, group[0].side, start, end)
         elif first == second:
             result += first
         else:
@@ -113,40 +113,36 @@ def _describe(parts: Sequence[str], separator: str = "\n\n") -> str:
     return separator.join(part.strip().removeprefix(_DEMAND) for part in parts)
 
 
-def _find_edits(old: Sequence[str], new: Sequence[str], who: int) -> Iterator[_Edit]:
+def _find_edits(old: Sequence[str], new: Sequence[str], side: int) -> Iterator[_Edit]:
     """Yield the edits from *old* to *new*. Replacing n passages with n others gives n separate edits."""
     for tag, start, end, first, last in SequenceMatcher(None, old, new, autojunk=False).get_opcodes():
         if tag == "equal":
             continue
         if end - start == last - first:
             for n in range(end - start):
-                yield _Edit(start + n, start + n + 1, who, (new[first + n],))
+                yield _Edit(start + n, start + n + 1, side, (new[first + n],))
         else:
-            yield _Edit(start, end, who, tuple(new[first:last]))
+            yield _Edit(start, end, side, tuple(new[first:last]))
 
 
-def _group_overlapping(edits: Sequence[_Edit]) -> Iterator[list[_Edit]]:
+def _group_overlapping(edits: Sequence[_Edit]) -> list[list[_Edit]]:
     """Group edits that overlap or that insert at the same position."""
-    group: list[_Edit] = []
+    groups: list[list[_Edit]] = []
     end = -1
     for edit in edits:
-        if group and (edit.start < end or (edit.end == end == group[0].start)):
-            group.append(edit)
+        if groups and (edit.start < end or edit.end == end == groups[-1][0].start):
+            groups[-1].append(edit)
         else:
-            if group:
-                yield group
-            group = [edit]
-            end = -1
+            groups.append([edit])
         end = max(end, edit.end)
-    if group:
-        yield group
+    return groups
 
 
-def _apply_side(old: Sequence[str], group: Sequence[_Edit], who: int, start: int, end: int) -> list[str]:
-    """Return passages *start* to *end* with only the edits of *who* applied."""
+def _apply_side(old: Sequence[str], group: Sequence[_Edit], side: int, start: int, end: int) -> list[str]:
+    """Return passages *start* to *end* with only the edits of *side* applied."""
     result: list[str] = []
     for edit in group:
-        if edit.who == who:
+        if edit.side == side:
             result += [*old[start : edit.start], *edit.new]
             start = edit.end
     return result + list(old[start:end])

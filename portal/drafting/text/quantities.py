@@ -8,6 +8,7 @@ These must agree between a letter's languages, however they are written:
 
 from __future__ import annotations
 
+import math
 import re
 import unicodedata
 from collections.abc import Iterator, Mapping
@@ -207,13 +208,14 @@ def _parse_number(number: str) -> float:
     return float(number.replace(",", ""))
 
 
+_MULTIPLIERS: Final = {"百": 10**2, "千": 10**3, "万": 10**4, "億": 10**8}
+
+
 def _parse_myriads(number: str) -> float:
     """Parse a number with Japanese multipliers, such as 1億2000万, 3千万 or 500."""
     total = 0.0
     for digits, scale in re.findall(r"([\d.,]+)((?:[千百]?[億万]|[千百])?)", number):
-        times = 1
-        for multiplier in scale:
-            times *= {"百": 10**2, "千": 10**3, "万": 10**4, "億": 10**8}[multiplier]
+        times = math.prod(_MULTIPLIERS[multiplier] for multiplier in scale)
         total += _parse_number(digits.rstrip(",.") or "0") * times
     return total
 
@@ -223,23 +225,21 @@ _KANJI: Final = re.compile(
 )
 
 
+_KANJI_BRANCH: Final = re.compile(r"(?<=条の)[一二三四五六七八九十]{1,20}")
+
+
 def _kanji_to_digits(text: str) -> str:
     """Convert kanji numerals that precede a unit to digits: 第三十条の四 becomes 第30条の4."""
-    return _KANJI.sub(
-        lambda match: str(parse_kanji_number(match[0])),
-        re.sub(r"(条の)([一二三四五六七八九十]{1,20})", _convert_branch_number, text),
-    )
-
-
-def _convert_branch_number(match: re.Match[str]) -> str:
-    return f"{match[1]}{parse_kanji_number(match[2])}"
+    for pattern in (_KANJI_BRANCH, _KANJI):
+        text = pattern.sub(lambda match: str(parse_kanji_number(match[0])), text)
+    return text
 
 
 def parse_kanji_number(numerals: str) -> int:
     """Parse kanji numerals such as 二〇二六, 三十 or 千二百."""
-    total, digit = 0, None
     if not re.search("[十百千]", numerals):
         return int("".join(str(int(unicodedata.numeric(numeral))) for numeral in numerals))
+    total, digit = 0, None
     for numeral in numerals:
         value = int(unicodedata.numeric(numeral))
         if value >= 10:

@@ -15,16 +15,18 @@ from operator import attrgetter, itemgetter
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.text.alignment import PassageLocation, match_blocks
+from portal.drafting.text.alignment import PassageLocation, find_unmoved, match_blocks
 from portal.drafting.text.blocks import group_rows
 from portal.drafting.text.diff import (
+    BOLD,
+    ITALIC,
     DiffKind,
     DiffPiece,
+    StyledRuns,
+    diff_runs,
     diff_text,
-    diff_tokens,
     rebuild_new_text,
     rebuild_old_text,
-    split_phrases,
     split_tokens,
 )
 from portal.drafting.text.document import Block, BlockKind, BodyImage, Document, Section
@@ -47,10 +49,6 @@ __all__ = [
     "split_tokens",
 ]
 
-StyledRuns = tuple[tuple[str, int], ...]
-"""A passage as displayed: runs of text, each with the sum of its style flags."""
-ITALIC: Final = 1
-BOLD: Final = 2
 MergeKey = tuple[bool, str]
 """An id, paired with True for an item of the new text or False for one that left its old position."""
 
@@ -218,7 +216,7 @@ def diff_blocks(old: Sequence[Block], new: Sequence[Block], language: str) -> tu
         rows = _join_rows(Section("", "", tuple(blocks))).blocks
         return tuple(run for row in rows for run in (("\n", 0), *render_block_runs(row, language)))[1:]
 
-    return _diff_runs(render(old), render(new))
+    return diff_runs(render(old), render(new))
 
 
 def _join_rows(section: Section) -> Section:
@@ -233,11 +231,13 @@ class _Side:
     """The old or new text in one language, indexed for lookup."""
 
     def __init__(self, document: Document, language: str) -> None:
-        self.here = language in document.languages
+        self.has_language = language in document.languages
         self.language = language
-        self.subject: StyledRuns = ((document.subject[language], False),) if self.here else ()
+        self.subject: StyledRuns = ((document.subject[language], False),) if self.has_language else ()
         self.sections: Mapping[str, Section] = (
-            {section.id: _join_rows(section) for section in document.sections[language]} if self.here else {}
+            {section.id: _join_rows(section) for section in document.sections[language]}
+            if self.has_language
+            else {}
         )
         self.numbers = {(section_id, ""): number for number, section_id in enumerate(self.sections, 1)}
         for section in self.sections.values():
@@ -254,7 +254,7 @@ class _Side:
             (section.heading, 0),
         )
 
-    def spot(self, place: PassageLocation) -> PassagePosition:
+    def get_position(self, place: PassageLocation) -> PassagePosition:
         """Return the position of a block, or of a section for a location such as ``("facts", "")``."""
         section = self.sections[place[0]]
         if not place[1]:
@@ -272,10 +272,10 @@ class _Comparison:
         self.source = match_blocks(tuple(old.sections.values()), tuple(new.sections.values()))
         self.target = {old_place: new_place for new_place, old_place in self.source.items()}
         weights = [len(section.blocks) for section in new.sections.values()]
-        self.staying = _find_unmoved(list(old.sections), list(new.sections), weights)
+        self.staying = find_unmoved(list(old.sections), list(new.sections), weights)
 
     def lines(self) -> Iterator[RedlineRow]:
-        if self.old.here or self.new.here:
+        if self.old.has_language or self.new.has_language:
             yield _build_row(("", "subject"), self.old.subject, self.new.subject)
         old = [(section_id in self.staying, section_id) for section_id in self.old.sections]
         for in_new_text, section_id in _interleave_keys(
@@ -283,23 +283,25 @@ class _Comparison:
         ):
             if in_new_text:
                 if self.new.sections[section_id].heading:
-                    yield self._heading(section_id)
-                yield from self._blocks(section_id)
+                    yield self._compare_heading(section_id)
+                yield from self._compare_blocks(section_id)
             elif section_id in self.new.sections:
                 gone = (DiffPiece(DiffKind.removed, self.old.sections[section_id].heading),)
-                yield RedlineRow(section_id, "heading", DiffKind.left, gone, self.new.spot((section_id, "")))
+                yield RedlineRow(
+                    section_id, "heading", DiffKind.left, gone, self.new.get_position((section_id, ""))
+                )
             else:
                 if self.old.sections[section_id].heading:
                     yield _build_row((section_id, "heading"), self.old.render_heading(section_id), ())
                 for block in self.old.sections[section_id].blocks:
-                    yield self._gone((section_id, block.id))
+                    yield self._build_departed_row((section_id, block.id))
 
-    def _heading(self, section_id: str) -> RedlineRow:
+    def _compare_heading(self, section_id: str) -> RedlineRow:
         heading = self.new.render_heading(section_id)
         if section_id not in self.old.sections:
             return _build_row((section_id, "heading"), (), heading)
         before = self.old.render_heading(section_id)
-        moved = None if section_id in self.staying else self.old.spot((section_id, ""))
+        moved = None if section_id in self.staying else self.old.get_position((section_id, ""))
         row = _build_row((section_id, "heading"), before, heading, moved)
         return (
             _mark_restyled(row)
@@ -307,25 +309,25 @@ class _Comparison:
             else row
         )
 
-    def _blocks(self, section_id: str) -> Iterator[RedlineRow]:
+    def _compare_blocks(self, section_id: str) -> Iterator[RedlineRow]:
         """Yield the lines of a section of the new text, including blocks that were removed or moved away."""
         before = self.old.sections[section_id].blocks if section_id in self.old.sections else ()
         after = self.new.sections[section_id].blocks
         later = [self.target.get((section_id, block.id), ("", "")) for block in before]
         # Compare by new ids: a block may have been given a new id within its section.
         order = [target[1] if target[0] == section_id else "" for target in later]
-        staying = _find_unmoved(order, [block.id for block in after], [len(block.text) for block in after])
+        staying = find_unmoved(order, [block.id for block in after], [len(block.text) for block in after])
         old = [
             (True, new_id) if new_id in staying else (False, block.id)
             for new_id, block in zip(order, before, strict=True)
         ]
         for in_new_text, block_id in _interleave_keys(old, [(True, block.id) for block in after]):
             if in_new_text:
-                yield self._here((section_id, block_id), stays=block_id in staying)
+                yield self._build_new_row((section_id, block_id), stays=block_id in staying)
             else:
-                yield self._gone((section_id, block_id))
+                yield self._build_departed_row((section_id, block_id))
 
-    def _here(self, place: PassageLocation, *, stays: bool) -> RedlineRow:
+    def _build_new_row(self, place: PassageLocation, *, stays: bool) -> RedlineRow:
         block, source = self.new.blocks[place], self.source.get(place)
         words = render_block_runs(block, self.new.language)
         if source is None:
@@ -333,17 +335,19 @@ class _Comparison:
             return replace(row, level=block.level, images=(None, block.image))
         old = self.old.blocks[source]
         before = render_block_runs(old, self.old.language)
-        moved = None if stays else self.old.spot(source)
+        moved = None if stays else self.old.get_position(source)
         row = _build_row((place[0], block.kind.value), before, words, moved)
         row = replace(row, level=block.level, images=(old.image, block.image))
         return row if _get_style(old) == _get_style(block) else _mark_restyled(row)
 
-    def _gone(self, place: PassageLocation) -> RedlineRow:
+    def _build_departed_row(self, place: PassageLocation) -> RedlineRow:
         block, target = self.old.blocks[place], self.target.get(place)
         line = _build_row((place[0], block.kind.value), render_block_runs(block, self.old.language), ())
         if target is None:
             return replace(line, level=block.level, images=(block.image, None))
-        return RedlineRow(line.section_id, line.kind, DiffKind.left, line.pieces, self.new.spot(target))
+        return RedlineRow(
+            line.section_id, line.kind, DiffKind.left, line.pieces, self.new.get_position(target)
+        )
 
 
 _get_style: Final = attrgetter("kind", "level", "header", "image")
@@ -368,32 +372,7 @@ def _build_row(
         if old == new
         else DiffKind.changed
     )
-    return RedlineRow(*what, change, _diff_runs(old, new), moved)
-
-
-def _diff_runs(old: StyledRuns, new: StyledRuns) -> tuple[DiffPiece, ...]:
-    """Diff like `diff_text`, but also treat a change of style as a change."""
-    if old == new:
-        return tuple(_make_piece(DiffKind.same, text, style) for text, style in new)
-    before = [(word, style) for text, style in old for word in split_phrases(text)]
-    after = [(word, style) for text, style in new for word in split_phrases(text)]
-    pieces: list[DiffPiece] = []
-    for step in diff_tokens(before, after, [word for word, _ in before], [word for word, _ in after]):
-        if step.same:
-            pieces += _join_words(DiffKind.same, before[step.start : step.end])
-        else:
-            pieces += _join_words(DiffKind.removed, before[step.start : step.end])
-            pieces += _join_words(DiffKind.added, after[step.first : step.last])
-    return tuple(pieces)
-
-
-def _join_words(change: DiffKind, words: Sequence[tuple[str, int]]) -> Iterator[DiffPiece]:
-    for style, group in groupby(words, itemgetter(1)):
-        yield _make_piece(change, "".join(word for word, _ in group), style)
-
-
-def _make_piece(change: DiffKind, text: str, style: int) -> DiffPiece:
-    return DiffPiece(change, text, bool(style & ITALIC), bool(style & BOLD))
+    return RedlineRow(*what, change, diff_runs(old, new), moved)
 
 
 def _interleave_keys(old: Sequence[MergeKey], new: Sequence[MergeKey]) -> Iterator[MergeKey]:
@@ -408,33 +387,3 @@ def _interleave_keys(old: Sequence[MergeKey], new: Sequence[MergeKey]) -> Iterat
     for key in new:
         yield key
         yield from behind[key]
-
-
-def _find_unmoved(old: Sequence[str], new: Sequence[str], weights: Sequence[int]) -> set[str]:
-    """Return the items of *new* that count as unmoved.
-
-    They are the heaviest subsequence common to *old* and *new*. *weights* is parallel to *new*.
-    """
-    places = {item_id: place for place, item_id in enumerate(old, 1)}
-    # A Fenwick tree over old positions: the heaviest run that ends in each range, as (weight, last index).
-    tree = [(0, -1)] * (len(old) + 1)
-    predecessors: dict[int, int] = {}
-
-    def find_heaviest(end: int) -> tuple[int, int]:
-        best = (0, -1)
-        while end:
-            best, end = max(best, tree[end]), end & (end - 1)
-        return best
-
-    for index, (item_id, weight) in enumerate(zip(new, weights, strict=True)):
-        if place := places.get(item_id):
-            before, predecessors[index] = find_heaviest(place - 1)
-            while place < len(tree):
-                tree[place] = max(tree[place], (before + weight, index))
-                place += place & -place
-    staying: set[str] = set()
-    at = find_heaviest(len(old))[1]
-    while at >= 0:
-        staying.add(new[at])
-        at = predecessors[at]
-    return staying
