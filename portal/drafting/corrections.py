@@ -46,23 +46,10 @@ def screen_correction(session: Session, act: Actor, *, letter_id: str, document:
     """Screen the corrected passages under competition law. Return True if any is held for counsel."""
     letter = service.load_letter(session, letter_id)
     service.require_editable_text(letter)
-    campaign_id = letter.campaign_id
     latest = service.load_latest_revision(session, letter_id)
     published = set(holds.iter_screened_texts(latest.document)) if latest else set()
-    held = [
-        holds.hold_if_flagged(
-            session,
-            act,
-            kind=holds.LETTER_KIND,
-            thing_id=letter_id,
-            campaign_id=campaign_id,
-            text=text,
-            language=language,
-        )
-        for language, text in holds.iter_screened_texts(document)
-        if (language, text) not in published
-    ]
-    return any(held)
+    changed = [text for text in holds.iter_screened_texts(document) if text not in published]
+    return holds.hold_letter_texts(session, act, letter_id, letter.campaign_id, changed) > 0
 
 
 def publish_editorial_revision(

@@ -108,15 +108,7 @@ def filter_clause_table(wanted: TableQuery, entries: Sequence[ClauseEntry]) -> T
     matches = [
         entry
         for entry in sorted(entries, key=lambda item: _get_sort_key(get_newest_clause(item)))
-        if wanted.of("under") in {"", get_newest_clause(entry).jurisdiction}
-        and wanted.of("purpose") in {"", get_newest_clause(entry).purpose.value}
-        and wanted.of("state") in {"", get_newest_clause(entry).state.value}
-        and (
-            not terms
-            or normalization.matches_search(
-                normalization.build_search_text_cached(_get_searchable_texts(get_newest_clause(entry))), terms
-            )
-        )
+        if _matches_filters(get_newest_clause(entry), wanted, terms)
     ]
     keys: dict[str, Callable[[ClauseEntry], Any]] = {
         "clause": lambda item: item.clause.id,
@@ -138,6 +130,10 @@ def _get_sort_key(clause: Clause) -> tuple[int, int, int, str]:
     )
 
 
-def _get_searchable_texts(clause: Clause) -> tuple[str, ...]:
+def _matches_filters(clause: Clause, wanted: TableQuery, terms: normalization.SearchTerms) -> bool:
+    values = {"under": clause.jurisdiction, "purpose": clause.purpose.value, "state": clause.state.value}
     notes = (note for table in clause.notes.values() for note in table.values())
-    return (clause.id, clause.citation, clause.source, *notes, *clause.text.values())
+    texts = (clause.id, clause.citation, clause.source, *notes, *clause.text.values())
+    return all(wanted.of(name) in {"", value} for name, value in values.items()) and (
+        not terms or normalization.matches_search(normalization.build_search_text_cached(texts), terms)
+    )

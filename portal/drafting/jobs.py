@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from portal.core.actor import Actor
 from portal.drafting.discussion import digest
 from portal.drafting.docx.staging import WordUploadStore
 from portal.jobs.registry import JobRegistry, Lane, throttle_check
@@ -15,13 +14,10 @@ def register_jobs(jobs: JobRegistry, temp_files: FileStore) -> None:
     jobs.add_handler(Lane.slow, digest.DIGEST_JOB, digest.send_digest)
     uploads, hour = WordUploadStore(temp_files), timedelta(hours=1)
 
-    def delete_expired(act: Actor) -> None:
-        uploads.sweep(act)
-
     jobs.add_periodic(
         Lane.slow,
         "drafting.sweep",
         every=hour,
-        run=delete_expired,
+        run=uploads.sweep,
         due=throttle_check(hour, uploads.is_past),
     )

@@ -238,11 +238,8 @@ def get_letter(session: Session, act: Actor, *, letter_id: str) -> LetterView:
     A member sees it only after joining the campaign, and only if it has a revision.
     """
     require_permission(act, Permission.letter_read)
-    row = db.get_row(session, Letter, letter_id)
-    if row is None:
-        raise NotFound
-    _require_participant(session, act, row.campaign_id)
-    view = _to_letter_view(session, row)
+    view = load_letter(session, letter_id)
+    _require_participant(session, act, view.campaign_id)
     if not act.is_staff and not view.revisions:
         raise NotFound
     return view
@@ -313,8 +310,7 @@ def save_texts(
     has an image that was not uploaded.
     """
     require_permission(act, Permission.text_edit)
-    row = db.lock_row(session, Letter, letter_id)
-    view = _to_letter_view(session, row)
+    view = lock_letter(session, letter_id)
     require_not_abandoned(view)
     require_editable_text(view)
     for language, current in _load_working_copy(session, view).items():
@@ -482,10 +478,8 @@ def compare_revisions(
     session: Session, act: Actor, *, old_id: str, new_id: str
 ) -> tuple[RevisionView, RevisionView, dict[str, tuple[redline.RedlineRow, ...]]]:
     """Return two revisions of the same letter and their redline, keyed by language."""
-    old, new = (
-        get_revision(session, act, revision_id=old_id),
-        get_revision(session, act, revision_id=new_id),
-    )
+    old = get_revision(session, act, revision_id=old_id)
+    new = get_revision(session, act, revision_id=new_id)
     if old.letter_id != new.letter_id:
         raise NotFound
     languages = dict.fromkeys((*new.document.languages, *old.document.languages))

@@ -99,49 +99,35 @@ def add_exhibit(
     """
     require_permission(act, Permission.exhibit_add)
     campaigns.get_campaign(session, act, campaign_id)
-    digest = digest_bytes(data)
     texts = _clean_texts(title=title, note=note or {}, url=url, prompt=prompt, product=product, work=work)
-    problems = [
-        *validate_texts(texts),
-        *_validate_capture(captured_at, data, act.at),
-        *_validate_digest(digest, sha256),
-        *(_invalid_image_errors() if pictured and still and scale_for_print(still) is None else ()),
-    ]
-    if problems:
+    errors = _validate_capture(act.at, captured_at, data, sha256, still if pictured else None)
+    if problems := [*validate_texts(texts), *errors]:
         raise ValidationError(problems)
     campaigns.lock_campaign(session, campaign_id)
     existing = session.scalars(sa.select(Exhibit).where(Exhibit.campaign_id == campaign_id)).all()
+    identity = (digest_bytes(data), captured_at, texts["title"])
     for other in existing:
-        is_same = (other.sha256, other.captured_at, other.title) == (digest, captured_at, texts["title"])
-        if is_same and other.removed_at is None:
+        if (other.sha256, other.captured_at, other.title) == identity and other.removed_at is None:
             if addressee_only:
                 return edit_exhibit(session, act, exhibit_id=other.id, addressee_only=True)
             return _to_view(other)
-    number = _choose_number({other.number for other in existing}, number)
-    printed = scale_for_print(still or data) if pictured else None
     row = Exhibit(
         id=new_id(),
         campaign_id=campaign_id,
-        number=number,
+        number=_choose_number({other.number for other in existing}, number),
         **texts,
         addressee_only=addressee_only,
         captured_at=captured_at,
         sha256=files.put(data),
         file_name=file_name[:200],
         size=len(data),
-        picture=_store_image(files, printed),
+        picture=_store_image(files, still or data) if pictured else None,
         added_at=act.at,
         added_by=act.person_id,
     )
     session.add(row)
     session.flush()
-    log.append(
-        session,
-        act,
-        "evidence:exhibit:added",
-        row.id,
-        {"campaign": campaign_id, "number": number, "file": row.sha256},
-    )
+    _log_file_event(session, act, "evidence:exhibit:added", row)
     return _to_view(row)
 
 
@@ -212,8 +198,7 @@ def remove_exhibit(session: Session, act: Actor, *, exhibit_id: str) -> ExhibitV
     if row.removed_at is None:
         row.removed_at = act.at
         session.flush()
-        details = {"campaign": row.campaign_id, "number": row.number, "file": row.sha256}
-        log.append(session, act, "evidence:exhibit:removed", row.id, details)
+        _log_file_event(session, act, "evidence:exhibit:removed", row)
     return _to_view(row)
 
 
@@ -239,20 +224,23 @@ def _clean_texts(**values: Mapping[str, str] | str | None) -> dict[str, Any]:
     return cleaned
 
 
-def _validate_capture(captured_at: datetime, data: bytes, now: datetime) -> Iterator[FieldError]:
+def _validate_capture(
+    now: datetime, captured_at: datetime, data: bytes, expected_digest: str | None, still: bytes | None
+) -> Iterator[FieldError]:
     if not 0 < len(data) <= MAX_EXHIBIT_BYTES:
         yield FieldError("file", msg("Select a file no larger than 50 MB."))
     if captured_at > now:
         yield FieldError("captured_at", msg("The capture date cannot be in the future."))
-
-
-def _validate_digest(digest: str, described: str | None) -> Iterator[FieldError]:
-    if described is not None and digest != described:
+    if expected_digest is not None and digest_bytes(data) != expected_digest:
         yield FieldError("file", msg("This file does not match the exhibit described in the questionnaire."))
+    if still and scale_for_print(still) is None:
+        yield FieldError("still", msg("Select a PNG, JPEG, WebP or GIF image."))
 
 
-def _invalid_image_errors() -> Iterator[FieldError]:
-    yield FieldError("still", msg("Select a PNG, JPEG, WebP or GIF image."))
+def _log_file_event(session: Session, act: Actor, kind: str, row: Exhibit) -> None:
+    log.append(
+        session, act, kind, row.id, {"campaign": row.campaign_id, "number": row.number, "file": row.sha256}
+    )
 
 
 def scale_for_print(data: bytes) -> bytes | None:
@@ -263,12 +251,13 @@ def scale_for_print(data: bytes) -> bytes | None:
         return None
 
 
-def _store_image(files: FileStore, picture: bytes | None) -> dict[str, Any] | None:
-    """Store the image and return its metadata for the letter's record."""
-    if picture is None:
+def _store_image(files: FileStore, data: bytes) -> dict[str, Any] | None:
+    """Store a copy for printing and return its metadata for the record, or None if *data* is no image."""
+    image = scale_for_print(data)
+    if image is None:
         return None
-    files.put(picture)
-    return describe_image(picture)
+    files.put(image)
+    return describe_image(image)
 
 
 def load_exhibits(
@@ -305,11 +294,8 @@ def search_exhibits(
     if not act.is_staff:
         joined = campaigns.get_joined_campaign_ids(session, act.member_id or "")
         query = query.where(Exhibit.campaign_id.in_(joined))
-    return tuple(
-        _to_view(row)
-        for row in session.scalars(query)
-        if normalization.matches_search(exhibit_search_text(_to_view(row)), words)
-    )
+    views = map(_to_view, session.scalars(query))
+    return tuple(view for view in views if normalization.matches_search(exhibit_search_text(view), words))
 
 
 def exhibit_search_text(view: ExhibitView) -> str:

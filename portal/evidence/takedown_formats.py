@@ -118,12 +118,12 @@ def write_google_notices(shown: Sequence[InfringedWork], most: int = GOOGLE_MAX_
     files = [b""]
     for infringed in shown:
         numbers = [str(number) for number in infringed.work.identifiers]
-        about = [
+        description = [
             describe_work(infringed.work),
             *numbers,
             *([infringed.work.url] if infringed.work.url else []),
         ]
-        header = "".join(f"# {line}\n" for line in about).encode()
+        header = "".join(f"# {line}\n" for line in description).encode()
         header_written = False
         for address in infringed.addresses:
             line = f"{address}\n".encode()

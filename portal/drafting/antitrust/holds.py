@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -102,6 +102,25 @@ def hold_if_flagged(
         log.append(session, act, "drafting:wording:held", row.id, {"kind": kind, "thing": thing_id})
     view = _to_hold_view(row)
     return None if view.is_clear else view
+
+
+def hold_letter_texts(
+    session: Session, act: Actor, letter_id: str, campaign_id: str, texts: Iterable[tuple[str, str]]
+) -> int:
+    """Hold the flagged ones of a letter's (language, text) pairs, and return how many are not cleared."""
+    return sum(
+        hold_if_flagged(
+            session,
+            act,
+            kind=LETTER_KIND,
+            thing_id=letter_id,
+            campaign_id=campaign_id,
+            text=text,
+            language=language,
+        )
+        is not None
+        for language, text in texts
+    )
 
 
 def is_text_cleared(session: Session, kind: str, thing_id: str, text: str) -> bool:

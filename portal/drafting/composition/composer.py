@@ -110,21 +110,21 @@ class _Composer:
         subject = self.subject()
         parts: list[tuple[str, str, list[ComposedBlock]]] = [
             (OPENING_ID, "", self.opening()),
-            ("standing", "standing", self.passages("standing", ClausePurpose.standing)),
+            ("standing", "standing", self.required_paragraphs("standing", ClausePurpose.standing)),
             ("facts", "facts", self.facts()),
-            ("finding", "finding", self.passages("finding", ClausePurpose.finding)),
+            ("finding", "finding", self.required_paragraphs("finding", ClausePurpose.finding)),
             *self.laws(),
             ("frame", "frame" if self.brief.frames == ("opt-out",) else "frames", self.frames()),
             ("demands", f"demands-{self.brief.tone}", self.demands()),
             ("remedies", "remedies", self.remedies()),
-            ("talks", "talks", self.passages("talks", ClausePurpose.talks)),
-            ("rights", "rights", self.passages("rights", ClausePurpose.rights)),
+            ("talks", "talks", self.required_paragraphs("talks", ClausePurpose.talks)),
+            ("rights", "rights", self.required_paragraphs("rights", ClausePurpose.rights)),
             ("about", "about", self.about()),
         ]
         parts = [part for part in parts if part[2]]
         last_id, _, last_blocks = parts[-1]
         last_blocks.append(self.formula(last_id, len(last_blocks) + 1, BlockKind.closing, get_closing))
-        self.exclusions()
+        self.check_exclusions()
         if self.problems:
             raise ValidationError(self.problems)
         languages = self.brief.languages
@@ -138,7 +138,7 @@ class _Composer:
         )
         return Composition(validate_document(document), self.origins)
 
-    def refuse(self, where: str, sentence: LazyMessage) -> None:
+    def report(self, where: str, sentence: LazyMessage) -> None:
         """Record an error, ignoring duplicates: a clause may be used several times."""
         problem = FieldError(where, sentence)
         if problem not in self.problems:
@@ -146,7 +146,7 @@ class _Composer:
 
     # --- Clauses ---
 
-    def fitting(self, purpose: ClausePurpose, jurisdictions: Sequence[str] = ()) -> tuple[Clause, ...]:
+    def select(self, purpose: ClausePurpose, jurisdictions: Sequence[str] = ()) -> tuple[Clause, ...]:
         """Return the clauses for *purpose* under *jurisdictions*, by default the governing one.
 
         A clause that the brief requests replaces the default clauses that it excludes. A built-in
@@ -172,24 +172,24 @@ class _Composer:
         slots = {slot for text in clause.text.values() for slot in SLOT.findall(text)}
         return any(kind in slots and not getattr(self.annexes, kind) for kind in ("exhibits", "schedule"))
 
-    def words(self, clause: Clause, *, marks: bool = True) -> dict[str, str]:
+    def fill_clause(self, clause: Clause, *, marks: bool = True) -> dict[str, str]:
         """Fill in the clause's placeholders in each language. With *marks*, escape markup in the values."""
         self.used[clause.id] = clause
         reason = check_clause_usable(clause, self.on)
         if reason is not None:
-            self.refuse(clause.id, reason)
+            self.report(clause.id, reason)
         result = {}
         for language in self.brief.languages:
             if language not in clause.text:
-                self.refuse(
+                self.report(
                     clause.id,
                     msg("This clause has no text in the language “%(language)s”.", language=language),
                 )
                 continue
-            slots = self.slots(language)
+            slots = self.get_slots(language)
             for place in SLOT.findall(clause.text[language]):
                 if not slots[place]:
-                    self.refuse(place, msg("This information is required. Add it to the questionnaire."))
+                    self.report(place, msg("This information is required. Add it to the questionnaire."))
             if marks:
                 slots = {place: escape_inline(words) for place, words in slots.items()}
             text = clause.text[language]
@@ -199,7 +199,7 @@ class _Composer:
             result[language] = _fill_slots(text, slots)
         return result
 
-    def slots(self, language: str) -> dict[str, str]:
+    def get_slots(self, language: str) -> dict[str, str]:
         product, notice, american = self.brief.product, self.brief.opt_out_notice, self.brief.is_american
         return {
             "association": self.association.get(language) or next(iter(self.association.values()), ""),
@@ -216,46 +216,44 @@ class _Composer:
             "schedule": self.annexes.cite("schedule", language) if self.annexes.schedule else "",
         }
 
-    def exclusions(self) -> None:
+    def check_exclusions(self) -> None:
         """Record an error for each pair of clauses that exclude each other, once per pair."""
-        for clause_id in sorted(self.used):
-            for other in sorted(self.used):
-                if other in self.used[clause_id].not_with and not (
-                    clause_id > other and clause_id in self.used[other].not_with
-                ):
-                    self.refuse(
-                        clause_id,
-                        msg("This clause cannot be used together with the clause “%(id)s”.", id=other),
-                    )
+        for clause_id, clause in sorted(self.used.items()):
+            for other in sorted(clause.not_with & self.used.keys()):
+                if not (clause_id > other and clause_id in self.used[other].not_with):
+                    message = msg("This clause cannot be used together with the clause “%(id)s”.", id=other)
+                    self.report(clause_id, message)
 
     # --- Sections ---
 
     def subject(self) -> Mapping[str, str]:
-        clauses = self.found("subject", ClausePurpose.subject)
-        return self.words(clauses[0], marks=False) if clauses else {}
+        clauses = self.require_clauses("subject", ClausePurpose.subject)
+        return self.fill_clause(clauses[0], marks=False) if clauses else {}
 
-    def found(self, section: str, purpose: ClausePurpose, jurisdiction: str = "") -> tuple[Clause, ...]:
+    def require_clauses(
+        self, section: str, purpose: ClausePurpose, jurisdiction: str = ""
+    ) -> tuple[Clause, ...]:
         """Return the matching clauses, recording an error if there are none."""
-        under = jurisdiction or self.brief.jurisdiction
-        clauses = self.fitting(purpose, (under,))
+        law = jurisdiction or self.brief.jurisdiction
+        clauses = self.select(purpose, (law,))
         if not clauses:
-            self.refuse(
+            self.report(
                 section,
                 msg(
                     "The clause library has no “%(purpose)s” clause for this letter type in the "
                     "jurisdiction “%(jurisdiction)s”.",
                     purpose=purpose.value,
-                    jurisdiction=under,
+                    jurisdiction=law,
                 ),
             )
         return clauses
 
-    def passages(self, section: str, purpose: ClausePurpose) -> list[ComposedBlock]:
-        return self.paragraphs(section, self.found(section, purpose))
+    def required_paragraphs(self, section: str, purpose: ClausePurpose) -> list[ComposedBlock]:
+        return self.paragraphs(section, self.require_clauses(section, purpose))
 
     def paragraphs(self, section: str, clauses: Iterable[Clause], after: int = 0) -> list[ComposedBlock]:
         return [
-            self.paragraph(section, n, self.words(clause), clause.id)
+            self.paragraph(section, n, self.fill_clause(clause), clause.id)
             for n, clause in enumerate(clauses, after + 1)
         ]
 
@@ -273,7 +271,10 @@ class _Composer:
 
     def opening(self) -> list[ComposedBlock]:
         salutation = self.formula(OPENING_ID, 1, BlockKind.salutation, get_salutation)
-        return [salutation, *self.paragraphs(OPENING_ID, self.found("summary", ClausePurpose.summary), 1)]
+        return [
+            salutation,
+            *self.paragraphs(OPENING_ID, self.require_clauses("summary", ClausePurpose.summary), 1),
+        ]
 
     def about(self) -> list[ComposedBlock]:
         text = {language: escape_inline(note) for language, note in (self.brief.about or {}).items()}
@@ -282,32 +283,34 @@ class _Composer:
     def laws(self) -> list[tuple[str, str, list[ComposedBlock]]]:
         """Return a section per jurisdiction. The governing one comes first and has the id ``law``."""
         first, *others = self.brief.jurisdictions
-        if not others:
-            return [("law", "law", self.passages("law", ClausePurpose.law))]
-        result = [("law", f"law-{first}", self.passages("law", ClausePurpose.law))]
+        result = [
+            ("law", f"law-{first}" if others else "law", self.required_paragraphs("law", ClausePurpose.law))
+        ]
         for jurisdiction in others:
             section = f"law-{jurisdiction}"
             clauses = [
                 clause
-                for clause in self.found(section, ClausePurpose.law, jurisdiction)
+                for clause in self.require_clauses(section, ClausePurpose.law, jurisdiction)
                 if clause.id not in self.used
             ]
             result.append((section, section, self.paragraphs(section, clauses)))
         return result
 
     def facts(self) -> list[ComposedBlock]:
-        result = self.passages("facts", ClausePurpose.trigger)
+        result = self.required_paragraphs("facts", ClausePurpose.trigger)
         for fact in self.brief.facts:
             result.append(self.paragraph("facts", len(result) + 1, self.fact(fact), ""))
         if self.brief.exhibits:
-            result += self.paragraphs("facts", self.fitting(ClausePurpose.capture), len(result))
+            result += self.paragraphs("facts", self.select(ClausePurpose.capture), len(result))
         return result
 
     def fact(self, fact: Fact) -> dict[str, str]:
         """Return the fact's text, followed by its exhibit references and any statement of belief."""
         ending: Mapping[str, str] = {}
-        if fact.basis is FactBasis.belief and (clauses := self.found("facts", ClausePurpose.belief)):
-            ending = self.words(clauses[0])
+        if fact.basis is FactBasis.belief and (
+            clauses := self.require_clauses("facts", ClausePurpose.belief)
+        ):
+            ending = self.fill_clause(clauses[0])
         result = {}
         for language in self.brief.languages:
             text = escape_inline(fact.text[language])
@@ -324,7 +327,7 @@ class _Composer:
             rebuttals = sorted(
                 (
                     clause
-                    for clause in self.fitting(ClausePurpose.frame, self.brief.jurisdictions)
+                    for clause in self.select(ClausePurpose.frame, self.brief.jurisdictions)
                     if get_argument_name(clause) == frame
                 ),
                 key=lambda clause: (
@@ -334,7 +337,7 @@ class _Composer:
                 ),
             )
             if not rebuttals:
-                self.refuse(
+                self.report(
                     f"frames[{n}]",
                     msg(
                         "No clause rebuts the argument “%(argument)s” in the selected jurisdictions.",
@@ -345,7 +348,7 @@ class _Composer:
         return result
 
     def demands(self) -> list[ComposedBlock]:
-        result = self.passages("demands", ClausePurpose.demands)
+        result = self.required_paragraphs("demands", ClausePurpose.demands)
         for number, demand in enumerate(self.brief.demands, 1):
             self.origins[f"demands/d{number}"] = demand.clause or ""
             block = Block(f"d{number}", BlockKind.demand, "", number, demand.deadline)
@@ -354,16 +357,16 @@ class _Composer:
 
     def remedies(self) -> list[ComposedBlock]:
         """Return the remedies under each law. The built-in ones apply only to warnings."""
-        return self.paragraphs("remedies", self.fitting(ClausePurpose.remedies, self.brief.jurisdictions))
+        return self.paragraphs("remedies", self.select(ClausePurpose.remedies, self.brief.jurisdictions))
 
     def demand(self, demand: Demand, number: int) -> Mapping[str, str]:
         if demand.text is not None:
             return {language: escape_inline(text) for language, text in demand.text.items()}
-        available = self.fitting(ClausePurpose.demand, self.brief.jurisdictions)
+        available = self.select(ClausePurpose.demand, self.brief.jurisdictions)
         for clause in available:
             if clause.id == demand.clause:
-                return self.words(clause)
-        self.refuse(
+                return self.fill_clause(clause)
+        self.report(
             f"demands[{number}].clause",
             msg(
                 "Demand “%(id)s” is not in the clause library. Choose from: %(known)s.",

@@ -171,8 +171,8 @@ def _get_reviewed_clause(session: Session, act: Actor, clause_id: str, digest: s
 
 
 def _record_decision(session: Session, act: Actor, clause: Clause, kind: ReleaseKind, reason: str) -> None:
-    about = sa.and_(ClauseRelease.clause_id == clause.id, ClauseRelease.digest == clause.digest)
-    earlier = session.scalar(sa.select(sa.func.max(ClauseRelease.number)).where(about))
+    same_wording = sa.and_(ClauseRelease.clause_id == clause.id, ClauseRelease.digest == clause.digest)
+    earlier = session.scalar(sa.select(sa.func.max(ClauseRelease.number)).where(same_wording))
     session.add(
         ClauseRelease(
             clause_id=clause.id,
@@ -210,20 +210,20 @@ def _load_entries(session: Session) -> tuple[ClauseEntry, ...]:
         sa.and_(ClauseVersion.clause_id == newest.c.clause_id, ClauseVersion.number == newest.c.number),
     )
     latest = _index_latest_decisions(_load_decisions(session))
-    shipped = {clause.id: _with_release(clause, latest) for clause in load_builtin_clauses()}
-    entries_by_id = {clause.id: ClauseEntry(clause, None, own=False) for clause in shipped.values()}
+    builtin = {clause.id: _with_release(clause, latest) for clause in load_builtin_clauses()}
+    entries_by_id = {clause.id: ClauseEntry(clause, None, own=False) for clause in builtin.values()}
     for row in session.scalars(query):
         entries_by_id[row.clause_id] = _build_custom_entry(
-            _with_release(custom_clauses.clause_from_json(row.clause), latest), shipped.get(row.clause_id)
+            _with_release(custom_clauses.clause_from_json(row.clause), latest), builtin.get(row.clause_id)
         )
     return tuple(entries_by_id[clause_id] for clause_id in sorted(entries_by_id))
 
 
-def _build_custom_entry(own: Clause, shipped: Clause | None) -> ClauseEntry:
-    """Build the entry for a custom clause, which may override the built-in clause *shipped*."""
+def _build_custom_entry(own: Clause, builtin: Clause | None) -> ClauseEntry:
+    """Build the entry for a custom clause, which may override the built-in clause *builtin*."""
     if own.state is ClauseStatus.released:
         return ClauseEntry(own, None, own=True)
-    return ClauseEntry(shipped or replace(own, optional=True), own, own=True)
+    return ClauseEntry(builtin or replace(own, optional=True), own, own=True)
 
 
 def _load_history(session: Session, clause_id: str) -> ClauseHistory:
@@ -244,21 +244,22 @@ def _load_history(session: Session, clause_id: str) -> ClauseHistory:
         )
         for row in rows
     ]
-    shipped = next(
+    builtin = next(
         (_with_release(clause, latest) for clause in load_builtin_clauses() if clause.id == clause_id), None
     )
-    if shipped is not None:
-        versions.append(ClauseVersionView(0, shipped, "", None, ""))
+    if builtin is not None:
+        versions.append(ClauseVersionView(0, builtin, "", None, ""))
     if not versions:
         raise NotFound
     newest = versions[0]
     entry = (
-        _build_custom_entry(newest.clause, shipped)
+        _build_custom_entry(newest.clause, builtin)
         if newest.number
         else ClauseEntry(newest.clause, None, own=False)
     )
     history_items = [
-        _to_decision(row) for row in sorted(decisions, key=lambda row: row.decided_at, reverse=True)
+        ClauseDecision(row.digest, row.kind, row.reason, row.decided_at, row.decided_by_name)
+        for row in sorted(decisions, key=lambda row: row.decided_at, reverse=True)
     ]
     return ClauseHistory(entry, tuple(versions), tuple(history_items))
 
@@ -281,7 +282,3 @@ def _with_release(clause: Clause, latest: Mapping[tuple[str, str], ClauseRelease
     if decision is None or decision.kind is ReleaseKind.withdrawn:
         return clause
     return replace(clause, released_by=decision.decided_by_name, released_on=decision.decided_at.date())
-
-
-def _to_decision(row: ClauseRelease) -> ClauseDecision:
-    return ClauseDecision(row.digest, row.kind, row.reason, row.decided_at, row.decided_by_name)

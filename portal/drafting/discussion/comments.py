@@ -24,11 +24,11 @@ from portal.drafting.discussion.digest import add_to_digest
 from portal.drafting.discussion.passages import PassageTracker, get_passage
 from portal.drafting.discussion.policy import (
     ContributionAuthor,
-    DiscussionRules,
     build_common_columns,
     can_read_all,
     clean_comment_text,
     get_discussion_rules,
+    get_visible_contribution,
     list_visible_contributions,
     load_authors,
     load_uncleared_holds,
@@ -38,7 +38,6 @@ from portal.drafting.discussion.policy import (
     screen_contribution,
 )
 from portal.drafting.models import THREAD_TRANSITIONS, Comment, ThreadState
-from portal.drafting.service import LetterView
 from portal.drafting.text.alignment import PassageLocation
 from portal.drafting.text.inline import to_plain_text
 from portal.drafting.visibility import Audience, SharingState
@@ -159,7 +158,7 @@ def add_comment(
     letter = service.load_letter(session, revision.letter_id)
     service.require_not_abandoned(letter)
     settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
-    parent = _get_parent(session, act, letter, settings, answers)
+    parent = None if answers is None else get_visible_contribution(session, act, Comment, letter, answers)
     if parent is not None:
         revision = service.load_revision(session, parent.revision_id)
         language, place, quote = parent.language, (parent.section_id, parent.block_id), parent.quote
@@ -210,25 +209,6 @@ def reply_to_comment(
         audience=audience,
         answers=comment_id,
     )
-
-
-def _get_parent(
-    session: Session, act: Actor, letter: LetterView, how: DiscussionRules, answers: str | None
-) -> Comment | None:
-    """Return the parent comment, if any. Raises `NotFound` unless the actor may read it."""
-    if answers is None:
-        return None
-    parent = next(
-        (
-            row
-            for row in list_visible_contributions(session, act, Comment, letter, how)[0]
-            if row.id == answers
-        ),
-        None,
-    )
-    if parent is None:
-        raise NotFound
-    return parent
 
 
 def _check_quote(quote: str, source: str) -> None:

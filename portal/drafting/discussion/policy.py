@@ -93,11 +93,7 @@ def set_discussion_rules(
     """Change who can read members' contributions. This applies immediately, also to existing ones."""
     require_permission(act, Permission.comment_moderate)
     campaigns.lock_campaign(session, campaign_id)
-    row = session.get(DiscussionSettings, campaign_id)
-    if row is None:
-        session.add(DiscussionSettings(campaign_id=campaign_id, shared=shared, named=named))
-    else:
-        row.shared, row.named = shared, named
+    session.merge(DiscussionSettings(campaign_id=campaign_id, shared=shared, named=named))
     session.flush()
     payload = {"shared": shared.value, "named": named}
     log.append(session, act, "drafting:discussion:set", campaign_id, payload)
@@ -180,13 +176,13 @@ def list_visible_contributions(
     held = load_uncleared_holds(session, [row.id for row in rows])
     if can_read_all(act):
         return rows, held
-    written = [
+    contributions = [
         ContributionVisibility(
             row.id, getattr(row, "answers", None), row.member_id, row.sharing, row.id in held
         )
         for row in rows
     ]
-    readable_ids = filter_readable_ids(written, act.member_id or "", how.shared)
+    readable_ids = filter_readable_ids(contributions, act.member_id or "", how.shared)
     return tuple(row for row in rows if row.id in readable_ids), held
 
 
@@ -239,14 +235,14 @@ def load_authors(
 
 
 def _to_author(
-    act: Actor, row: Comment | Proposal, names: Mapping[str, Mapping[str, str]], how: DiscussionRules
+    act: Actor, row: Comment | Proposal, names: Mapping[str, Mapping[str, str]], rules: DiscussionRules
 ) -> ContributionAuthor:
     is_mine = row.member_id == act.member_id
     if row.member_id is None:
         return ContributionAuthor(is_mine, True, None, None, row.written_by_name if can_read_all(act) else "")
     if not (is_mine or can_read_all(act)):
         # Never disclose the person, and disclose the company only if the campaign allows it.
-        return ContributionAuthor(False, False, None, names.get(row.member_id) if how.named else None, "")
+        return ContributionAuthor(False, False, None, names.get(row.member_id) if rules.named else None, "")
     return ContributionAuthor(is_mine, False, row.member_id, names.get(row.member_id), row.written_by_name)
 
 
@@ -258,14 +254,12 @@ def moderate_contribution(
     row.sharing = transition(SHARING_TRANSITIONS, row.sharing, new, msg("The comment or proposal"))
     row.sharing_reason = "" if let else clean_comment_text(reason, "reason")
     payload = {"reason": digest_bytes(row.sharing_reason.encode()) if row.sharing_reason else None}
-    thing = "comment" if isinstance(row, Comment) else "proposal"
-    log.append(session, act, f"drafting:{thing}:{new.value}", row.id, payload)
+    kind = "comment" if isinstance(row, Comment) else "proposal"
+    log.append(session, act, f"drafting:{kind}:{new.value}", row.id, payload)
     if not let:
         context = {"reason": row.sharing_reason}
-        about = f"{row.id}:{new_id()}"
-        notify_author(
-            session, act, row, template="drafting/kept", about=about, letter=letter, context=context
-        )
+        key = f"{row.id}:{new_id()}"
+        notify_author(session, act, row, template="drafting/kept", about=key, letter=letter, context=context)
 
 
 # --- Merging duplicate members ---
@@ -333,12 +327,19 @@ def lock_contribution(
     row = session.get(model, thing_id)
     if row is None:
         raise NotFound
-    letter = service.get_letter(session, act, letter_id=row.letter_id)
-    letter = service.lock_letter(session, letter.id)
+    service.get_letter(session, act, letter_id=row.letter_id)  # Check access before taking the lock.
+    letter = service.lock_letter(session, row.letter_id)
     row = db.lock_row(session, model, thing_id)
-    settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
-    if all(
-        other.id != row.id for other in list_visible_contributions(session, act, model, letter, settings)[0]
-    ):
-        raise NotFound
+    get_visible_contribution(session, act, model, letter, thing_id)
     return row, letter
+
+
+def get_visible_contribution(
+    session: Session, act: Actor, model: type[Row], letter: LetterView, contribution_id: str
+) -> Row:
+    """Return one of the letter's comments or proposals. Raises `NotFound` unless the actor may read it."""
+    rules = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
+    for row in list_visible_contributions(session, act, model, letter, rules)[0]:
+        if row.id == contribution_id:
+            return row
+    raise NotFound

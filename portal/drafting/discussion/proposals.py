@@ -114,10 +114,8 @@ def create_proposals(
     service.require_not_abandoned(letter)
     service.require_editable_text(letter)
     settings = get_discussion_rules(session, act, campaign_id=letter.campaign_id)
-    text, reason = (
-        get_language_text(revision.document, language),
-        clean_comment_text(reason, "reason", may_be_empty=True),
-    )
+    text = get_language_text(revision.document, language)
+    reason = clean_comment_text(reason, "reason", may_be_empty=True)
     rows = []
     for change in changes:
         _validate_change(text, change)
@@ -285,19 +283,19 @@ def adapt_proposal(
 def decline_proposal(session: Session, act: Actor, *, proposal_id: str, reason: str) -> None:
     """Decline the proposal and notify its author of the reason."""
     require_permission(act, Permission.proposal_decide)
-    row, letter = _lock_open_proposal(session, act, proposal_id, also_held=True)
+    row, letter = _lock_open_proposal(session, act, proposal_id, allow_held=True)
     _record_decision(session, act, row, ProposalState.declined, clean_comment_text(reason, "reason"))
     _notify_decision(session, act, row, letter)
 
 
 def _lock_open_proposal(
-    session: Session, act: Actor, proposal_id: str, *, also_held: bool = False
+    session: Session, act: Actor, proposal_id: str, *, allow_held: bool = False
 ) -> tuple[Proposal, LetterView]:
     """Lock an open proposal and its letter, so that the second of two concurrent decisions fails."""
     row, letter = lock_contribution(session, act, Proposal, proposal_id)
     service.require_not_abandoned(letter)
     transition(PROPOSAL_TRANSITIONS, row.state, ProposalState.accepted, msg("The proposal"))
-    if not also_held and row.id in load_uncleared_holds(session, [row.id]):
+    if not allow_held and row.id in load_uncleared_holds(session, [row.id]):
         raise Conflict(msg("Counsel must clear this wording for use before you can accept it."))
     return row, letter
 
@@ -337,11 +335,11 @@ def _load_texts(
 
 
 def _make_conflict(change: TextChange, published: ParsedText, working: ParsedText) -> PassageChanged:
-    then, wanted = (
-        get_passage_source(published, change.place) or "",
-        get_source_after_change(published, change),
+    return PassageChanged(
+        then=get_passage_source(published, change.place) or "",
+        now=_get_current_source(change, published, working),
+        wanted=get_source_after_change(published, change),
     )
-    return PassageChanged(then, _get_current_source(change, published, working), wanted)
 
 
 def _get_current_source(change: TextChange, published: ParsedText, working: ParsedText) -> str | None:

@@ -83,20 +83,16 @@ def run_readiness_checks(given: ReadinessInput) -> tuple[CheckResult, ...]:
     for code, success_message, run_check in CHECKS:
         if given.brief is None and code not in GENERAL_CHECKS:
             continue
-        items += tuple(_deduplicate(run_check(context))) or (
-            CheckResult(code, Severity.good, success_message),
-        )
+        items += _deduplicate(run_check(context)) or [CheckResult(code, Severity.good, success_message)]
     return tuple(items)
 
 
-def _deduplicate(items: Iterable[CheckResult]) -> Iterator[CheckResult]:
-    """Drop duplicate results that have the same code, message and language."""
-    seen_keys = set()
+def _deduplicate(items: Iterable[CheckResult]) -> list[CheckResult]:
+    """Return the first of the results that have the same code, message and language."""
+    first: dict[tuple[str, str, str], CheckResult] = {}
     for item in items:
-        key = (item.code, str(item.sentence), item.language)
-        if key not in seen_keys:
-            seen_keys.add(key)
-            yield item
+        first.setdefault((item.code, str(item.sentence), item.language), item)
+    return list(first.values())
 
 
 def allows_opening(items: Iterable[CheckResult]) -> bool:

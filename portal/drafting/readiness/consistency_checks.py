@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import date
 from functools import lru_cache
 from typing import Final
@@ -64,14 +64,24 @@ def check_exhibits(reading: CheckContext) -> Iterator[CheckResult]:
 
 def check_placeholders(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that no placeholder is left unfilled."""
-    empty = get_pattern("slots", "any")
-    assert empty is not None
-    for line in reading.lines:
-        if match := empty.search(normalize_for_matching(line[1])):
-            yield make_heading_result("slots", Severity.mind, _describe_placeholder(match), line)
-    for passage in reading.passages:
-        if match := empty.search(passage.text):
-            yield passage.item("slots", Severity.mind, _describe_placeholder(match))
+    pattern = get_pattern("slots", "any")
+    assert pattern is not None
+    yield from _warn_about_matches(reading, "slots", pattern, _describe_placeholder)
+
+
+def _warn_about_matches(
+    context: CheckContext,
+    code: str,
+    pattern: re.Pattern[str],
+    describe: Callable[[re.Match[str]], LazyMessage],
+) -> Iterator[CheckResult]:
+    """Yield a warning for the subject and each heading and passage in which *pattern* occurs."""
+    for line in context.lines:
+        if match := pattern.search(normalize_for_matching(line[1])):
+            yield make_heading_result(code, Severity.mind, describe(match), line)
+    for passage in context.passages:
+        if match := pattern.search(passage.text):
+            yield passage.item(code, Severity.mind, describe(match))
 
 
 def _describe_placeholder(match: re.Match[str]) -> LazyMessage:
@@ -251,12 +261,7 @@ _COUNTRY_ALIASES: Final = {
 def check_admissions(reading: CheckContext) -> Iterator[CheckResult]:
     """Check for admissions, waivers, and wording that would keep the letter from being shown in court."""
     for entry in list_admission_patterns():
-        for line in reading.lines:
-            if match := entry.pattern.search(normalize_for_matching(line[1])):
-                yield make_heading_result("admits", Severity.mind, _describe_admission(match), line)
-        for passage in reading.passages:
-            if match := entry.pattern.search(passage.text):
-                yield passage.item("admits", Severity.mind, _describe_admission(match))
+        yield from _warn_about_matches(reading, "admits", entry.pattern, _describe_admission)
 
 
 def _describe_admission(match: re.Match[str]) -> LazyMessage:

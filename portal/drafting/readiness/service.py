@@ -78,16 +78,4 @@ def screen_working_copy(session: Session, act: Actor, *, letter_id: str) -> int:
     require_permission(act, Permission.text_edit)
     document = service.parse_working_copy(session, act, letter_id=letter_id)
     campaign_id = service.load_letter(session, letter_id).campaign_id
-    held = [
-        holds.hold_if_flagged(
-            session,
-            act,
-            kind=holds.LETTER_KIND,
-            thing_id=letter_id,
-            campaign_id=campaign_id,
-            text=text,
-            language=language,
-        )
-        for language, text in holds.iter_screened_texts(document)
-    ]
-    return sum(hold is not None for hold in held)
+    return holds.hold_letter_texts(session, act, letter_id, campaign_id, holds.iter_screened_texts(document))

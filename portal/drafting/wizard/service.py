@@ -17,7 +17,7 @@ from portal.core.errors import FieldError, StaleDataError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
-from portal.drafting.composition.brief import MAX_BYTES, brief_from_json
+from portal.drafting.composition.brief import MAX_BYTES, Brief, brief_from_json
 from portal.drafting.composition.clauses import check_clause_usable
 from portal.drafting.composition.composer import Composition
 from portal.drafting.composition.library import load_current_clauses
@@ -127,12 +127,9 @@ def save_step(
     *version* is the version that the page loaded, or 0 if there was none. Raises `StaleStepError` if
     different answers were saved since, and `ValidationError` if the answers exceed the brief's size limit.
     """
-    require_permission(act, Permission.letter_create)
+    before = _lock_wizard(session, act, campaign_id)
     if len(canonical_json(answers)) > MAX_BYTES:
         raise ValidationError([FieldError("", msg("These answers are too long to save. Shorten them."))])
-    campaigns.get_campaign(session, act, campaign_id)
-    campaigns.lock_campaign(session, campaign_id)
-    before = get_wizard_state(session, act, campaign_id=campaign_id)
     stored = before.saved.get(step)
     if stored is not None:
         answers = preserve_other_languages(answers, stored.answers, before.languages)
@@ -151,10 +148,7 @@ def reset_wizard(
     *version* is the `WizardState.version` that the user saw. Raises `StaleDataError` if a step was saved
     since.
     """
-    require_permission(act, Permission.letter_create)
-    campaigns.get_campaign(session, act, campaign_id)
-    campaigns.lock_campaign(session, campaign_id)
-    context = _require_version(session, act, campaign_id, version).known
+    context = _lock_version(session, act, campaign_id, version).known
     parts = split_brief(brief_from_json(brief).as_json(), context) if brief else {}
     for step in WizardStep:
         _write_step(session, act, campaign_id, step, parts.get(step, {}))
@@ -172,17 +166,14 @@ def compose_letter(session: Session, act: Actor, *, campaign_id: str, version: i
     Raises `StaleDataError` if a step was saved since *version*, and `ValidationError` if the brief is
     invalid.
     """
-    require_permission(act, Permission.letter_create)
-    campaigns.get_campaign(session, act, campaign_id)
-    campaigns.lock_campaign(session, campaign_id)
-    view = _require_version(session, act, campaign_id, version)
+    view = _lock_version(session, act, campaign_id, version)
     letter = service.create_letter(session, act, campaign_id=campaign_id, brief=_build_brief(view))
     for step in WizardStep:
         _write_step(session, act, campaign_id, step, {})
     return letter
 
 
-def _build_brief(view: WizardState) -> Any:
+def _build_brief(view: WizardState) -> Brief:
     """Build the brief. Every step must have been saved, even if the brief would be valid without it."""
     unopened = [step for step in WizardStep if step not in view.parts and step not in view.lacks]
     if unopened:
@@ -192,8 +183,17 @@ def _build_brief(view: WizardState) -> Any:
     return brief_from_json(assemble_brief(view.parts, view.known))
 
 
-def _require_version(session: Session, act: Actor, campaign_id: str, version: int) -> WizardState:
-    view = get_wizard_state(session, act, campaign_id=campaign_id)
+def _lock_wizard(session: Session, act: Actor, campaign_id: str) -> WizardState:
+    """Check access, lock the campaign and return the state of its wizard."""
+    require_permission(act, Permission.letter_create)
+    campaigns.get_campaign(session, act, campaign_id)
+    campaigns.lock_campaign(session, campaign_id)
+    return get_wizard_state(session, act, campaign_id=campaign_id)
+
+
+def _lock_version(session: Session, act: Actor, campaign_id: str, version: int) -> WizardState:
+    """Like `_lock_wizard`, but raise `StaleDataError` if a step was saved since *version*."""
+    view = _lock_wizard(session, act, campaign_id)
     if view.version != version:
         raise StaleDataError(msg("The answers have changed. Check them and try again."))
     return view
