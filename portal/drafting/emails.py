@@ -30,9 +30,9 @@ def notify_revision_published(
     """
     states = {entry.member_id: entry.state for entry in campaigns.list_participants(session, campaign_id)}
     joined = [member_id for member_id, state in states.items() if state == "joined"]
-    asked = [member_id for member_id, state in states.items() if state in {"invited", "joined"}]
+    not_declined = [member_id for member_id, state in states.items() if state in {"invited", "joined"}]
     seats = chain.from_iterable(members.get_active_seats_by_member(session, joined).values())
-    holders = list_link_holders(session, campaign_id, asked) if letter_id else ()
+    holders = list_link_holders(session, campaign_id, not_declined) if letter_id else ()
     signers = [holder for holder in holders if holder.letter_id == letter_id and not holder.for_works]
     context = {
         "campaign_id": campaign_id,

@@ -15,7 +15,7 @@ from typing import Final
 from portal.core.digest import digest_bytes
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting.docx.alignment import to_sections
-from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar
+from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar, find_author
 from portal.drafting.docx.deadlines import UnreadableDeadline, split_deadline_edit, split_deadline_mark
 from portal.drafting.docx.formatting import ParagraphFormat
 from portal.drafting.docx.structure import DocxPassage, PassageKind
@@ -98,14 +98,14 @@ class AcceptedText:
         self._marks = [
             char for char in stream if char.ends is not None and char.state is not ChangeState.same
         ]
-        self._own: dict[int, list[TrackedChar]] = defaultdict(list)
+        self._original_chars: dict[int, list[TrackedChar]] = defaultdict(list)
         self.segments = [AcceptedParagraph([])]
         lists = set()
         rows = 0
         for atom in stream:
             if atom.passage is not None:
                 if atom.ends is None:
-                    self._own[self.number(atom.passage)].append(atom)
+                    self._original_chars[self.number(atom.passage)].append(atom)
                 elif atom.passage.kind is PassageKind.demand:
                     lists.add(atom.ends.list_id)
             if atom.state is ChangeState.gone:
@@ -124,7 +124,7 @@ class AcceptedText:
         self._lists = lists - {"", "0"}
         self.found = {
             number
-            for number, atoms in self._own.items()
+            for number, atoms in self._original_chars.items()
             if some[number].kind is not PassageKind.guide
             and any(char.by is None or char.by.tracked for char in atoms)
         }
@@ -136,19 +136,19 @@ class AcceptedText:
 
     def settle(self) -> None:
         """Assign each paragraph its passage, its edits and the passage that precedes it."""
-        assigned = self._share()
+        assigned = self._assign_passages()
         self._assign_cells(assigned)
         for segment in self.segments:
             if segment.passage is not None:
-                segment.steps = self._steps(segment, segment.passage)
-        self._follow(assigned)
+                segment.steps = self._list_edits(segment, segment.passage)
+        self._detect_moves(assigned)
         previous: int | None = None
         for segment in self.segments:
             segment.before = previous
             if segment.passage is not None and not segment.moved:
                 previous = segment.passage
 
-    def _share(self) -> set[int]:
+    def _assign_passages(self) -> set[int]:
         """Assign each passage, headings first, to the paragraph that has most of its characters.
 
         Return the indexes of the assigned passages.
@@ -194,18 +194,20 @@ class AcceptedText:
                     segment.passage = number
                     assigned.add(number)
 
-    def _steps(self, segment: AcceptedParagraph, number: int) -> list[CharEdit]:
+    def _list_edits(self, segment: AcceptedParagraph, number: int) -> list[CharEdit]:
         """Return the edits that turn passage *number* into *segment*, in file order."""
-        originals = self._own[number]
+        originals = self._original_chars[number]
         inside = {id(char) for char in segment.atoms}
-        both = sorted({id(char): char for char in (*originals, *segment.atoms)}.values(), key=self._at)
+        both = sorted(
+            {id(char): char for char in (*originals, *segment.atoms)}.values(), key=self._get_position
+        )
         cause: ChangeAuthor | None = None
         edits = []
         for atom in both:
             step = to_char_edit(atom)
             is_own = atom.passage is self.some[number]
             if atom.state is ChangeState.same and not (is_own and id(atom) in inside):
-                cause = cause or self._cause(both)
+                cause = cause or self._find_mark_author(both)
                 if is_own:
                     step = replace(step, state=ChangeState.gone, by=cause, note=None)
                 else:
@@ -218,19 +220,19 @@ class AcceptedText:
             edits.append(step)
         return edits
 
-    def _at(self, atom: TrackedChar) -> int:
+    def _get_position(self, atom: TrackedChar) -> int:
         return self._order[id(atom)]
 
-    def _cause(self, atoms: Sequence[TrackedChar]) -> ChangeAuthor:
+    def _find_mark_author(self, atoms: Sequence[TrackedChar]) -> ChangeAuthor:
         """Return the author of the changed paragraph mark nearest to *atoms*, who split or joined them."""
-        first, last = self._at(atoms[0]), self._at(atoms[-1])
+        first, last = self._get_position(atoms[0]), self._get_position(atoms[-1])
 
-        def far(mark: TrackedChar) -> int:
-            return max(first - self._at(mark), self._at(mark) - last, 0)
+        def distance(mark: TrackedChar) -> int:
+            return max(first - self._get_position(mark), self._get_position(mark) - last, 0)
 
-        return next((mark.by for mark in sorted(self._marks, key=far) if mark.by), self._untracked)
+        return find_author(sorted(self._marks, key=distance)) or self._untracked
 
-    def _follow(self, assigned: set[int]) -> None:
+    def _detect_moves(self, assigned: set[int]) -> None:
         """Detect passages that were deleted in one place and inserted, possibly reworded, in another."""
         old: dict[str, list[Block]] = defaultdict(list)
         for number, candidate in enumerate(self.some):
@@ -250,75 +252,75 @@ class AcceptedText:
         pairs = match_blocks(to_sections(old), to_sections(new)) if old and new else {}
         for place, number in sorted((int(new_id), int(old_id)) for (_, new_id), (_, old_id) in pairs.items()):
             segment = self.segments[place]
-            near = [
+            preceding = [
                 other.passage
                 for other in self.segments[:place]
                 if other.passage is not None and not other.moved
             ]
-            next_ = [
+            following = [
                 other.passage
                 for other in self.segments[place:]
                 if other.passage is not None and not other.moved
             ]
-            if near and self.some[near[-1]].language != self.some[number].language:
+            if preceding and self.some[preceding[-1]].language != self.some[number].language:
                 continue
-            segment.moved = not (near[-1:] < [number] and (not next_ or number < next_[0]))
+            segment.moved = not (preceding[-1:] < [number] and (not following or number < following[0]))
             segment.passage = number
-            by = next((char.by for char in segment.atoms if char.by), UNKNOWN_AUTHOR)
+            by = find_author(segment.atoms) or UNKNOWN_AUTHOR
             segment.steps = diff_char_edits(self.some[number].chars, segment.atoms, by)
 
     # --- Extracting changes ---
 
     def changes(self) -> Iterator[tuple[int, ImportedChange]]:
         """Yield each change with the index of the passage at which it occurs."""
-        left = set(range(len(self.some)))
+        unassigned = set(range(len(self.some)))
         for is_new, group in groupby(self.segments, lambda segment: segment.passage is None):
             if is_new:
-                yield from self._inserted(list(group))
+                yield from self._iter_insertions(list(group))
         for segment in self.segments:
             if segment.passage is None:
                 continue
-            left.discard(segment.passage)
+            unassigned.discard(segment.passage)
             passage = self.some[segment.passage]
             if segment.moved and segment.before is not None:
                 behind = self.some[segment.before]
                 if behind.kind is PassageKind.guide:
-                    self._tell(segment.text, _BEFORE_FIRST_SECTION_ERROR, segment.atoms)
+                    self._report(segment.text, _BEFORE_FIRST_SECTION_ERROR, segment.atoms)
                     continue
-                by = next((char.by for char in segment.atoms if char.by), UNKNOWN_AUTHOR)
+                by = find_author(segment.atoms) or UNKNOWN_AUTHOR
                 move = TextChange(ChangeKind.move, passage.place, behind=behind.place)
                 yield segment.before, ImportedChange(passage.language, move, by)
             if passage.kind is PassageKind.image or segment.atoms[0].image:
                 yield from ((segment.passage, change) for change in self._compare_image(segment, passage))
             else:
-                yield from self._reworded(segment, passage, segment.passage)
-        for number in sorted(left):
-            yield from self._removed(number)
+                yield from self._iter_rewordings(segment, passage, segment.passage)
+        for number in sorted(unassigned):
+            yield from self._iter_removal(number)
 
     def _compare_image(self, segment: AcceptedParagraph, passage: DocxPassage) -> Iterator[ImportedChange]:
         """Yield the change to an image's description, or report that the image itself was changed."""
         image, body_image = segment.atoms[0].image, passage.block and passage.block.image
         if not (image and body_image) or image.is_transformed or digest_bytes(image.data) != body_image.file:
-            self._tell(to_plain_text(passage.source), _IMAGE_ERROR, segment.atoms)
+            self._report(to_plain_text(passage.source), _IMAGE_ERROR, segment.atoms)
         elif (description := normalize_inline(image.description)) != normalize_inline(passage.source):
             if problem := check_block_text(description):
-                self._tell(description or to_plain_text(passage.source), problem, segment.atoms)
+                self._report(description or to_plain_text(passage.source), problem, segment.atoms)
             else:
                 change = make_rewording(passage.place, passage.source, description)
                 yield ImportedChange(passage.language, change, self._untracked)
 
-    def _reworded(
+    def _iter_rewordings(
         self, segment: AcceptedParagraph, passage: DocxPassage, number: int
     ) -> Iterator[tuple[int, ImportedChange]]:
         if passage.kind is PassageKind.guide:
             added = "".join(step.text for step in segment.steps if step.state is ChangeState.added)
             if added.strip():
-                self._tell(added, _BEFORE_FIRST_SECTION_ERROR, segment.atoms)
+                self._report(added, _BEFORE_FIRST_SECTION_ERROR, segment.atoms)
             return
         try:
             steps, deadline = split_deadline_edit(passage, segment.steps)
         except UnreadableDeadline:
-            self._tell(segment.text, _DEADLINE_ERROR, segment.atoms)
+            self._report(segment.text, _DEADLINE_ERROR, segment.atoms)
             return
         is_edited = any(step.state is not ChangeState.same or step.note is not None for step in steps)
         changes = extract_rewordings(passage, steps) if is_edited else []
@@ -333,7 +335,7 @@ class AcceptedText:
                 words = change.text or passage.source[change.start : change.end]
                 self.unplaced.append(UnplacedContent(words, problem, by))
 
-    def _inserted(self, segments: Sequence[AcceptedParagraph]) -> Iterator[tuple[int, ImportedChange]]:
+    def _iter_insertions(self, segments: Sequence[AcceptedParagraph]) -> Iterator[tuple[int, ImportedChange]]:
         """Yield a change for each consecutive new paragraph, and one for each run of new table cells."""
         anchor = segments[0].before
         first_numbers: dict[tuple[int, str], int | None] = {}
@@ -342,14 +344,14 @@ class AcceptedText:
             atoms = [atom for segment in group for atom in segment.atoms]
             text = " | ".join(segment.text.strip() for segment in group)
             if atoms[0].image:
-                self._tell(atoms[0].image.description, _IMAGE_ERROR, atoms)
+                self._report(atoms[0].image.description, _IMAGE_ERROR, atoms)
                 continue
             if anchor is None or self.some[anchor].kind is PassageKind.guide:
-                self._tell(text, _BEFORE_FIRST_SECTION_ERROR, atoms)
+                self._report(text, _BEFORE_FIRST_SECTION_ERROR, atoms)
                 continue
             blocks = [self._to_block(segment, anchor) for segment in group]
             if problem := self._check_insertion(group, blocks):
-                self._tell(text, problem, atoms)
+                self._report(text, problem, atoms)
                 continue
             if blocks[0].kind is BlockKind.item:
                 # Each is numbered like the first, so that the list starts there whichever is accepted.
@@ -358,7 +360,7 @@ class AcceptedText:
                 blocks = [
                     replace(item, number=first_numbers.setdefault((item.level, item.style), item.number))
                 ]
-            by = next((char.by for char in atoms if char.by), None) or self._cause(atoms)
+            by = find_author(atoms) or self._find_mark_author(atoms)
             before = self.some[anchor]
             yield anchor, ImportedChange(before.language, make_insertion(before.place, fill_rows(blocks)), by)
 
@@ -390,20 +392,16 @@ class AcceptedText:
                 return _TABLE_ERROR
         return next(filter(None, (check_block_text(block.text) for block in blocks)), None)
 
-    def _removed(self, number: int) -> Iterator[tuple[int, ImportedChange]]:
+    def _iter_removal(self, number: int) -> Iterator[tuple[int, ImportedChange]]:
         passage = self.some[number]
         if passage.language not in self.languages or passage.kind is PassageKind.guide or not passage.text:
             return
-        originals = self._own[number]
-        by = next((char.by for char in originals if char.by), None) or (
-            self._cause(originals) if originals else self._untracked
-        )
+        originals = self._original_chars[number]
+        by = find_author(originals) or (self._find_mark_author(originals) if originals else self._untracked)
         if passage.kind.is_block:
             yield number, ImportedChange(passage.language, TextChange(ChangeKind.remove, passage.place), by)
         else:
             self.unplaced.append(UnplacedContent(passage.text, _HEADING_REMOVED_ERROR, by))
 
-    def _tell(self, text: str, why: LazyMessage, atoms: Sequence[TrackedChar]) -> None:
-        self.unplaced.append(
-            UnplacedContent(text.strip(), why, next((char.by for char in atoms if char.by), None))
-        )
+    def _report(self, text: str, why: LazyMessage, atoms: Sequence[TrackedChar]) -> None:
+        self.unplaced.append(UnplacedContent(text.strip(), why, find_author(atoms)))

@@ -184,10 +184,10 @@ class DocxBody:
     def _note(self, chars: Sequence[SourceChar], language: str) -> Any:
         """Add a footnote and return the run with its reference mark."""
         number = str(len(self.notes) + 1)
-        itself = w.r(w.rPr(build_val_element("rStyle", "FootnoteReference")), w.footnoteRef())
+        own_mark = w.r(w.rPr(build_val_element("rStyle", "FootnoteReference")), w.footnoteRef())
         runs = self._runs((SourceChar(" ", None, None), *chars), language)
         self.notes.append(
-            set_attributes(w.footnote(w.p(_build_style("FootnoteText"), itself, *runs)), id=number)
+            set_attributes(w.footnote(w.p(_build_style("FootnoteText"), own_mark, *runs)), id=number)
         )
         mark = set_attributes(w.footnoteReference(), id=number)
         return w.r(w.rPr(build_val_element("rStyle", "FootnoteReference")), mark)

@@ -106,11 +106,18 @@ class FloatingContent:
     loss: Loss = Loss.text_box
 
 
+def find_author(chars: Iterable[TrackedChar]) -> ChangeAuthor | None:
+    """Return the author of the first of *chars* that was changed, or None."""
+    return next((char.by for char in chars if char.by), None)
+
+
 def to_accepted_runs(chars: Iterable[TrackedChar]) -> list[Run]:
     """Return the text of *chars* with all changes accepted."""
     runs: list[Run] = []
-    kept = (char for char in chars if char.state is not ChangeState.gone)
-    for (is_note, *style), group in groupby(kept, lambda c: (c.note is not None, c.bold, c.emphasis, c.link)):
+    remaining = (char for char in chars if char.state is not ChangeState.gone)
+    for (is_note, *style), group in groupby(
+        remaining, lambda c: (c.note is not None, c.bold, c.emphasis, c.link)
+    ):
         if is_note:
             runs += [Run("", note=tuple(to_accepted_runs(char.note or ()))) for char in group]
         else:
@@ -186,7 +193,7 @@ class CharStreamReader:
         untracked: ChangeAuthor | None = None,
         images: Mapping[str, bytes] | None = None,
     ) -> None:
-        self._notes, self._remarks, self._images = dict(notes), remarks, images or {}
+        self._notes, self._comments, self._images = dict(notes), remarks, images or {}
         self._formatting, self._untracked = formatting or WordFormatting(), untracked
         self._open: set[str] = set()
         self._names: list[str] = []
@@ -198,7 +205,7 @@ class CharStreamReader:
         self.loose: list[FloatingContent] = []
         self.hidden = 0
         """The number of invisible characters that were dropped."""
-        self.read = self._remarked = 0
+        self.read = self._commented_length = 0
 
     def stream(self, body: Any) -> list[TrackedChar]:
         """Return the characters of all paragraphs in document order, including those in tables."""
@@ -208,7 +215,7 @@ class CharStreamReader:
                 FloatingContent(text, None, Loss.placeholder) for text in bracket_placeholders(root)
             ]
         for element in self._iter_children(body, "p", "tbl"):
-            read = self.paragraph if get_local_name(element) == "p" else self._table
+            read = self.paragraph if get_local_name(element) == "p" else self._read_table
             chars += _separate_images(list(read(element)))
         return chars
 
@@ -228,7 +235,7 @@ class CharStreamReader:
     def _report(self, loss: Loss, text: str = "", by: ChangeAuthor | None = None) -> None:
         self.loose.append(FloatingContent(text, by, loss))
 
-    def _table(self, table: Any) -> Iterator[TrackedChar]:
+    def _read_table(self, table: Any) -> Iterator[TrackedChar]:
         row_number = 0
         for row in self._iter_children(table, "tr"):
             header = row_number == 0 and is_switched_on(find_child(row, "trPr", "tblHeader"))
@@ -239,11 +246,11 @@ class CharStreamReader:
                 if span > 1 or find_child(cell, "tcPr", "vMerge") is not None:
                     self._report(Loss.merged_cells)
                 block = Block("", BlockKind.cell, "", row=row_number, column=column, header=header)
-                yield from self._cell(cell, block, is_deleted=is_deleted)
+                yield from self._read_cell(cell, block, is_deleted=is_deleted)
                 column += max(span, 1)
             row_number += not is_deleted
 
-    def _cell(self, cell: Any, block: Block, *, is_deleted: bool) -> list[TrackedChar]:
+    def _read_cell(self, cell: Any, block: Block, *, is_deleted: bool) -> list[TrackedChar]:
         """Return a cell's content as one paragraph. List labels become text, and nested tables lines."""
         chars: list[TrackedChar] = []
         names: list[str] = []
@@ -255,7 +262,7 @@ class CharStreamReader:
                 names += mark.names
                 item = mark.format.block
                 label = format_label(item.style, item.number) if item.style else mark.format.label
-                chars += self._words(f"{label} " if label else "", line[-1].state, line[-1].by)
+                chars += self._iter_chars(f"{label} " if label else "", line[-1].state, line[-1].by)
                 line[-1].ends = None
             chars += line
         last = chars.pop() if chars and chars[-1].text == "\n" else TrackedChar("\n", ChangeState.same)
@@ -293,7 +300,7 @@ class CharStreamReader:
             for name, child in self._formatting.list_run_properties(None, ending.style).items()
             if (styled and is_plain) or (name == "caps" and self._untracked is None)
         }
-        chars = list(self._inline(element, ChangeState.same, None))
+        chars = list(self._read_inline(element, ChangeState.same, None))
         mark = TrackedChar("\n", ChangeState.same, ends=ending)
         if len(changes) > 1:
             return chars  # The mark was inserted and then deleted, so neither version has it.
@@ -301,28 +308,28 @@ class CharStreamReader:
             mark.state, mark.by = state, parse_change_author(change)
         return [*chars, mark]
 
-    def _inline(self, parent: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
+    def _read_inline(self, parent: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         for element in parent:
             name = get_local_name(element)
             if name == "r":
-                yield from self._run(element, state, by)
+                yield from self._read_run(element, state, by)
             elif name in _CHANGES:
                 if state is ChangeState.same:
-                    yield from self._inline(element, _CHANGES[name], parse_change_author(element))
+                    yield from self._read_inline(element, _CHANGES[name], parse_change_author(element))
                 elif _CHANGES[name] is state:
-                    yield from self._inline(element, state, by)
+                    yield from self._read_inline(element, state, by)
                 # Otherwise it was inserted and then deleted, so neither version has it.
             elif name in {"hyperlink", "fldSimple"}:
                 url = element.get(URL_ATTRIBUTE)
                 self._fields.append(f'HYPERLINK "{url}"' if url else element.get(f"{{{W}}}instr", ""))
-                yield from self._inline(element, state, by)
+                yield from self._read_inline(element, state, by)
                 del self._fields[-1:]
             elif name in _CONTAINER_TAGS:
-                yield from self._inline(element, state, by)
+                yield from self._read_inline(element, state, by)
             else:
-                self._note_marker(element, state, by)
+                self._read_marker(element, state, by)
 
-    def _note_marker(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> None:
+    def _read_marker(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> None:
         """Handle an element that adds no characters: it opens or closes a range, or cannot be kept."""
         name, text = str(element.tag).rpartition("}")[2], "".join(element.itertext())
         kind = element.get(f"{{{W}}}fldCharType")
@@ -343,7 +350,7 @@ class CharStreamReader:
         elif name in _LOSSES:
             self._report(_LOSSES[name], text.strip(), by)
 
-    def _run(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
+    def _read_run(self, element: Any, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         properties = self._inherited | self._formatting.list_run_properties(find_child(element, "rPr"), "")
         on = {name for name, child in properties.items() if is_switched_on(child)}
         text = extract_element_text(element)
@@ -359,16 +366,16 @@ class CharStreamReader:
             self.loose += [FloatingContent(text, by, loss) for name, loss in _LOST_STYLES if name in on]
         if position in {"superscript", "subscript"}:
             self._convert_script_digits(element, by, raised=position == "superscript")
-        open_remarks = [self._remarks[remark] for remark in sorted(self._open & self._remarks.keys())]
+        open_comments = [self._comments[remark] for remark in sorted(self._open & self._comments.keys())]
         font = get_font_name(properties.get("rFonts"))
         for child in element:
-            for atom in self._atoms(child, state, by, font, is_upper="caps" in on):
+            for atom in self._read_run_child(child, state, by, font, is_upper="caps" in on):
                 if atom.note is None and get_local_name(child) not in _CONTAINER_TAGS:
                     atom.emphasis, atom.bold, atom.link = bool(on & {"i", "em"}), "b" in on, link
-                self._remarked += len(open_remarks)
-                if self._remarked > MAX_COMMENTED_CHARACTERS:
+                self._commented_length += len(open_comments)
+                if self._commented_length > MAX_COMMENTED_CHARACTERS:
                     raise OverflowError
-                for remark in open_remarks:
+                for remark in open_comments:
                     remark.atoms.append(atom)
                 self._last = atom
                 yield atom
@@ -389,18 +396,18 @@ class CharStreamReader:
             self._report(Loss.link, f"{text} ({match[1]})")
         return url
 
-    def _atoms(
+    def _read_run_child(
         self, element: Any, state: ChangeState, by: ChangeAuthor | None, font: str, *, is_upper: bool
     ) -> Iterator[TrackedChar]:
         """Yield the characters for one child element of a run."""
         name = get_local_name(element)
         if name == "fldChar":
-            self._note_marker(element, state, by)
+            self._read_marker(element, state, by)
         if (stored := read_stored_text(element, font)) is not None:
             text, is_lost = decode_symbols(*stored)
             if is_lost and state is not ChangeState.gone:
                 self._report(Loss.symbol, "", by)
-            yield from self._words(text.upper() if is_upper else text, state, by)
+            yield from self._iter_chars(text.upper() if is_upper else text, state, by)
         elif image := read_drawing(element, self._images):
             yield TrackedChar(IMAGE_MARK, state, by, image=image)
         elif name in _SPECIAL_CHARACTERS:
@@ -408,17 +415,17 @@ class CharStreamReader:
         elif name in {"footnoteReference", "endnoteReference"}:
             # Read each note only once, so that notes referring to notes cannot cause endless recursion.
             note = self._notes.pop(f"{name[:-9]}s/{element.get(f'{{{W}}}id')}", None)
-            yield TrackedChar(NOTE_MARK, state, by, note=[] if note is None else self._note(note))
+            yield TrackedChar(NOTE_MARK, state, by, note=[] if note is None else self._read_note(note))
         elif name in _CONTAINER_TAGS:
-            yield from self._inline(element, state, by)
+            yield from self._read_inline(element, state, by)
         elif name == "commentReference":
-            remark = self._remarks.get(element.get(f"{{{W}}}id", ""))
+            remark = self._comments.get(element.get(f"{{{W}}}id", ""))
             if remark is not None and not remark.atoms and self._last is not None:
                 remark.atoms.append(self._last)  # A comment without a range refers to the last character.
         else:
-            self._note_marker(element, state, by)
+            self._read_marker(element, state, by)
 
-    def _words(self, text: str, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
+    def _iter_chars(self, text: str, state: ChangeState, by: ChangeAuthor | None) -> Iterator[TrackedChar]:
         self.read += len(text)
         if self.read > MAX_CHARACTERS:
             raise OverflowError
@@ -431,7 +438,7 @@ class CharStreamReader:
             else:
                 self.hidden += 1
 
-    def _note(self, element: Any) -> list[TrackedChar]:
+    def _read_note(self, element: Any) -> list[TrackedChar]:
         """Return a footnote's characters, joining its paragraphs with spaces. Its images are reported."""
         outer = self._fields, self._inherited, self._images
         self._fields, self._inherited, self._images = [], {}, {}
@@ -439,6 +446,6 @@ class CharStreamReader:
         for paragraph in self._iter_children(element, "p"):
             if chars:
                 chars.append(TrackedChar(" ", chars[-1].state, chars[-1].by))
-            chars += self._inline(paragraph, ChangeState.same, None)
+            chars += self._read_inline(paragraph, ChangeState.same, None)
         self._fields, self._inherited, self._images = outer
         return list(dropwhile(lambda char: char.text.isspace(), chars))

@@ -75,7 +75,7 @@ def open_docx(data: bytes, *, allow_linked: bool = False) -> DocxParts:
         )
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            return _Package(archive, allow_linked=allow_linked).opened()
+            return _Package(archive, allow_linked=allow_linked).read_parts()
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, OSError, ValueError) as error:
         raise make_file_error(msg("The file is damaged or is not a Word document (.docx).")) from error
 
@@ -84,14 +84,14 @@ class _Package:
     def __init__(self, archive: zipfile.ZipFile, *, allow_linked: bool) -> None:
         self._archive, self._allow_linked = archive, allow_linked
         self._names = archive.namelist()
-        self._left = MAX_READ
+        self._bytes_left = MAX_READ
         if len(self._names) > MAX_PARTS or len(set(self._names)) != len(self._names):
             raise make_file_error(msg("The file’s internal structure is invalid or too complex."))
         if any(info.flag_bits & 1 for info in archive.infolist()):
             raise make_file_error(msg("The file is password-protected. Remove the password and try again."))
 
-    def opened(self) -> DocxParts:
-        self._refuse_macros()
+    def read_parts(self) -> DocxParts:
+        self._reject_macros()
         main = next((path for kind, path, _ in self._relations("") if kind == "officeDocument"), "")
         document = self._xml_with_links(main) if main in self._names else None
         body = None if document is None else document.find(f"{{{W}}}body")
@@ -112,13 +112,15 @@ class _Package:
         comments, styles, numbering = (
             parts.get(kind, [None])[0] for kind in ("comments", "styles", "numbering")
         )
-        about = self._about()
+        properties = self._read_properties()
         images = {  # These come last and are skipped if too large, so that they never displace the text.
             relationship_id: self._read(path)
             for kind, path, relationship_id in relations
-            if kind == "image" and path in self._names and self._archive.getinfo(path).file_size <= self._left
+            if kind == "image"
+            and path in self._names
+            and self._archive.getinfo(path).file_size <= self._bytes_left
         }
-        return DocxParts(body, notes, comments, others, about, styles, numbering, images)
+        return DocxParts(body, notes, comments, others, properties, styles, numbering, images)
 
     def _xml_with_links(self, part: str) -> Any:
         """Parse a part, and copy each hyperlink's target to its `URL_ATTRIBUTE`."""
@@ -139,7 +141,7 @@ class _Package:
         path = posixpath.join(folder, "_rels", f"{name}.rels")
         return list(self._xml(path).iter(f"{{{RELATIONS}}}Relationship")) if path in self._names else []
 
-    def _refuse_macros(self) -> None:
+    def _reject_macros(self) -> None:
         if "[Content_Types].xml" not in self._names:
             raise make_file_error(msg("The file is damaged or is not a Word document (.docx)."))
         types = self._xml("[Content_Types].xml")
@@ -168,7 +170,7 @@ class _Package:
                     )
                 )
 
-    def _about(self) -> dict[str, str]:
+    def _read_properties(self) -> dict[str, str]:
         """Return the custom and core document properties, which include ``lastModifiedBy``."""
         properties: dict[str, str] = {}
         for path in ("docProps/custom.xml", "docProps/core.xml"):
@@ -181,9 +183,9 @@ class _Package:
     def _read(self, name: str) -> bytes:
         """Return a part's content. Raises `ValidationError` for a ZIP bomb."""
         with self._archive.open(name) as file:
-            data = file.read(self._left + 1)
-        self._left -= len(data)  # A part that is read repeatedly counts each time.
-        if self._left < 0:
+            data = file.read(self._bytes_left + 1)
+        self._bytes_left -= len(data)  # A part that is read repeatedly counts each time.
+        if self._bytes_left < 0:
             raise make_file_error(msg("The file contains too much text for a letter."))
         return data
 

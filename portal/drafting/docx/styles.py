@@ -17,16 +17,16 @@ _BORDERS: Final = "".join(
 )
 
 
-def _build_style(kind: str, name: str, known_as: str, inside: str, *, more: str = "") -> str:
-    return f'<w:style w:type="{kind}" w:styleId="{name}"{more}><w:name w:val="{known_as}"/>{inside}</w:style>'
+def _build_style(kind: str, name: str, label: str, content: str, *, extra: str = "") -> str:
+    return f'<w:style w:type="{kind}" w:styleId="{name}"{extra}><w:name w:val="{label}"/>{content}</w:style>'
 
 
 def _build_paragraph_style(
-    name: str, known_as: str, paragraph: str, run: str = "", following: str = ""
+    name: str, label: str, paragraph: str, run: str = "", following: str = ""
 ) -> str:
     after = f'<w:next w:val="{following}"/>' if following else ""
-    inside = f'<w:basedOn w:val="Normal"/>{after}<w:qFormat/><w:pPr>{paragraph}</w:pPr><w:rPr>{run}</w:rPr>'
-    return _build_style("paragraph", name, known_as, inside)
+    content = f'<w:basedOn w:val="Normal"/>{after}<w:qFormat/><w:pPr>{paragraph}</w:pPr><w:rPr>{run}</w:rPr>'
+    return _build_style("paragraph", name, label, content)
 
 
 STYLES: Final = (
@@ -36,7 +36,7 @@ STYLES: Final = (
     '<w:lang w:val="en-GB" w:eastAsia="ja-JP"/></w:rPr></w:rPrDefault>'
     '<w:pPrDefault><w:pPr><w:spacing w:after="140" w:line="300" w:lineRule="auto"/></w:pPr></w:pPrDefault>'
     "</w:docDefaults>"
-    + _build_style("paragraph", "Normal", "Normal", "<w:qFormat/>", more=' w:default="1"')
+    + _build_style("paragraph", "Normal", "Normal", "<w:qFormat/>", extra=' w:default="1"')
     + _build_paragraph_style("BodyText", "Body Text", "")
     + _build_paragraph_style(NUMBERED_STYLE, NUMBERED_STYLE_NAME, "")
     + _build_paragraph_style(

@@ -14,7 +14,13 @@ from itertools import chain, groupby
 from typing import Final
 
 from portal.drafting.docx.alignment import diff_char_states
-from portal.drafting.docx.char_stream import ChangeAuthor, ChangeState, TrackedChar, to_accepted_runs
+from portal.drafting.docx.char_stream import (
+    ChangeAuthor,
+    ChangeState,
+    TrackedChar,
+    find_author,
+    to_accepted_runs,
+)
 from portal.drafting.docx.structure import NOTE_MARK, DocxPassage, PassageKind, SourceChar
 from portal.drafting.text.edits import ChangeKind, EditConflict, TextChange, apply_changes, make_rewording
 from portal.drafting.text.inline import (
@@ -180,9 +186,9 @@ def _trim_edits(steps: Sequence[CharEdit]) -> list[CharEdit]:
     return [step for step in result if step.text]
 
 
-def _find_next_author(steps: Sequence[CharEdit], place: int, way: int) -> ChangeAuthor:
-    """Return the author of the nearest edit from index *place* in the direction *way*."""
-    rest = steps[place:] if way > 0 else steps[place::-1]
+def _find_next_author(steps: Sequence[CharEdit], place: int, direction: int) -> ChangeAuthor:
+    """Return the author of the nearest edit from index *place* in the given *direction*."""
+    rest = steps[place:] if direction > 0 else steps[place::-1]
     return next(
         (step.by for step in rest if step.by is not None and step.state is not ChangeState.same),
         UNKNOWN_AUTHOR,
@@ -215,12 +221,12 @@ def _iter_changes(
                 rewritten = make_rewording(
                     passage.place, passage.source, edits_to_source(alone, passage.kind)
                 )
-                sound = (
+                faithful = (
                     change
                     for change in candidates
                     if _displays(apply_to_source(passage.source, change), alone)
                 )
-                candidates = chain(sound, [rewritten])
+                candidates = chain(faithful, [rewritten])
             authors = (step.by for step in group if step.by)
             yield (
                 next(candidates),
@@ -284,7 +290,7 @@ def _iter_footnote_changes(passage: DocxPassage, step: CharEdit) -> Iterator[tup
     if get_footnote_text(step):
         yield from _iter_changes(passage, _trim_edits(steps), MarkupMode.inside)
     else:
-        by = next((item.by for item in atoms if item.by), UNKNOWN_AUTHOR)
+        by = find_author(atoms) or UNKNOWN_AUTHOR
         start, end = step.char.start, step.char.end
         assert start is not None
         assert end is not None

@@ -150,15 +150,12 @@ def _build_header(subject: str, language: str, revision: int) -> Any:
     """Build a header with the revision and subject on the left and the page number on the right."""
     label = msg("Revision %(n)s", n=revision) if revision else msg("Draft")
     left = f"{label.render(language)} · {subject}"
-    pages: list[Any] = []
-    for name, before in (("PAGE", ""), ("NUMPAGES", " / ")):
-        if before:
-            pages.append(build_text_run(before, language))
-        pages.append(set_attributes(w.fldSimple(build_text_run("1", language)), instr=name))
-    tab = w.r(w.tab())
-    return w.hdr(
-        w.p(w.pPr(build_val_element("pStyle", "Header")), build_text_run(left, language), tab, *pages)
+    page, pages = (
+        set_attributes(w.fldSimple(build_text_run("1", language)), instr=name)
+        for name in ("PAGE", "NUMPAGES")
     )
+    runs = build_text_run(left, language), w.r(w.tab()), page, build_text_run(" / ", language), pages
+    return w.hdr(w.p(w.pPr(build_val_element("pStyle", "Header")), *runs))
 
 
 def _build_settings(prevails: str) -> Any:
@@ -176,26 +173,23 @@ def _build_settings(prevails: str) -> Any:
     )
 
 
-def _build_core_properties(document: Document, about: DocxMetadata) -> Any:
+def _build_core_properties(document: Document, metadata: DocxMetadata) -> Any:
     make = ElementMaker(namespace=_CORE, nsmap={"cp": _CORE, "dc": _DC, "dcterms": _TERMS, "xsi": _XSI})
     dc = ElementMaker(namespace=_DC)
-    at = about.published_at.strftime("%Y-%m-%dT%H:%M:%SZ")
-    times = []
-    for name in ("created", "modified"):
-        time = ElementMaker(namespace=_TERMS)(name, at)
-        time.set(f"{{{_XSI}}}type", "dcterms:W3CDTF")
-        times.append(time)
+    at = metadata.published_at.strftime("%Y-%m-%dT%H:%M:%SZ")
+    terms = ElementMaker(namespace=_TERMS)
+    times = (terms(name, at, {f"{{{_XSI}}}type": "dcterms:W3CDTF"}) for name in ("created", "modified"))
     return make.coreProperties(
         dc.title(document.subject[document.prevails]), dc.identifier(document.digest), *times
     )
 
 
-def _build_custom_properties(document: Document, about: DocxMetadata) -> Any:
+def _build_custom_properties(document: Document, metadata: DocxMetadata) -> Any:
     make = ElementMaker(namespace=CUSTOM, nsmap={None: CUSTOM, "vt": VALUES})
     value = ElementMaker(namespace=VALUES)
     properties = {
-        "Rensho letter": str(about.letter),
-        "Rensho revision": str(about.revision),
+        "Rensho letter": str(metadata.letter),
+        "Rensho revision": str(metadata.revision),
         DIGEST_NAME: document.digest,
     }
     return make.Properties(
@@ -237,14 +231,14 @@ def _build_relationships(
 
 def _build_content_types(headers: Sequence[str]) -> Any:
     make = ElementMaker(namespace=CONTENT_TYPES, nsmap={None: CONTENT_TYPES})
-    words = f"{_OFFICE}.wordprocessingml"
+    prefix = f"{_OFFICE}.wordprocessingml"
     types = {
-        "word/document.xml": f"{words}.document.main+xml",
+        "word/document.xml": f"{prefix}.document.main+xml",
         **{
-            f"word/{part}.xml": f"{words}.{part}+xml"
+            f"word/{part}.xml": f"{prefix}.{part}+xml"
             for part in ("styles", "numbering", "settings", "footnotes")
         },
-        **dict.fromkeys(headers, f"{words}.header+xml"),
+        **dict.fromkeys(headers, f"{prefix}.header+xml"),
         "docProps/custom.xml": f"{_OFFICE}.custom-properties+xml",
         "docProps/core.xml": "application/vnd.openxmlformats-package.core-properties+xml",
     }

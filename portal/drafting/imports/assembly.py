@@ -157,8 +157,8 @@ def _arrange_entries(assigned: Sequence[tuple[Part, _Group]]) -> Iterator[Entry]
         if part is Part.body:
             yield from _get_entries(group, BlockKind.paragraph)
     yield from (_join_lines(group, BlockKind.closing) for part, group in assigned if part is Part.closing)
-    kept = [group[0].entries[0] for part, group in assigned if part in {Part.body, *AFTER_SIGNATURE}]
-    top_level = min((entry.level for entry in kept if isinstance(entry, Heading)), default=1)
+    retained = [group[0].entries[0] for part, group in assigned if part in {Part.body, *AFTER_SIGNATURE}]
+    top_level = min((entry.level for entry in retained if isinstance(entry, Heading)), default=1)
     yield from _arrange_after_signature([pair for pair in assigned if pair[0] in AFTER_SIGNATURE], top_level)
 
 

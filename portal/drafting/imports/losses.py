@@ -112,10 +112,10 @@ class Body:
             self.lose(Loss.symbol)
         if text.isprintable():
             return text
-        kept = "".join(char for char in text if char.isspace() or find_unprintable(char) is None)
-        if kept != text:
+        printable = "".join(char for char in text if char.isspace() or find_unprintable(char) is None)
+        if printable != text:
             self.lose(Loss.invisible)
-        return kept
+        return printable
 
 
 @dataclass(frozen=True)

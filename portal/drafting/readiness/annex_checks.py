@@ -39,33 +39,33 @@ def check_annex_references(reading: CheckContext) -> Iterator[CheckResult]:
                 yield passage.item("annexes", Severity.mind, *problem)
 
 
-def _list_enclosed_annexes(reading: CheckContext) -> set[str]:
+def _list_enclosed_annexes(context: CheckContext) -> set[str]:
     """Return the letters of the annexes that the text supplies itself, as an appendix or an enclosure."""
-    titles = [passage.section.heading for passage in reading.passages if passage.section.appendix]
+    titles = [passage.section.heading for passage in context.passages if passage.section.appendix]
     titles += [
-        passage.block.text for passage in reading.passages if passage.block.kind is BlockKind.enclosure
+        passage.block.text for passage in context.passages if passage.block.kind is BlockKind.enclosure
     ]
     return {
         match["letter"] for match in _REFERENCE.finditer(unicodedata.normalize("NFKC", "\n".join(titles)))
     }
 
 
-def _cites_own_annex(match: re.Match[str], given: ReadinessInput) -> bool:
+def _cites_own_annex(match: re.Match[str], inputs: ReadinessInput) -> bool:
     """Return False for another document's annex. Outside the template, a bare "Annex B" may be one."""
     before, after = match.string[: match.start()], match.string[match.end() :]
     if _OWN_BEFORE.search(before) or _OWN_AFTER.match(after):
         return True
     if match["name"]:
         return not re.search(r"(?i)\byour $|貴社.{0,12}の$", before) and not after.startswith(" of your ")
-    return given.brief is not None and not _FOREIGN_BEFORE.search(before) and not _FOREIGN_AFTER.match(after)
+    return inputs.brief is not None and not _FOREIGN_BEFORE.search(before) and not _FOREIGN_AFTER.match(after)
 
 
-def _find_problem(match: re.Match[str], given: ReadinessInput) -> tuple[LazyMessage, str] | None:
+def _find_problem(match: re.Match[str], inputs: ReadinessInput) -> tuple[LazyMessage, str] | None:
     """Return the message and the place to fix it, or None if the reference is right."""
-    letters = assign_annex_letters(bool(given.exhibits), given.has_schedule, given.cites_list)
+    letters = assign_annex_letters(bool(inputs.exhibits), inputs.has_schedule, inputs.cites_list)
     cited, kind = match[0], _KINDS.get((match["name"] or "").lower())
     if kind is None:
-        attached = ord(letters.translations) + given.annexed_translations
+        attached = ord(letters.translations) + inputs.annexed_translations
         if ord(match["letter"]) < attached:
             return None
         return msg("The text cites “%(cited)s”, but the letter has no such annex.", cited=cited), "text"

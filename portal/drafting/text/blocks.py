@@ -56,16 +56,16 @@ def build_sections(entries: Iterable[Entry]) -> tuple[Section, ...]:
     List levels have no gaps, tables are rectangular, and blank entries are left out. A block becomes a
     paragraph if it is out of order: legends and references, salutation, body, closing, what follows it.
     """
-    kept = [entry for entry in entries if not entry.is_blank]
-    start = next((n for n, entry in enumerate(kept) if not _is_head(entry)), len(kept))
-    end = next((n for n, entry in enumerate(kept) if follows_signature(entry)), len(kept))
+    nonblank = [entry for entry in entries if not entry.is_blank]
+    start = next((n for n, entry in enumerate(nonblank) if not _is_head(entry)), len(nonblank))
+    end = next((n for n, entry in enumerate(nonblank) if follows_signature(entry)), len(nonblank))
     places = {
         **dict.fromkeys(HEAD_KINDS, range(start)),
         BlockKind.salutation: range(start, start + 1),
         BlockKind.closing: range(end - 1, end),
     }
     groups: list[tuple[Heading, list[Block]]] = []
-    for position, entry in enumerate(kept):
+    for position, entry in enumerate(nonblank):
         if isinstance(entry, Heading):
             groups.append((entry, []))
             continue

@@ -149,7 +149,7 @@ def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple
     demands = list(DEFAULT_DEMANDS)
     if "uk" in known.jurisdictions:  # UK law reaches only training that took place there.
         demands.insert(-1, "uk-training-location")
-    first: dict[WizardStep, dict[str, Any]] = {
+    defaults: dict[WizardStep, dict[str, Any]] = {
         WizardStep.addressee: {
             "delivery": {language: get_localized_text(DEFAULT_DELIVERY, language) for language in languages}
         },
@@ -158,10 +158,10 @@ def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple
         WizardStep.demands: {"demands": [{"clause": clause_id} for clause_id in demands]},
         WizardStep.tone: {"tone": "request", "languages": list(languages), "prevails": languages[0]},
     }
-    return first.get(step, {})
+    return defaults.get(step, {})
 
 
-def _ask_coalition(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+def _build_coalition_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     yield QuestionGroup(
         None,
         (
@@ -187,11 +187,13 @@ def _ask_coalition(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
         ),
     )
     yield from builder.rows(
-        "coalition.flagships", lambda row: _ask_flagship(builder, row), msg("Featured member %(n)s")
+        "coalition.flagships",
+        lambda row: _build_flagship_questions(builder, row),
+        msg("Featured member %(n)s"),
     )
 
 
-def _ask_flagship(builder: QuestionBuilder, row: str) -> Iterable[WizardQuestion]:
+def _build_flagship_questions(builder: QuestionBuilder, row: str) -> Iterable[WizardQuestion]:
     selected = get_at_path(builder.part, f"{row}.member")
     options = {
         member.own_name: str(get_localized_text(member.names, builder.reader))
@@ -216,7 +218,7 @@ def _ask_flagship(builder: QuestionBuilder, row: str) -> Iterable[WizardQuestion
     )
 
 
-def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+def _build_addressee_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     yield QuestionGroup(
         None,
         (
@@ -270,7 +272,7 @@ def _ask_addressee(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     )
 
 
-def _ask_product(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+def _build_product_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     yield QuestionGroup(
         None,
         (
@@ -287,7 +289,7 @@ def _ask_product(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     )
 
 
-def _ask_facts(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+def _build_facts_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     exhibits = tuple(
         (
             str(exhibit["number"]),
@@ -321,7 +323,7 @@ def _ask_facts(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     return builder.rows("facts", fact, msg("Fact %(n)s"))
 
 
-def _ask_law(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+def _build_law_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     chosen = list(builder.part.get("jurisdictions") or ())
     laws: Options = tuple((code, LAW_LABELS[code]) for code in JURISDICTIONS)
     fitting = [
@@ -383,7 +385,7 @@ def _ask_law(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     )
 
 
-def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+def _build_demands_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     catalogue: Options = (
         ("", msg("Write your own demand")),
         *(
@@ -434,7 +436,7 @@ def _ask_demands(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     )
 
 
-def _ask_tone(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
+def _build_tone_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
     language_options: Options = tuple(
         (language, ERROR_FIELD_LABELS.get(language, language)) for language in LANGUAGES
     )
@@ -514,13 +516,13 @@ def _label_clause(clause: Clause, language: str) -> LazyMessage | str:
 
 
 _STEPS: Final[Mapping[WizardStep, Callable[[QuestionBuilder], Iterable[QuestionGroup]]]] = {
-    WizardStep.coalition: _ask_coalition,
-    WizardStep.addressee: _ask_addressee,
-    WizardStep.product: _ask_product,
-    WizardStep.facts: _ask_facts,
-    WizardStep.law: _ask_law,
-    WizardStep.demands: _ask_demands,
-    WizardStep.tone: _ask_tone,
+    WizardStep.coalition: _build_coalition_questions,
+    WizardStep.addressee: _build_addressee_questions,
+    WizardStep.product: _build_product_questions,
+    WizardStep.facts: _build_facts_questions,
+    WizardStep.law: _build_law_questions,
+    WizardStep.demands: _build_demands_questions,
+    WizardStep.tone: _build_tone_questions,
 }
 REPEATABLE_ROWS: Final[Mapping[WizardStep, tuple[str, LazyMessage]]] = {
     WizardStep.coalition: ("coalition.flagships", msg("Add featured member")),
