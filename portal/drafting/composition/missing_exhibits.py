@@ -18,12 +18,11 @@ def list_missing_exhibits(
     Letters that were not made from the template describe no exhibits, and are skipped.
     """
     all_letters = service.list_letters(session, act, campaign_id=campaign_id)
-    letters = [letter for letter in all_letters if letter.abandoned_at is None and "product" in letter.brief]
+    letters = [letter for letter in all_letters if letter.abandoned_at is None and letter.from_template]
     if not letters:
         return ()
     added = evidence.load_exhibits(session, campaign_id, include_removed=True)
     existing = {exhibit.number for exhibit in added}
-    newest = max(letters, key=lambda letter: letter.number)
     return tuple(
         evidence.ExpectedExhibit(
             number=exhibit.number,
@@ -36,6 +35,6 @@ def list_missing_exhibits(
             sha256=exhibit.sha256,
             work=exhibit.work,
         )
-        for exhibit in brief_from_json(newest.brief).exhibits
+        for exhibit in brief_from_json(letters[0].brief).exhibits
         if exhibit.number not in existing
     )

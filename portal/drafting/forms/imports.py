@@ -38,6 +38,11 @@ def read_upload(name: str = "file") -> tuple[bytes, str] | None:
     return upload.read(MAX_BYTES + 1), get_upload_name(upload)
 
 
+def get_upload_store() -> FileStore:
+    """Return the store for the pending uploads of the current actor's member."""
+    return WordUploadStore(current_app.extensions["rensho-passing"]).of(current_actor())
+
+
 class ImportForm(Form):
     """A form that imports a file. While ``pending`` is set, the view must render ``drafting/parts.html``."""
 
@@ -78,7 +83,7 @@ class ImportForm(Form):
         if not self.staged_file.data:
             return read_upload()
         try:
-            return self._get_store().get(self.staged_file.data), self.staged_name.data or ""
+            return get_upload_store().get(self.staged_file.data), self.staged_name.data or ""
         except NotFound as error:
             raise make_file_error(msg("The file is no longer available. Upload it again.")) from error
 
@@ -112,7 +117,7 @@ class ImportForm(Form):
         if must_ask or self.was_reviewed:
             self.pending = imported = drop_removal_notice(imported)
         if must_ask and upload is not None:
-            self.staged_file.data, self.staged_name.data = self._get_store().put(upload[0]), upload[1]
+            self.staged_file.data, self.staged_name.data = get_upload_store().put(upload[0]), upload[1]
         return imported if not must_ask and self.validate() else None
 
     def detect_values(self, _imported: ImportedLetter) -> dict[str, str]:
@@ -129,10 +134,6 @@ class ImportForm(Form):
             if (self[name].data or "").strip().splitlines() == self.shown_values.get(name, "").splitlines():
                 self[name].data = value
         self.detected.data = urlencode(values)
-
-    @staticmethod
-    def _get_store() -> FileStore:
-        return WordUploadStore(current_app.extensions["rensho-passing"]).of(current_actor())
 
 
 def _read_labels(imported: ImportedLetter) -> list[Part]:

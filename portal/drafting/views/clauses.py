@@ -9,7 +9,7 @@ from flask import render_template, request
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.errors import Conflict, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting.composition import library
@@ -146,7 +146,6 @@ def edit_clause(clause_id: str) -> ResponseReturnValue:
 
 
 def _handle_clause_form(form: ClauseForm, history: library.ClauseHistory | None) -> ResponseReturnValue:
-    problems: tuple[FieldError, ...] = ()
     conflict = None
     if form.validate_on_submit():
         clause = form.clause
@@ -156,7 +155,7 @@ def _handle_clause_form(form: ClauseForm, history: library.ClauseHistory | None)
                 library.add_clause_version, current_actor(), clause=clause, after=after, note=form.note.data
             )
         except ValidationError as error:
-            problems = error.problems
+            form.problems = error.problems
         except Conflict as error:
             conflict = error
         else:
@@ -166,9 +165,9 @@ def _handle_clause_form(form: ClauseForm, history: library.ClauseHistory | None)
         "drafting/edit_clause.html",
         form=form,
         history=history,
-        problems=problems,
+        problems=form.problems,
         conflict=conflict,
         codes=order_languages(LANGUAGES, current_language()),
         filled=" ".join(f"{{{slot}}}" for slot in sorted(SLOTS)),
     )
-    return page, 409 if conflict else 422 if form.errors or problems else 200
+    return page, 409 if conflict else form.status_code

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from flask import flash, redirect, render_template, request, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from wtforms import BooleanField, HiddenField, RadioField, TextAreaField
@@ -33,7 +33,7 @@ from portal.web.components.tables import TableColumn, TableFilter, TableSpec, so
 from portal.web.context import current_actor, current_language
 from portal.web.forms import Form
 from portal.web.parameters import validate_local_path
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, flash_message
 
 DiscussionItem = ThreadView | ProposalView
 
@@ -61,7 +61,7 @@ def discussion(letter_id: str) -> ResponseReturnValue:
     items.sort(key=lambda item: (not item.is_open, places.get(item.place or ("?", ""), len(places))))
     table = get_table_listing(_build_table_spec(revision, items))
     page = sort_and_paginate(
-        table.spec, table.wanted, _filter_items(items, table.wanted.chosen), {"place": lambda _one: 0}
+        table.spec, table.wanted, _filter_items(items, table.wanted.chosen), {"place": lambda _item: 0}
     )
     return render_template(
         "drafting/discussion.html",
@@ -91,11 +91,11 @@ def _get_headings(revision: RevisionView) -> dict[str, str]:
     return revision.document.get_section_titles(code)
 
 
-def _build_table_spec(revision: RevisionView, said: Sequence[DiscussionItem]) -> TableSpec:
+def _build_table_spec(revision: RevisionView, items: Sequence[DiscussionItem]) -> TableSpec:
     """Build the table definition, with filters for state, member (staff only) and section."""
     members = {
         author.member_id: get_localized_text(author.member or {}, current_language())
-        for item in said
+        for item in items
         for author in item.authors
         if author.member_id and current_actor().is_staff
     }
@@ -112,11 +112,11 @@ def _build_table_spec(revision: RevisionView, said: Sequence[DiscussionItem]) ->
     )
 
 
-def _filter_items(said: Sequence[DiscussionItem], chosen: Any) -> list[DiscussionItem]:
+def _filter_items(items: Sequence[DiscussionItem], chosen: Any) -> list[DiscussionItem]:
     """Return the items that match the selected filters."""
     return [
         item
-        for item in said
+        for item in items
         if ("state" not in chosen or _STATES[chosen["state"]][1](item))
         and ("member" not in chosen or chosen["member"] in {author.member_id for author in item.authors})
         and ("section" not in chosen or (item.place is not None and item.place[0] == chosen["section"]))
@@ -128,7 +128,7 @@ def _filter_items(said: Sequence[DiscussionItem], chosen: Any) -> list[Discussio
 
 def _redirect_back(sentence: LazyMessage) -> ResponseReturnValue:
     """Flash *sentence* and redirect to the originating page, preserving its filters."""
-    flash(sentence.render(current_language()), "done")
+    flash_message(sentence)
     return redirect(validate_local_path(request.form.get("back")) or url_for("desk.home"), 303)
 
 

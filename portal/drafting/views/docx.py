@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Final
 
-from flask import current_app, redirect, render_template, request, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from wtforms import FileField, HiddenField
@@ -19,23 +19,20 @@ from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
-from portal.drafting.discussion import policy
 from portal.drafting.discussion.passages import get_language_text, get_passage
-from portal.drafting.discussion.policy import DiscussionRules
 from portal.drafting.docx import importer, package, reader, writer
 from portal.drafting.docx.accepted_text import ImportedChange
 from portal.drafting.docx.reader import DocxImportResult
-from portal.drafting.docx.staging import WordUploadStore
 from portal.drafting.docx.writer import MIMETYPE, DocxMetadata
+from portal.drafting.forms.imports import get_upload_store
 from portal.drafting.service import RevisionView
 from portal.drafting.text.document import list_body_images
 from portal.drafting.text.edits import diff_change, get_block
 from portal.drafting.text.inline import to_plain_text
 from portal.drafting.text.redline import DiffKind, DiffPiece
 from portal.drafting.views.base import bp, is_letter_numbered
-from portal.drafting.views.passage import AudienceForm
+from portal.drafting.views.passage import AudienceForm, get_letter_rules
 from portal.drafting.visibility import Audience
-from portal.lib.storage.store import FileStore
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import Form
@@ -79,11 +76,13 @@ def word_file(revision_id: str) -> ResponseReturnValue:
     act = current_actor()
     revision = db.read(service.get_revision, act, revision_id=revision_id)
     letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
-    about = DocxMetadata(letter.number, revision.number, revision.published_at)
+    metadata = DocxMetadata(letter.number, revision.number, revision.published_at)
     files = current_installation().files
     body_images = list_body_images(chain(*revision.document.sections.values()))
     images = {body_image.file: files.get(body_image.file) for body_image in body_images}
-    data = writer.write_docx(revision.document, about, numbered=is_letter_numbered(letter.id), images=images)
+    data = writer.write_docx(
+        revision.document, metadata, numbered=is_letter_numbered(letter.id), images=images
+    )
     subject = re.sub(r"[^\w ]+", "", revision.document.subject[revision.document.prevails])[:60].strip()
     return make_download_response(data, f"{subject} ({revision.number}).docx", MIMETYPE)
 
@@ -99,30 +98,27 @@ def word(revision_id: str) -> ResponseReturnValue:
     upload = request.files.get("file")
     if form.validate_on_submit():
         data = upload.read(package.MAX_BYTES + 1) if upload is not None else b""
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             revision = _find_source_revision(act, revision, data)
             _read_upload(revision, data)
-        except ValidationError as error:
-            return _render_page(act, revision, form, error.problems), 422
-        name = get_upload_name(upload)
-        digest = _get_upload_store(act).put(data).removeprefix("sha256:")
-        return redirect(url_for(".word", revision_id=revision.id, file=digest, name=name), 303)
-    return _render_page(act, revision, form)
+            digest = get_upload_store().put(data).removeprefix("sha256:")
+            return redirect(
+                url_for(".word", revision_id=revision.id, file=digest, name=get_upload_name(upload)), 303
+            )
+    return _render_page(act, revision, form), 422 if form.problems else 200
 
 
-def _render_page(
-    act: Actor, revision: RevisionView, form: WordUploadForm, problems: tuple[FieldError, ...] = ()
-) -> str:
+def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> str:
     """Render the upload form, or the preview if a file has been uploaded."""
     letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
-    file, reading = request.args.get("file", ""), None
+    file, reading, problems = request.args.get("file", ""), None, form.problems
     if file and not problems:
         try:
-            reading = _read_upload(revision, _get_upload_store(act).get(f"sha256:{file}"))
+            reading = _read_upload(revision, get_upload_store().get(f"sha256:{file}"))
         except NotFound:
             problems = (FieldError("file", msg("The file is no longer available. Upload it again.")),)
     take_form = WordImportForm(None, file=file, name=request.args.get("name", "")).heard_by(
-        _get_rules(act, revision)
+        get_letter_rules(revision.letter_id)
     )
     return render_template(
         "drafting/word.html",
@@ -132,14 +128,12 @@ def _render_page(
         problems=problems,
         reading=reading,
         take_form=take_form,
-        changes=_build_previews(revision, reading) if reading else (),
-        headings={}
-        if reading is None
-        else {
+        changes=[_build_preview(revision, change) for change in reading.changes] if reading else (),
+        headings={
             (comment.language, comment.place): get_passage(
                 revision.document, comment.language, comment.place
             ).heading
-            for comment in reading.comments
+            for comment in (reading.comments if reading else ())
         },
     )
 
@@ -149,14 +143,14 @@ def take_word(revision_id: str) -> ResponseReturnValue:
     """Import the selected changes and comments, or discard the file."""
     act = current_actor()
     revision = db.read(service.get_revision, act, revision_id=revision_id)
-    form = WordImportForm().heard_by(_get_rules(act, revision))
+    form = WordImportForm().heard_by(get_letter_rules(revision.letter_id))
     if not form.validate_on_submit():
         return redirect(url_for(".word", revision_id=revision_id), 303)
     digest = f"sha256:{form.file.data}"
     if request.form.get("do") == "discard":
-        _get_upload_store(act).remove(digest)
+        get_upload_store().remove(digest)
         return flash_and_redirect(msg("Upload cancelled."), ".revision", revision_id=revision_id)
-    reading = _read_upload(revision, _get_upload_store(act).get(digest))
+    reading = _read_upload(revision, get_upload_store().get(digest))
     chosen = set(request.form.getlist("take"))
     changes = [change for number, change in enumerate(reading.changes) if f"change-{number}" in chosen]
     comments = [comment for number, comment in enumerate(reading.comments) if f"comment-{number}" in chosen]
@@ -169,19 +163,9 @@ def take_word(revision_id: str) -> ResponseReturnValue:
         audience=Audience(form.audience.data),
         file_name=form.name.data,
     )
-    _get_upload_store(act).remove(digest)
+    get_upload_store().remove(digest)
     message = msg("Proposals added: %(n)s. Comments added: %(m)s.", n=len(changes), m=len(comments))
     return flash_and_redirect(message, ".discussion", letter_id=revision.letter_id)
-
-
-def _get_upload_store(act: Actor) -> FileStore:
-    """Return the store for the pending uploads of the actor's member."""
-    return WordUploadStore(current_app.extensions["rensho-passing"]).of(act)
-
-
-def _get_rules(act: Actor, revision: RevisionView) -> DiscussionRules:
-    letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
-    return db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id)
 
 
 def _read_upload(revision: RevisionView, data: bytes) -> DocxImportResult:
@@ -197,10 +181,6 @@ def _find_source_revision(act: Actor, revision: RevisionView, data: bytes) -> Re
 
 
 # --- Change previews ---
-
-
-def _build_previews(revision: RevisionView, reading: DocxImportResult) -> tuple[ChangePreview, ...]:
-    return tuple(_build_preview(revision, change) for change in reading.changes)
 
 
 def _build_preview(revision: RevisionView, imported: ImportedChange) -> ChangePreview:

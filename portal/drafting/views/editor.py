@@ -37,6 +37,7 @@ from portal.drafting.text.redline import group_redline_rows
 from portal.drafting.text.validation import check_block_text
 from portal.drafting.views.base import bp
 from portal.drafting.views.images import save_images, store_uploaded_image
+from portal.drafting.views.wizard import is_autosave_request
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, is_polling_request
 from portal.web.forms import Form
@@ -83,10 +84,10 @@ def edit(letter_id: str) -> ResponseReturnValue:
     elif form.validate_on_submit():
         context = _add_image_to_form(view, form) if "add_image" in request.form else {}
         context = context or _try_save(act, view, form)
-        if not context and not _is_autosave_request():
+        if not context and not is_autosave_request():
             return _continue_after_save(act, view, form)
     copy = db.read(service.get_working_copy, act, letter_id=letter_id)
-    context |= {"copy": copy, "beside": other_editors, "while_writing": _is_autosave_request()}
+    context |= {"copy": copy, "beside": other_editors, "while_writing": is_autosave_request()}
     choices = list_language_choices(view.languages)
     page = render_template("drafting/edit.html", letter=view, form=form, language_choices=choices, **context)
     return page, 409 if "clash" in context else 422 if form.errors or context.get("rejected") else 200
@@ -205,11 +206,6 @@ def _try_save(act: Actor, view: LetterView, form: Any) -> dict[str, Any]:
     except ValidationError as error:
         return {"rejected": error.problems}
     return {}
-
-
-def _is_autosave_request() -> bool:
-    """Return True if the form was submitted by the page's autosave script."""
-    return request.headers.get("HX-Request") == "true"
 
 
 def _set_base_version(form: Any, stored: WorkingCopyText, text: str | None = None) -> None:

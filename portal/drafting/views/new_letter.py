@@ -11,7 +11,7 @@ from flask.typing import ResponseReturnValue
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
-from portal.core.errors import FieldError, ValidationError
+from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
@@ -35,16 +35,12 @@ def new(campaign_id: str) -> ResponseReturnValue:
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     form = NewLetterForm()
     form.offer_copies(act)
-    problems: tuple[FieldError, ...] = ()
     if form.is_submitted():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             if response := _create_letter(act, campaign_id, form):
                 return response
-        except ValidationError as error:
-            problems = error.problems
-    status = 422 if problems or form.errors else 200
     template = "drafting/parts.html" if form.pending else "drafting/new.html"
-    return render_template(template, campaign=campaign, form=form, problems=problems), status
+    return render_template(template, campaign=campaign, form=form, problems=form.problems), form.status_code
 
 
 def _create_letter(act: Actor, campaign_id: str, form: NewLetterForm) -> ResponseReturnValue | None:

@@ -15,7 +15,7 @@ from wtforms.validators import DataRequired, Length, Optional
 
 from portal import db
 from portal.core.errors import NotFound, ValidationError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service
 from portal.drafting.discussion import comments, passages, policy, proposals
@@ -48,12 +48,12 @@ class AudienceForm(Form):
     def heard_by(self, how: DiscussionRules) -> Any:
         """Set the audience choices available to the actor in this campaign, and return the form."""
         is_staff = current_actor().is_staff
-        everybody = _l("All members taking part")
+        shared_label = _l("All members taking part")
         if how.shared is SharingMode.moderated and not is_staff:
-            everybody = _l("All members taking part, after staff review")
+            shared_label = _l("All members taking part, after staff review")
         self.audience.choices = [(Audience.staff.value, _l("Staff only"))]
         if is_staff or how.shared is not SharingMode.nobody:
-            self.audience.choices.append((Audience.participants.value, everybody))
+            self.audience.choices.append((Audience.participants.value, shared_label))
         return self
 
 
@@ -95,9 +95,8 @@ def _continue_list(text: ParsedText, change: TextChange) -> TextChange:
     if change.kind is not ChangeKind.insert or item is None or item.kind is not BlockKind.item:
         return change
     blocks = next(section.blocks for section in text.sections if section.id == change.place[0])
-    last, *_ = [*takewhile(lambda block: block.level > item.level, blocks[blocks.index(item) + 1 :])][
-        ::-1
-    ] or [item]
+    sub_items = takewhile(lambda block: block.level > item.level, blocks[blocks.index(item) + 1 :])
+    last = [item, *sub_items][-1]
     number = item.number and item.number + 1
     new_item = replace(
         item, id="", text=change.text, number=number if can_number(item.style, number or 0) else item.number
@@ -133,9 +132,9 @@ def comment(revision_id: str, section_id: str, block_id: str) -> ResponseReturnV
     """Comment on the passage."""
     act, place = current_actor(), parse_passage_location(section_id, block_id)
     revision = db.read(service.get_revision, act, revision_id=revision_id)
-    form, problems = CommentForm().heard_by(_get_rules(revision.letter_id)), ()
+    form = CommentForm().heard_by(get_letter_rules(revision.letter_id))
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             created = db.run(
                 comments.add_comment,
                 act,
@@ -146,12 +145,8 @@ def comment(revision_id: str, section_id: str, block_id: str) -> ResponseReturnV
                 language=_list_languages(revision.document, place)[0],
                 audience=Audience(form.audience.data),
             )
-        except ValidationError as error:
-            problems = error.problems  # type: ignore[assignment]  # the tuple's length differs
-        else:
-            where = {"revision_id": revision_id, "section_id": section_id, "block_id": block_id}
-            return flash_and_redirect(_describe_submission(is_held=created.is_held), ".passage", **where)
-    return _render_page(revision_id, place, comment_form=form, problems=problems)
+            return _confirm_submission(revision_id, section_id, block_id, is_held=created.is_held)
+    return _render_page(revision_id, place, comment_form=form, problems=form.problems)
 
 
 @route(bp, f"{_PASSAGE_PATH}/proposals/<code>", Permission.comment_write, methods=("POST",))
@@ -160,9 +155,9 @@ def propose(revision_id: str, section_id: str, block_id: str, code: str) -> Resp
     act, place = current_actor(), parse_passage_location(section_id, block_id)
     revision = db.read(service.get_revision, act, revision_id=revision_id)
     source = passages.get_passage(revision.document, code, place).source
-    form, problems = ProposeForm(prefix=f"{code}-").heard_by(_get_rules(revision.letter_id)), ()
+    form = ProposeForm(prefix=f"{code}-").heard_by(get_letter_rules(revision.letter_id))
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             (created,) = db.run(
                 proposals.create_proposals,
                 act,
@@ -176,23 +171,25 @@ def propose(revision_id: str, section_id: str, block_id: str, code: str) -> Resp
                 reason=form.reason.data or "",
                 audience=Audience(form.audience.data),
             )
-        except ValidationError as error:
-            problems = error.problems  # type: ignore[assignment]  # the tuple's length differs
-        else:
-            where = {"revision_id": revision_id, "section_id": section_id, "block_id": block_id}
-            return flash_and_redirect(_describe_submission(is_held=created.is_held), ".passage", **where)
-    return _render_page(revision_id, place, propose_forms={code: form}, problems=problems)
+            return _confirm_submission(revision_id, section_id, block_id, is_held=created.is_held)
+    return _render_page(revision_id, place, propose_forms={code: form}, problems=form.problems)
 
 
-def _describe_submission(*, is_held: bool) -> LazyMessage:
-    if is_held:
-        return msg(
-            "Submitted. Other members cannot see your text until the association’s counsel has reviewed it."
-        )
-    return msg("Submitted. You can follow any updates on this page.")
+def _confirm_submission(
+    revision_id: str, section_id: str, block_id: str, *, is_held: bool
+) -> ResponseReturnValue:
+    message = (
+        msg("Submitted. Other members cannot see your text until the association’s counsel has reviewed it.")
+        if is_held
+        else msg("Submitted. You can follow any updates on this page.")
+    )
+    return flash_and_redirect(
+        message, ".passage", revision_id=revision_id, section_id=section_id, block_id=block_id
+    )
 
 
-def _get_rules(letter_id: str) -> DiscussionRules:
+def get_letter_rules(letter_id: str) -> DiscussionRules:
+    """Return the discussion settings of the letter's campaign."""
     act = current_actor()
     letter = db.read(service.get_letter, act, letter_id=letter_id)
     return db.read(policy.get_discussion_rules, act, campaign_id=letter.campaign_id)
@@ -208,10 +205,8 @@ def _render_page(
 ) -> ResponseReturnValue:
     act = current_actor()
     revision = db.read(service.get_revision, act, revision_id=revision_id)
-    letter, settings = (
-        db.read(service.get_letter, act, letter_id=revision.letter_id),
-        _get_rules(revision.letter_id),
-    )
+    letter = db.read(service.get_letter, act, letter_id=revision.letter_id)
+    settings = get_letter_rules(revision.letter_id)
     codes = _list_languages(revision.document, place)
     texts = {code: passages.get_passage(revision.document, code, place) for code in codes}
     forms = {

@@ -71,12 +71,14 @@ def brief(campaign_id: str) -> ResponseReturnValue:
         *(
             (
                 letter.id,
-                msg("Letter %(n)s: %(title)s", n=letter.number, title=_localize(letter.title)).render(
-                    current_language()
-                ),
+                msg(
+                    "Letter %(n)s: %(title)s",
+                    n=letter.number,
+                    title=get_localized_text(letter.title, current_language()),
+                ).render(current_language()),
             )
             for letter in letters
-            if "product" in letter.brief
+            if letter.from_template
         ),
         *(
             (law, msg("Example: %(law)s", law=LAW_LABELS[law]).render(current_language()))
@@ -91,10 +93,6 @@ def brief(campaign_id: str) -> ResponseReturnValue:
         upload_form=BriefUploadForm(),
         steps=_build_task_list(campaign_id, view),
     )
-
-
-def _localize(texts: Mapping[str, str]) -> str:
-    return str(get_localized_text(texts, current_language()))
 
 
 def _build_step_url(campaign_id: str, view: WizardState, step: WizardStep) -> str:
@@ -113,11 +111,11 @@ def _build_resume_url(campaign_id: str, view: WizardState) -> str:
 
 def _build_task_list(campaign_id: str, view: WizardState) -> list[dict[str, Any]]:
     """Return the steps as task list items, followed by the letter preview."""
-    open_ = next((step for step in WizardStep if not view.is_done(step)), None)
+    next_step = next((step for step in WizardStep if not view.is_done(step)), None)
     items = [
         {
             "title": STEP_TITLES[step].render(current_language()),
-            "state": "done" if view.is_done(step) else "now" if step is open_ else "later",
+            "state": "done" if view.is_done(step) else "now" if step is next_step else "later",
             "text": _describe_step_errors(view, step) or STEP_INSTRUCTIONS[step].render(current_language()),
             "href": _build_step_url(campaign_id, view, step),
             "action": (
@@ -200,11 +198,8 @@ def _build_submitted_skeleton(view: WizardState, step: WizardStep) -> dict[str, 
     """Return a skeleton of the step with as many rows as the submitted form, whatever is stored."""
     part: dict[str, Any] = {"jurisdictions": list(view.parts.get(step, {}).get("jurisdictions", ()))}
     if step in REPEATABLE_ROWS:
-        set_at_path(
-            part,
-            REPEATABLE_ROWS[step][0],
-            [{} for _ in range(count_submitted_rows(REPEATABLE_ROWS[step][0]))],
-        )
+        path, _label = REPEATABLE_ROWS[step]
+        set_at_path(part, path, [{} for _ in range(count_submitted_rows(path))])
     return part
 
 
@@ -300,7 +295,7 @@ def brief_begin(campaign_id: str) -> ResponseReturnValue:
         ).as_json()
     elif source:
         letter = db.read(service.get_letter, act, letter_id=source)
-        if letter.campaign_id != campaign_id or "product" not in letter.brief:
+        if letter.campaign_id != campaign_id or not letter.from_template:
             raise NotFound
         source_brief = letter.brief
     else:
