@@ -17,7 +17,7 @@ from portal.correspondence.escalation import documents, press
 from portal.correspondence.public_schedule import PublicSchedule, load_public_schedule
 from portal.correspondence.views.base import bp, form_time_to_utc
 from portal.drafting.text.document import document_from_json, list_body_images
-from portal.drafting.views.images import send_image
+from portal.drafting.views.letters import send_image
 from portal.letters import embargo
 from portal.letters import service as letters
 from portal.letters.dto import PublicLetterPage

@@ -5,12 +5,9 @@ from portal.drafting.views import (
     discussion,
     docx,
     editor,
-    images,
     letters,
-    new_letter,
     passage,
     readiness,
-    redline,
     wizard,
 )
 from portal.drafting.views.base import bp
@@ -21,11 +18,8 @@ __all__ = [
     "discussion",
     "docx",
     "editor",
-    "images",
     "letters",
-    "new_letter",
     "passage",
     "readiness",
-    "redline",
     "wizard",
 ]

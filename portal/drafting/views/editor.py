@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import replace
+from collections.abc import Collection, Mapping
+from dataclasses import asdict, replace
 from typing import Any, Final
 
 from flask import redirect, render_template, request, url_for
@@ -18,7 +18,7 @@ from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationE
 from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
-from portal.drafting import presence, service, translations
+from portal.drafting import images, presence, service, translations
 from portal.drafting.docx.package import make_file_error
 from portal.drafting.forms.letters import build_edit_form, list_language_choices
 from portal.drafting.imports.html import read_html
@@ -30,17 +30,17 @@ from portal.drafting.readiness.service import check_working_copy
 from portal.drafting.service import LetterView, StaleTextError, WorkingCopyText
 from portal.drafting.text import merge, plain_text
 from portal.drafting.text.blocks import build_sections
-from portal.drafting.text.document import Block, BlockKind
+from portal.drafting.text.document import Block, BlockKind, BodyImage
 from portal.drafting.text.edits import get_passage_source
 from portal.drafting.text.inline import escape_inline, to_plain_text
 from portal.drafting.text.redline import group_redline_rows
 from portal.drafting.text.validation import check_block_text
 from portal.drafting.views.base import bp
-from portal.drafting.views.images import save_images, store_uploaded_image
 from portal.drafting.views.wizard import is_autosave_request
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, is_polling_request
 from portal.web.forms import Form
+from portal.web.installation import current_installation
 from portal.web.jinja.filters import get_localized_language_name
 from portal.web.responses import flash_and_redirect
 
@@ -150,7 +150,7 @@ def _import_into_form(view: LetterView, form: Any) -> dict[str, Any]:
             raise make_file_error(sentence)
     except ValidationError as error:
         return {"rejected": error.problems}
-    save_images(imported.images.values())
+    _save_images(imported.images.values())
     for code, text in texts.items():
         field = form[f"text_{code}"]
         subject = text.subject or plain_text.SourceParser(field.data or "").subject or ""
@@ -166,7 +166,7 @@ def _add_image_to_form(view: LetterView, form: Any) -> dict[str, Any]:
     if problem := check_block_text(description):
         return {"rejected": [FieldError("image_description", problem)]}
     try:
-        image = Block("", BlockKind.image, escape_inline(description), image=store_uploaded_image())
+        image = Block("", BlockKind.image, escape_inline(description), image=_store_uploaded_image())
     except ValidationError as error:
         return {"rejected": error.problems}
     field.data = plain_text.append_to_body(field.data or "", image, field.language)
@@ -322,3 +322,31 @@ def publish(letter_id: str) -> ResponseReturnValue:
         ],
     )
     return page, 409 if conflict else form.status_code
+
+
+# --- Images ---
+
+
+@route(bp, "/drafts/<letter_id>/images", Permission.text_edit, methods=("POST",))
+def upload_image(letter_id: str) -> ResponseReturnValue:
+    """Store an image for the rich-text editor, which inserts it into the text."""
+    db.read(service.get_letter, current_actor(), letter_id=letter_id)
+    try:
+        return {"image": asdict(_store_uploaded_image())}
+    except ValidationError as error:
+        return {"error": error.problems[0].sentence.render(current_language())}, 422
+
+
+def _store_uploaded_image() -> BodyImage:
+    """Store the request's file ``image``. Raises `ValidationError`."""
+    if not (upload := request.files.get("image")):
+        raise ValidationError([FieldError("image", msg("Choose a file."))])
+    image, data = images.prepare_image(upload.read(images.MAX_IMAGE_BYTES + 1))
+    _save_images([data])
+    return image
+
+
+def _save_images(prepared: Collection[bytes]) -> None:
+    """Store prepared images in the installation's file store."""
+    files = current_installation().files
+    db.run(images.store_images, current_actor(), images=prepared, files=files)

@@ -1,21 +1,37 @@
-"""Views for listing and creating letters, and for reading their revisions."""
+"""Views for listing and starting letters, and for reading and comparing their revisions."""
 
 from __future__ import annotations
 
-from flask import render_template
+import io
+import re
+from typing import Final
+
+from flask import Response, redirect, render_template, request, send_file, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.campaigns import service as campaigns
+from portal.core.actor import Actor
+from portal.core.errors import ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import read_confirmations, service
+from portal.drafting.composition.brief import FORMAT, brief_from_toml
 from portal.drafting.discussion.proposal_queries import count_open_by_passage
-from portal.drafting.service import order_languages
+from portal.drafting.forms.letters import NewLetterForm
+from portal.drafting.imports import service as imports
+from portal.drafting.service import RevisionView, order_languages
+from portal.drafting.text.redline import group_redline_rows
 from portal.drafting.views.base import bp
+from portal.drafting.views.wizard import redirect_after_compose
+from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.installation import current_installation, current_settings
+from portal.web.jinja.filters import get_date_style
 from portal.web.responses import flash_and_redirect
+
+_BRIEF_MARK: Final = re.compile(rf"(?m)^\W?format\s*=\s*[\"']{re.escape(FORMAT)}")
 
 # --- Letters ---
 
@@ -66,3 +82,113 @@ def read(revision_id: str) -> ResponseReturnValue:
     view = db.read(service.get_revision, act, revision_id=revision_id)
     campaign_id = db.read(service.get_letter, act, letter_id=view.letter_id).campaign_id
     return flash_and_redirect(msg("Revision marked as read."), "desk.campaign", campaign_id=campaign_id)
+
+
+def send_image(file: str) -> Response:
+    """Respond with the body image that has the digest *file*. The caller must check access."""
+    data = current_installation().files.get(file)
+    return Response(data, mimetype="image/png" if data.startswith(b"\x89PNG") else "image/jpeg")
+
+
+# --- Redlines ---
+
+
+@route(bp, "/revisions/<revision_id>/changes/<since>", Permission.revision_read)
+def changes(revision_id: str, since: str) -> ResponseReturnValue:
+    """Show the redline between two revisions. Unchanged text is collapsed unless ``?whole=yes``."""
+    act = current_actor()
+    old, new, lines = db.read(service.compare_revisions, act, old_id=since, new_id=revision_id)
+    return render_template(
+        "drafting/changes.html",
+        campaign_id=db.read(service.get_letter, act, letter_id=new.letter_id).campaign_id,
+        old=old,
+        new=new,
+        notes=_list_revision_notes(act, old, new),
+        whole="whole" in request.args,
+        lines=lines,
+        stretches={code: group_redline_rows(rows) for code, rows in lines.items()},
+        codes=order_languages(tuple(lines), current_language()),
+    )
+
+
+@route(bp, "/revisions/<revision_id>/changes/<since>.pdf", Permission.revision_read)
+def changes_paper(revision_id: str, since: str) -> ResponseReturnValue:
+    """Download the full redline as a PDF."""
+    from portal.drafting.text.redline_pdf import ComparedRevision, RedlinePdfContent, render_redline_pdf
+
+    act = current_actor()
+    old, new, lines = db.read(service.compare_revisions, act, old_id=since, new_id=revision_id)
+    printed = RedlinePdfContent(
+        association=db.fetch(members.get_association).names,
+        subject=new.subject,
+        old=ComparedRevision(old.number, old.digest, old.published_at),
+        new=ComparedRevision(new.number, new.digest, new.published_at),
+        notes=_list_revision_notes(act, old, new),
+        lines={code: lines[code] for code in order_languages(tuple(lines), current_language())},
+        style=get_date_style(),
+        rehearsal=current_settings().rehearsal,
+    )
+    name = f"changes-{old.number}-{new.number}.pdf"
+    data = io.BytesIO(render_redline_pdf(printed))
+    return send_file(data, mimetype="application/pdf", as_attachment=True, download_name=name, max_age=0)
+
+
+def _list_revision_notes(act: Actor, old: RevisionView, new: RevisionView) -> tuple[tuple[int, str], ...]:
+    """Return (number, note) for each revision after *old*, up to and including *new*."""
+    letter = db.read(service.get_letter, act, letter_id=new.letter_id)
+    revisions = [
+        revision for revision in reversed(letter.revisions) if old.number < revision.number <= new.number
+    ]
+    return tuple((revision.number, revision.note) for revision in revisions)
+
+
+# --- New letter: paste, upload, use the template, or copy an earlier letter ---
+
+
+@route(bp, "/campaigns/<campaign_id>/letters/new", Permission.letter_create, methods=("GET", "POST"))
+def new(campaign_id: str) -> ResponseReturnValue:
+    """Start a letter. Saved answers to the template's questionnaire (TOML) are accepted too."""
+    act = current_actor()
+    campaign = db.read(campaigns.get_campaign, act, campaign_id)
+    form = NewLetterForm()
+    form.offer_copies(act)
+    if form.is_submitted():
+        with form.catch_errors(ValidationError, inline=False):
+            if response := _create_letter(act, campaign_id, form):
+                return response
+    template = "drafting/parts.html" if form.pending else "drafting/new.html"
+    return render_template(template, campaign=campaign, form=form, problems=form.problems), form.status_code
+
+
+def _create_letter(act: Actor, campaign_id: str, form: NewLetterForm) -> ResponseReturnValue | None:
+    """Start the letter and redirect to it, or return None if the form needs more input."""
+    if form.start.data == "template":
+        return redirect(url_for("drafting.brief", campaign_id=campaign_id, start="yes"), 303)
+    # Released clients send ``copy`` without ``start``.
+    if form.start.data == "copy" or (form.copy.data and not form.start.raw_data):
+        letter = db.run(imports.copy_letter, act, campaign_id=campaign_id, letter_id=form.copy.data or "")
+        return flash_and_redirect(msg("Letter copied."), "drafting.edit", letter_id=letter.id)
+    upload = form.read_file()
+    if brief := _find_brief(upload, form.pasted_text):
+        brief_letter = db.run(
+            service.create_letter, act, campaign_id=campaign_id, brief=brief_from_toml(brief)
+        )
+        return redirect_after_compose(brief_letter)
+    if (imported := form.confirm_import(upload)) is None:
+        return None
+    files = current_installation().files
+    letter = db.run(
+        imports.create_imported_letter, act, campaign_id=campaign_id, imported=imported, files=files
+    )
+    message = msg("Letter imported. Check the subject, salutation and closing.")
+    return flash_and_redirect(message, "drafting.edit", letter_id=letter.id)
+
+
+def _find_brief(upload: tuple[bytes, str] | None, text: str) -> bytes | None:
+    """Return the submitted TOML, if that is what was submitted."""
+    if upload is None:
+        return text.encode() if _BRIEF_MARK.search(text) else None
+    data, name = upload
+    return (
+        data if name.lower().endswith(".toml") or _BRIEF_MARK.search(data.decode(errors="replace")) else None
+    )

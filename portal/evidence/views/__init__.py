@@ -1,6 +1,5 @@
-"""Pages for exhibits and takedown notices. Importing a module adds its routes to the blueprint."""
+"""Pages for exhibits and takedown notices."""
 
-from portal.evidence.views import bulk_upload, exhibits
-from portal.evidence.views.base import bp
+from portal.evidence.views.exhibits import bp
 
-__all__ = ["bp", "bulk_upload", "exhibits"]
+__all__ = ["bp"]

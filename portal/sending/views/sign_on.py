@@ -16,7 +16,7 @@ from wtforms.validators import InputRequired
 from portal import db
 from portal.core.errors import FieldError, NotFound, PortalError, StaleDataError
 from portal.drafting.text.document import list_body_images
-from portal.drafting.views.images import send_image
+from portal.drafting.views.letters import send_image
 from portal.identity.views.security import hide_url_from_referrer
 from portal.members.service import MAX_LOGO_BYTES
 from portal.sending.sign_on import requests

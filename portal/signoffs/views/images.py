@@ -9,7 +9,7 @@ from portal import db
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.drafting.images import find_letters_with_image
-from portal.drafting.views.images import send_image
+from portal.drafting.views.letters import send_image
 from portal.signoffs.image_access import can_read_image
 from portal.signoffs.requests.service import LinkView
 from portal.signoffs.views.base import bp
