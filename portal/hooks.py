@@ -23,8 +23,8 @@ from portal.core.permissions import TWO_FACTOR_ROLES, Permission
 from portal.correspondence import letter_email
 from portal.dashboard import visibility
 from portal.dashboard.views.status import render_round_status
-from portal.drafting.composition.missing_exhibits import list_missing_exhibits
 from portal.drafting.readiness.context import CheckResult
+from portal.drafting.wizard.service import list_missing_exhibits
 from portal.identity import service as identity
 from portal.letters.installation import Installation
 from portal.letters.issuance.download_links import build_download_context

@@ -17,7 +17,7 @@ from portal.dashboard.filters import rank_by_attention
 from portal.dashboard.last_contact import NO_CONTACT, LastContact, Signer, get_last_contacts
 from portal.dashboard.progress import BoardRow, CampaignBoard, CampaignStatus, MemberProgress
 from portal.drafting import service as drafting
-from portal.drafting.discussion.activity import query_contributions
+from portal.drafting.discussion.policy import query_contributions
 from portal.drafting.follow_ups import list_supplement_ids
 from portal.lib.company_names import get_exact_key
 from portal.members.names import get_order_rule_for_language, sort_members

@@ -13,7 +13,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.dashboard.progress import BoardRow, CampaignBoard, MemberProgress
-from portal.drafting.discussion.activity import query_contributions
+from portal.drafting.discussion.policy import query_contributions
 from portal.members import service as members
 from portal.members.contacts import query_invitees
 from portal.notifications import outbox

@@ -12,8 +12,8 @@ from portal.core.digest import digest_bytes
 from portal.core.errors import ValidationError
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import brief_from_toml
-from portal.drafting.composition.missing_exhibits import list_missing_exhibits
 from portal.drafting.wizard import examples
+from portal.drafting.wizard.service import list_missing_exhibits
 from portal.evidence import service as evidence
 from portal.members import service as members
 from tests.application.html_checks import page, text_of

@@ -9,7 +9,7 @@ from portal import db
 from portal.core.errors import Forbidden, NotFound, ValidationError
 from portal.core.normalization import parse_search_query
 from portal.drafting.composition.brief import brief_from_json
-from portal.drafting.composition.missing_exhibits import list_missing_exhibits
+from portal.drafting.wizard.service import list_missing_exhibits
 from portal.evidence import service as evidence
 from portal.evidence.validation import MAX_LENGTHS
 from tests.application.small_app import client_with_new_seat, submit

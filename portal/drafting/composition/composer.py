@@ -21,13 +21,17 @@ from portal.drafting.composition.clauses import (
     Clause,
     ClausePurpose,
     check_clause_usable,
+    find_national_clauses,
     load_builtin_clauses,
     select_clauses,
 )
-from portal.drafting.composition.formulas import get_closing, get_salutation, summarize_demands
-from portal.drafting.composition.headings import get_section_heading
-from portal.drafting.composition.national_law import find_national_clauses
-from portal.drafting.composition.spelling import convert_to_us_english
+from portal.drafting.composition.formulas import (
+    convert_to_us_english,
+    get_closing,
+    get_salutation,
+    get_section_heading,
+    summarize_demands,
+)
 from portal.drafting.text.blocks import OPENING_ID
 from portal.drafting.text.document import Block, BlockKind, Document, Section
 from portal.drafting.text.inline import escape_inline

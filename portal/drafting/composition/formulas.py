@@ -1,7 +1,8 @@
-"""Wording that is not in the clause library: the salutation, the closing and the summary of the demands."""
+"""Wording that is not in the clause library: salutation, closing, summary, headings and US spelling."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Final
 
@@ -58,3 +59,69 @@ def summarize_demands(brief: Brief, language: str) -> str:
             f"{', '.join(named)} and take the other steps set out below" if has_more else " and ".join(named)
         )
     return _REQUESTS[brief.tone][key].format(steps)
+
+
+# --- Section headings ---
+
+
+HEADINGS: Final[Mapping[str, Mapping[str, str]]] = {
+    "standing": {"en": "The Members and their works", "ja": "賛同会員及びその作品"},
+    "facts": {"en": "The facts", "ja": "事実関係"},
+    "finding": {"en": "Our concerns", "ja": "当団体の認識及び懸念"},
+    "law": {"en": "The legal position", "ja": "法的見解"},
+    "law-jp": {"en": "The legal position: Japan", "ja": "法的見解（日本法）"},
+    "law-eu": {"en": "The legal position: European Union", "ja": "法的見解（EU法）"},
+    "law-uk": {"en": "The legal position: United Kingdom", "ja": "法的見解（英国法）"},
+    "law-us": {"en": "The legal position: United States", "ja": "法的見解（米国法）"},
+    "frame": {"en": "An opt-out is not permission", "ja": "オプトアウトは許諾に代わるものではないこと"},
+    "frames": {"en": "Anticipated arguments", "ja": "予想される反論について"},
+    "demands-request": {"en": "Our requests", "ja": "要望事項"},
+    "demands-notice": {"en": "Action required", "ja": "申入事項"},
+    "demands-warning": {"en": "Our demands", "ja": "要求事項"},
+    "remedies": {"en": "Remedies", "ja": "法的救済"},
+    "talks": {"en": "Next steps", "ja": "今後の対応"},
+    "rights": {"en": "Reservation of rights", "ja": "権利の留保"},
+    "about": {"en": "About the association", "ja": "当団体について"},
+}
+
+
+def get_section_heading(which: str, language: str) -> str:
+    """Return a heading from `HEADINGS` in *language*, falling back to English."""
+    return HEADINGS[which].get(language, HEADINGS[which]["en"])
+
+
+# --- US spelling ---
+
+
+_US_STEMS: Final = {
+    "authoris": "authoriz",
+    "computeris": "computeriz",
+    "defence": "defense",
+    "licence": "license",
+    "memoris": "memoriz",
+    "offence": "offense",
+    "organis": "organiz",
+    "recognis": "recogniz",
+}
+_BRITISH_FORMS: Final = re.compile(
+    rf"“[^“”]*”|(?P<stem>{'|'.join(map(re.escape, _US_STEMS))})"
+    rf"|\b(?P<day>\d{{1,2}}) (?P<month>[A-Z][a-z]+) (?P<year>\d{{4}})\b,?"
+)
+
+
+def convert_to_us_english(text: str) -> str:
+    """Return *text* with US spelling and dates. Quotations are left as they are.
+
+    This is not a general converter: it knows the words that the built-in clauses use.
+    """
+
+    def convert(match: re.Match[str]) -> str:
+        if match["stem"]:
+            return _US_STEMS[match["stem"]]
+        if match["day"]:
+            # The year is set off by commas, unless other punctuation follows.
+            has_comma = match[0].endswith(",") or text.startswith(" ", match.end())
+            return f"{match['month']} {match['day']}, {match['year']}{',' if has_comma else ''}"
+        return match[0]
+
+    return _BRITISH_FORMS.sub(convert, text)

@@ -206,6 +206,22 @@ def select_open_count(letter_id: str) -> sa.Select[int]:
     return sa.select(count.where(comments).scalar_subquery() + count.where(proposals).scalar_subquery())
 
 
+@db.prepared_query
+def query_contributions(letter_id: str) -> sa.Executable:
+    """Select ``member_id``, the ``number`` of its comments and proposals, and the time of the ``last``.
+
+    The caller checks access.
+    """
+    written = sa.union_all(
+        *(
+            sa.select(model.member_id, model.written_at).where(model.letter_id == letter_id)
+            for model in (Comment, Proposal)
+        )
+    ).subquery()
+    totals = sa.func.count().label("number"), sa.func.max(written.c.written_at).label("last")
+    return sa.select(written.c.member_id, *totals).group_by(written.c.member_id)
+
+
 def load_uncleared_holds(session: Session, ids: Sequence[str]) -> dict[str, str]:
     """Map the contributions that counsel has not cleared to the reason for refusal, or "" if pending."""
     condition = sa.and_(WordingHold.thing_id.in_(ids), WordingHold.kind.in_(("comment", "proposal")))

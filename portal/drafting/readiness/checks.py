@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.drafting.readiness import annex_checks, consistency_checks, content_checks
+from portal.drafting.readiness import consistency_checks, content_checks
 from portal.drafting.readiness.context import CheckContext, CheckResult, ReadinessInput, Severity
 from portal.drafting.readiness.signatory_checks import TYPED_SIGNATORIES, check_typed_signatories
 
@@ -38,7 +38,7 @@ CHECKS: Final[tuple[tuple[str, LazyMessage, CheckFunction], ...]] = (
         consistency_checks.check_facts,
     ),
     ("exhibits", msg("All cited exhibits have been added."), consistency_checks.check_exhibits),
-    ("annexes", msg("All cited annexes are attached."), annex_checks.check_annex_references),
+    ("annexes", msg("All cited annexes are attached."), consistency_checks.check_annex_references),
     ("slots", msg("All placeholders are filled in."), consistency_checks.check_placeholders),
     (
         TYPED_SIGNATORIES,

@@ -20,7 +20,6 @@ from portal.drafting import service
 from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.composition.brief_parser import dump_toml
 from portal.drafting.composition.composer import Composition
-from portal.drafting.composition.missing_exhibits import list_missing_exhibits
 from portal.drafting.forms.wizard import (
     BriefUploadForm,
     WizardStartForm,
@@ -43,7 +42,7 @@ from portal.drafting.wizard.questions import (
     get_default_answers,
     parse_step_answers,
 )
-from portal.drafting.wizard.service import StaleStepError, WizardState
+from portal.drafting.wizard.service import StaleStepError, WizardState, list_missing_exhibits
 from portal.drafting.wizard.steps import (
     EXAMPLE_BRIEFS,
     STEP_INSTRUCTIONS,

@@ -7,9 +7,13 @@ from datetime import date
 import pytest
 
 from portal.drafting.composition.brief import Tone
-from portal.drafting.composition.clauses import FOLDER, describe_review, load_builtin_clauses
+from portal.drafting.composition.clauses import (
+    FOLDER,
+    describe_review,
+    find_national_clauses,
+    load_builtin_clauses,
+)
 from portal.drafting.composition.composer import compose_draft
-from portal.drafting.composition.national_law import find_national_clauses
 from portal.drafting.wizard.questions import get_default_answers
 from portal.drafting.wizard.steps import WizardContext, WizardStep
 from portal.rehearsal.example_letters import DAY, load_example_brief

@@ -10,8 +10,7 @@ from portal.core.annexes import assign_annex_letters
 from portal.drafting.composition.brief import Demand, PaperSize, Tone
 from portal.drafting.composition.clauses import load_builtin_clauses
 from portal.drafting.composition.composer import compose_draft
-from portal.drafting.composition.formulas import summarize_demands
-from portal.drafting.composition.spelling import convert_to_us_english
+from portal.drafting.composition.formulas import convert_to_us_english, summarize_demands
 from portal.drafting.text.blocks import build_sections, list_entries
 from portal.drafting.text.document import BlockKind
 from portal.rehearsal.example_letters import load_example_brief

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from portal.drafting.readiness.annex_checks import check_annex_references
+from portal.drafting.readiness.consistency_checks import check_annex_references
 from portal.drafting.readiness.context import CheckContext
 from portal.drafting.text.document import Block, BlockKind, Section
 from tests.drafting.readiness.test_checks import GOOD

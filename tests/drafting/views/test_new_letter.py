@@ -8,7 +8,7 @@ import pytest
 
 from portal import db
 from portal.drafting import service as drafting
-from portal.drafting.composition.headings import get_section_heading
+from portal.drafting.composition.formulas import get_section_heading
 from portal.drafting.discussion import comments, proposals
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter

@@ -14,10 +14,10 @@ from portal.core.actor import Actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
 from portal.drafting.composition.brief import brief_from_toml
-from portal.drafting.composition.missing_exhibits import list_missing_exhibits
 from portal.drafting.models import Letter
 from portal.drafting.wizard import examples
 from portal.drafting.wizard import service as wizard
+from portal.drafting.wizard.service import list_missing_exhibits
 from portal.drafting.wizard.steps import WizardStep
 from portal.evidence import service as evidence
 from portal.lib.storage.backend import FolderBackend
