@@ -23,7 +23,7 @@ from portal.core.actor import Actor, StepUpProof, system_actor
 from portal.core.digest import canonical_json
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.drafting import read_confirmations
+from portal.drafting import read_confirmations, working_copy
 from portal.drafting import service as drafting
 from portal.drafting.composition import brief as briefs
 from portal.evidence import service as evidence
@@ -261,9 +261,9 @@ def publish_working_copy(staff: Actor, letter_id: str, note: str) -> drafting.Re
     """Publish a letter's working copy as its next revision."""
     versions = {
         key: text.version
-        for key, text in db.read(drafting.get_working_copy, staff, letter_id=letter_id).items()
+        for key, text in db.read(working_copy.get_working_copy, staff, letter_id=letter_id).items()
     }
-    return db.run(drafting.publish_revision, staff, letter_id=letter_id, versions=versions, note=note)
+    return db.run(working_copy.publish_revision, staff, letter_id=letter_id, versions=versions, note=note)
 
 
 def submit_works_file(

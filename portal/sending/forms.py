@@ -27,7 +27,7 @@ from portal.core.i18n.messages import get_localized_text
 from portal.core.permissions import Permission
 from portal.drafting.forms.letters import NewLetterForm
 from portal.drafting.imports.reader import ImportedLetter
-from portal.drafting.service import MAX_NOTE
+from portal.drafting.working_copy import MAX_NOTE
 from portal.sending.addressees import build_addressee, detect_addressee
 from portal.sending.terms import LinkChoice, Terms
 from portal.signoffs.forms.opening import RoundTermsForm

@@ -16,6 +16,7 @@ from portal.core.i18n.dates import get_babel_locale
 from portal.core.i18n.messages import LANGUAGES, msg, msg_plural, multilingual_message
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.readiness.service import check_letter_readiness
 from portal.drafting.text.document import Document
 from portal.letters.installation import Installation
@@ -158,7 +159,7 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
 def _load_document(session: Session, act: Actor, letter: drafting.LetterView) -> Document:
     if letter.supplements and letter.latest:
         return drafting.load_revision(session, letter.latest.id).document
-    return drafting.parse_working_copy(session, act, letter_id=letter.id)
+    return working_copy.parse_working_copy(session, act, letter_id=letter.id)
 
 
 def _build_new_line(match: Match, country: str) -> RollLine:

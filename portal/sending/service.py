@@ -15,6 +15,7 @@ from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationE
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.members.invitations.service import check_not_already_invited, create_invitation
@@ -401,9 +402,9 @@ def _publish(session: Session, act: Actor, review: Review, note: str, *, notify:
     if not review.is_changed:
         return
     letter_id = review.letter.id
-    copy = drafting.get_working_copy(session, act, letter_id=letter_id)
+    copy = working_copy.get_working_copy(session, act, letter_id=letter_id)
     versions = {language: text.version for language, text in copy.items()}
-    drafting.publish_revision(
+    working_copy.publish_revision(
         session, act, letter_id=letter_id, versions=versions, note=note, notify=notify, notify_signers=False
     )
     _close_due_rounds(session, act, letter_id, notify=notify)

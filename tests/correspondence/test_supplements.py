@@ -6,8 +6,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, ValidationError
 from portal.dashboard.progress import get_current_letter
-from portal.drafting import corrections
-from portal.drafting import service as drafting
+from portal.drafting import corrections, working_copy
 from portal.letters import service as letters
 from portal.letters import supplements
 from portal.letters.issuance import service as issuance
@@ -75,9 +74,13 @@ def test_supplement_text_is_fixed_and_its_roll_excludes_earlier_signers(app_and_
     scenario, letter_id = issued.scenario, issued.start_supplement()
     with pytest.raises(Conflict, match="must use the same text"):
         db.run(
-            drafting.save_texts, scenario.staff, letter_id=letter_id, texts={"en": "# x"}, versions={"en": 1}
+            working_copy.save_texts,
+            scenario.staff,
+            letter_id=letter_id,
+            texts={"en": "# x"},
+            versions={"en": 1},
         )
-    text = db.read(drafting.parse_working_copy, scenario.staff, letter_id=letter_id)
+    text = db.read(working_copy.parse_working_copy, scenario.staff, letter_id=letter_id)
     with pytest.raises(Conflict, match="must use the same text"):
         db.run(
             corrections.publish_editorial_revision,

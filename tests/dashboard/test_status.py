@@ -11,6 +11,7 @@ from portal.correspondence import service as correspondence
 from portal.correspondence.models import DeliveryChannel
 from portal.dashboard import progress, todo
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.composition.brief import brief_from_toml
 from portal.letters import service as letters
 from portal.letters.issuance import service as issuance
@@ -89,8 +90,8 @@ def test_campaign_without_a_letter_offers_to_write_one(app):
 def test_preview_of_an_invalid_draft_leads_to_the_editor(app):
     scenario = build_recent_scenario()
     draft = {"letter_id": scenario.letter_id}
-    version = db.read(drafting.get_working_copy, scenario.staff, **draft)["en"].version
-    db.run(drafting.save_texts, scenario.staff, **draft, texts={"en": "#"}, versions={"en": version})
+    version = db.read(working_copy.get_working_copy, scenario.staff, **draft)["en"].version
+    db.run(working_copy.save_texts, scenario.staff, **draft, texts={"en": "#"}, versions={"en": version})
     preview = f"/drafts/{scenario.letter_id}/preview.pdf"
     assert preview in links(read_status(app, scenario).main)
     assert (

@@ -17,6 +17,7 @@ from lxml import etree
 from portal import db
 from portal.core.errors import ValidationError
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.text.document import Block, BlockKind, Document, Section
 from portal.drafting.text.markup import SpanKind, parse_spans
 from portal.drafting.text.plain_text import document_to_source
@@ -164,7 +165,7 @@ def test_hostile_text_is_shown_literally_in_html_pdf_and_word(app: Flask, scenar
     submit_in_editor(app, scenario, document, preview="yes")
     submit_in_editor(app, scenario, document)
     saved_blocks = (
-        db.read(drafting.parse_working_copy, scenario.staff, letter_id=scenario.letter_id)
+        db.read(working_copy.parse_working_copy, scenario.staff, letter_id=scenario.letter_id)
         .sections["en"][0]
         .blocks
     )

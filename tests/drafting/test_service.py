@@ -7,11 +7,11 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.errors import Conflict, Forbidden, NotFound, StaleDataError, ValidationError
 from portal.core.permissions import Role
-from portal.drafting import read_confirmations
+from portal.drafting import read_confirmations, working_copy
 from portal.drafting import service as drafting
 from portal.drafting.models import RevisionKind
-from portal.drafting.service import StaleTextError
 from portal.drafting.text.redline import DiffKind
+from portal.drafting.working_copy import StaleTextError
 from portal.notifications import delivery, mailer
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, DUE, EXAMPLE, LATER, build_scenario
@@ -25,13 +25,13 @@ def scenario(database):
 
 
 def get_working_copy(scenario):
-    return db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    return db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
 
 
 def save(scenario, versions=None, **texts):
     versions = versions or {code: draft.version for code, draft in get_working_copy(scenario).items()}
     return db.run(
-        drafting.save_texts, scenario.staff, letter_id=scenario.letter_id, texts=texts, versions=versions
+        working_copy.save_texts, scenario.staff, letter_id=scenario.letter_id, texts=texts, versions=versions
     )
 
 
@@ -131,7 +131,7 @@ def latest(scenario):
 
 
 def list_changed_lines(scenario):
-    lines = db.read(drafting.compare_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    lines = db.read(working_copy.compare_working_copy, scenario.staff, letter_id=scenario.letter_id)
     return [
         line
         for language_lines in lines.values()
@@ -145,7 +145,7 @@ def test_publishing_unchanged_stale_or_invalid_draft_is_rejected(scenario):
 
     def publish(note="A note.", versions=versions):
         return db.run(
-            drafting.publish_revision,
+            working_copy.publish_revision,
             scenario.staff,
             letter_id=scenario.letter_id,
             versions=versions,
@@ -164,7 +164,7 @@ def test_publishing_unchanged_stale_or_invalid_draft_is_rejected(scenario):
     assert caught.value.problems[0].where == "en/Lex"
     save(scenario, en="nonsense")
     with pytest.raises(ValidationError) as caught:
-        db.read(drafting.parse_working_copy, scenario.staff, letter_id=scenario.letter_id)
+        db.read(working_copy.parse_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert caught.value.problems[0].where == "en/line 1"
 
 
@@ -174,7 +174,7 @@ def test_working_copy_and_revisions_can_be_compared(scenario):
         scenario,
         **{code: draft.text.replace(DUE, LATER) for code, draft in get_working_copy(scenario).items()},
     )
-    lines = db.read(drafting.compare_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    lines = db.read(working_copy.compare_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert sum(line.change is not DiffKind.same for line in lines["ja"]) == EXAMPLE.count(f"deadline = {DUE}")
     second = scenario.publish()
     old, new, lines = db.read(drafting.compare_revisions, scenario.staff, old_id=first.id, new_id=second.id)
@@ -194,9 +194,9 @@ def test_participant_can_read_revision_but_not_working_copy(scenario):
         lambda session, _act: read_confirmations.list_revision_readers(session, revision.id), scenario.staff
     ) == {scenario.member_ids[0]: AT}
     with pytest.raises(Forbidden):
-        db.read(drafting.get_working_copy, signatory, letter_id=scenario.letter_id)
+        db.read(working_copy.get_working_copy, signatory, letter_id=scenario.letter_id)
     with pytest.raises(Forbidden):
-        db.run(drafting.save_texts, signatory, letter_id=scenario.letter_id, texts={}, versions={})
+        db.run(working_copy.save_texts, signatory, letter_id=scenario.letter_id, texts={}, versions={})
     outsider = make_actor(Role.manager, member_id="f" * 32, at=AT)
     for query, kw in [
         (drafting.get_letter, {"letter_id": scenario.letter_id}),
@@ -257,5 +257,6 @@ def test_a_campaign_without_works_lists_gets_no_reference_to_a_schedule(scenario
     letter = db.run(drafting.create_letter, scenario.staff, campaign_id=campaign.id, brief=brief)
     assert "Schedule of Works" in get_working_copy(scenario)["en"].text
     assert (
-        "Schedule" not in db.read(drafting.get_working_copy, scenario.staff, letter_id=letter.id)["en"].text
+        "Schedule"
+        not in db.read(working_copy.get_working_copy, scenario.staff, letter_id=letter.id)["en"].text
     )

@@ -12,6 +12,7 @@ from playwright.sync_api import expect
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
 from portal.drafting.imports.service import create_imported_letter
 from portal.drafting.prosemirror import EditorMode, json_to_source, source_to_json
@@ -207,7 +208,7 @@ def test_editor_round_trips_text_and_saves_when_leaving_page(browser, portal):
     with page.expect_navigation():
         page.evaluate("location.assign('/')")
     for _ in range(50):
-        if "2027 and 2028" in db.read(drafting.get_working_copy, staff, letter_id=letter.id)["en"].text:
+        if "2027 and 2028" in db.read(working_copy.get_working_copy, staff, letter_id=letter.id)["en"].text:
             break
         page.wait_for_timeout(100)
     else:
@@ -266,7 +267,7 @@ def test_editor_adds_a_legend_an_image_and_an_enclosure(browser, portal):
     expect(page.locator(".editor figure img")).to_have_js_property("naturalWidth", 300)
     sakura.clicks("Save")
 
-    document = db.read(drafting.parse_working_copy, staff, letter_id=letter.id)
+    document = db.read(working_copy.parse_working_copy, staff, letter_id=letter.id)
     assert [(block.kind, block.text) for block in document.iter_blocks("en")] == [
         ("legend", "Confidential"),
         ("salutation", "Dear Sir,"),

@@ -7,6 +7,7 @@ from playwright.sync_api import Browser, expect
 
 from portal import db
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.rehearsal import scenario
 from tests.browser.site import Site
 from tests.journeys.people import Person, open_user_browser, place_cursor
@@ -48,7 +49,7 @@ def test_concurrent_draft_edits_are_merged_without_loss(browser: Browser, portal
     write_paragraph(sakura, "Text in English", "Sakura went on.", at_the_end=True, conflicts=True)
     merge_changes(sakura, "Kaede wrote this.")
 
-    copy = db.read(drafting.get_working_copy, staff, letter_id=letter.id)
+    copy = db.read(working_copy.get_working_copy, staff, letter_id=letter.id)
     for text in ("Sakura wrote this.", "Kaede wrote this.", "Sakura went on."):
         assert copy["en"].text.count(text) == 1
     assert copy["ja"].text.count("さくらが書きました。") == 1

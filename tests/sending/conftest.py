@@ -10,6 +10,7 @@ from portal import db
 from portal.core.actor import Actor, system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.imports.reader import import_text
 from portal.identity import service as identity
 from portal.members import service as members
@@ -42,9 +43,9 @@ class Office:
         return db.read(sending.build_review, self.staff, letter_id=self.letter.id, signers=signers)
 
     def edit(self, old, new):
-        copy = db.read(drafting.get_working_copy, self.staff, letter_id=self.letter.id)["en"]
+        copy = db.read(working_copy.get_working_copy, self.staff, letter_id=self.letter.id)["en"]
         texts, versions = {"en": copy.text.replace(old, new)}, {"en": copy.version}
-        db.run(drafting.save_texts, self.staff, letter_id=self.letter.id, texts=texts, versions=versions)
+        db.run(working_copy.save_texts, self.staff, letter_id=self.letter.id, texts=texts, versions=versions)
 
     def column(self, query):
         return db.read(lambda session, _act: list(session.scalars(sa.text(query))), self.staff)

@@ -12,7 +12,7 @@ from portal import db
 from portal.core.actor import system_actor
 from portal.core.errors import StepUpRequiredError
 from portal.core.permissions import Role
-from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -123,7 +123,7 @@ def test_correction_is_rejected_unless_confirmed_as_displayed(vote):
     vote.edit("feees", "fees")
     assert "A typo." in vote.submit(422, accepted=[]).text
     assert "The draft has changed" in vote.submit(422, shown="sha256:earlier").text
-    shown = db.read(drafting.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
+    shown = db.read(working_copy.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
     with pytest.raises(StepUpRequiredError):
         db.run(
             corrections.submit_working_copy,
@@ -149,7 +149,7 @@ def test_deadline_is_extended_to_cover_the_objection_period(site):  # noqa: F811
 def test_correction_needs_colleague_even_if_proposer_passes_confirmation(vote):
     vote.add_user(None, Role.case_manager)
     vote.office.edit("feees", "fees")
-    shown = db.read(drafting.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
+    shown = db.read(working_copy.parse_working_copy, vote.staff, letter_id=vote.office.letter.id).digest
     confirmation = corrections.Confirmation((), timedelta(hours=1))
     arguments = {"round_id": vote.id, "shown": shown, "reason": "A typo.", "confirmation": confirmation}
     assert not db.run(corrections.submit_working_copy, vote.staff, **arguments)

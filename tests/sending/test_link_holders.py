@@ -10,6 +10,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.discussion import comments, proposals
 from portal.drafting.imports.reader import import_text
 from portal.drafting.text.edits import make_rewording
@@ -136,10 +137,14 @@ def test_new_revision_is_announced_to_link_signers_only_at_standard_assurance(
 ):
     configure(assurance=assurance)
     office.edit("keep", "lower")
-    copy = db.read(drafting.get_working_copy, office.staff, letter_id=office.letter.id)
+    copy = db.read(working_copy.get_working_copy, office.staff, letter_id=office.letter.id)
     versions = {"en": copy["en"].version}
     db.run(
-        drafting.publish_revision, office.staff, letter_id=office.letter.id, versions=versions, note="Firmer."
+        working_copy.publish_revision,
+        office.staff,
+        letter_id=office.letter.id,
+        versions=versions,
+        note="Firmer.",
     )
     assert read_emails("drafting/published").keys() == expected
 

@@ -10,6 +10,7 @@ from PIL import Image
 from portal import db
 from portal.campaigns import service as campaigns
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.images import prepare_image
 from portal.drafting.imports.reader import ImportedLetter, import_text
 from portal.drafting.prosemirror import EditorMode, source_to_json
@@ -52,7 +53,7 @@ class Secretary:
     def read_letter(self):
         """Return the addressee and source of the letter that was just created."""
         letter = db.read(drafting.get_letter, self.staff, letter_id=self.response.location.split("/")[2])
-        copy = db.read(drafting.get_working_copy, self.staff, letter_id=letter.id)
+        copy = db.read(working_copy.get_working_copy, self.staff, letter_id=letter.id)
         return db.read(campaigns.get_campaign, self.staff, letter.campaign_id).addressee, copy["en"].text
 
 
@@ -175,7 +176,9 @@ def test_imported_images_are_stored_with_the_draft(app, office):
     letter = db.run(
         sending.create_letter, office.staff, addressee={"names": {}}, imported=imported, files=files
     )
-    assert db.read(drafting.parse_working_copy, office.staff, letter_id=letter.id).subject == {"en": "Map"}
+    assert db.read(working_copy.parse_working_copy, office.staff, letter_id=letter.id).subject == {
+        "en": "Map"
+    }
     assert files.get(image.file) == data
 
 

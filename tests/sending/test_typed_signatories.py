@@ -10,7 +10,7 @@ from portal.api.auth import tokens
 from portal.api.rest.scopes import Scope
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import Participation
-from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.letters.preflight import service as preflight
 from tests.sending.test_pages import open_review, press, site  # noqa: F401 - a fixture
 from tests.signoffs.rounds.test_opening import read_review_form
@@ -27,9 +27,9 @@ def invite_and_publish(office):
     staff, letter = office.staff, office.letter
     arguments = {"campaign_id": letter.campaign_id, "member_ids": [office.members["Acme, Inc."]]}
     db.run(campaigns.invite_members, staff, **arguments)
-    copy = db.read(drafting.get_working_copy, staff, letter_id=letter.id)["en"]
+    copy = db.read(working_copy.get_working_copy, staff, letter_id=letter.id)["en"]
     return db.run(
-        drafting.publish_revision, staff, letter_id=letter.id, versions={"en": copy.version}, note=""
+        working_copy.publish_revision, staff, letter_id=letter.id, versions={"en": copy.version}, note=""
     )
 
 

@@ -12,6 +12,7 @@ from portal.core.digest import digest_bytes, digest_of
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.composition.brief import brief_from_toml
 from portal.drafting.wizard import examples
 from portal.evidence import service as evidence
@@ -112,15 +113,15 @@ class SignoffScenario:
         return db.run(signoffs.freeze_for_issue, self.staff, letter_id=self.letter_id)
 
     def publish(self, note="A change.", change=None):
-        copy = db.read(drafting.get_working_copy, self.staff, letter_id=self.letter_id)
+        copy = db.read(working_copy.get_working_copy, self.staff, letter_id=self.letter_id)
         if change:
             texts = {code: change(code, draft.text) for code, draft in copy.items()}
             versions = {code: draft.version for code, draft in copy.items()}
             copy = db.run(
-                drafting.save_texts, self.staff, letter_id=self.letter_id, texts=texts, versions=versions
+                working_copy.save_texts, self.staff, letter_id=self.letter_id, texts=texts, versions=versions
             )
         return db.run(
-            drafting.publish_revision,
+            working_copy.publish_revision,
             self.staff,
             letter_id=self.letter_id,
             versions={code: draft.version for code, draft in copy.items()},

@@ -28,6 +28,7 @@ from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition import library
 from portal.drafting.composition.clauses import describe_review
@@ -284,7 +285,7 @@ def serialize_assignments(imported: reader.ImportedLetter | None) -> list[Assign
     return [Assignment.of(assignment) for assignment in imported.assignments] if imported else []
 
 
-def _serialize_working_copy(copies: dict[str, drafting.WorkingCopyText]) -> WorkingCopy:
+def _serialize_working_copy(copies: dict[str, working_copy.WorkingCopyText]) -> WorkingCopy:
     return WorkingCopy(
         texts={language: copy.text for language, copy in copies.items()},
         versions={language: copy.version for language, copy in copies.items()},
@@ -336,7 +337,7 @@ def get_draft(session: Session, act: Actor, letter_id: Id) -> Draft:
 @api.at("GET /drafts/{letter_id}/text", READ, msg("Get the working copy"))
 def get_text(session: Session, act: Actor, letter_id: Id) -> WorkingCopy:
     """Return the working copy. Requires a seat that may edit it."""
-    return _serialize_working_copy(drafting.get_working_copy(session, act, letter_id=letter_id))
+    return _serialize_working_copy(working_copy.get_working_copy(session, act, letter_id=letter_id))
 
 
 @api.at("PUT /drafts/{letter_id}/text", WRITE, msg("Update the working copy"))
@@ -348,7 +349,9 @@ def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_m
     if body.texts.keys() - present.texts.keys():
         raise ValidationError([FieldError("texts", msg("The letter is not available in this language."))])
     return _serialize_working_copy(
-        drafting.save_texts(session, act, letter_id=letter_id, texts=body.texts, versions=present.versions)
+        working_copy.save_texts(
+            session, act, letter_id=letter_id, texts=body.texts, versions=present.versions
+        )
     )
 
 
@@ -365,7 +368,9 @@ def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishi
     Returns 409 if `versions` does not match the working copy.
     """
     return _serialize_revision(
-        drafting.publish_revision(session, act, letter_id=letter_id, versions=body.versions, note=body.note)
+        working_copy.publish_revision(
+            session, act, letter_id=letter_id, versions=body.versions, note=body.note
+        )
     )
 
 

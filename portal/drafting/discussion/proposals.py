@@ -16,7 +16,7 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
-from portal.drafting import service
+from portal.drafting import service, working_copy
 from portal.drafting.discussion.digest import add_to_digest
 from portal.drafting.discussion.passages import get_language_text
 from portal.drafting.discussion.policy import (
@@ -328,7 +328,7 @@ def _load_texts(
 ) -> tuple[TextChange, ParsedText, ParsedText]:
     """Return the change, the published text that it refers to, and the parsed working copy."""
     published = get_language_text(service.load_revision(session, row.revision_id).document, row.language)
-    copy = service.get_working_copy(session, act, letter_id=letter.id)
+    copy = working_copy.get_working_copy(session, act, letter_id=letter.id)
     if row.language not in copy:
         raise Conflict(msg("The letter is not available in this language."))
     return change_from_json(row.change), published, plain_text.parse_source(copy[row.language].text)
@@ -352,8 +352,8 @@ def _save_working_text(
     session: Session, act: Actor, letter: LetterView, language: str, text: ParsedText
 ) -> None:
     """Save one language of the working copy. Concurrent editors get an edit conflict on their next save."""
-    copy = service.get_working_copy(session, act, letter_id=letter.id)
-    service.save_texts(
+    copy = working_copy.get_working_copy(session, act, letter_id=letter.id)
+    working_copy.save_texts(
         session,
         act,
         letter_id=letter.id,

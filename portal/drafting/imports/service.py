@@ -13,7 +13,7 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
-from portal.drafting import service
+from portal.drafting import service, working_copy
 from portal.drafting.images import store_images
 from portal.drafting.imports.losses import ImportNotice, Loss
 from portal.drafting.imports.parts import PART_LABELS, REPLACED_PARTS, Part
@@ -91,7 +91,7 @@ def copy_letter(session: Session, act: Actor, *, campaign_id: str, letter_id: st
     if latest := service.load_latest_revision(session, letter_id):
         document = latest.document
     else:
-        copy = service.get_working_copy(session, act, letter_id=letter_id)
+        copy = working_copy.get_working_copy(session, act, letter_id=letter_id)
         document = parse_document(
             original.languages, original.prevails, {code: copy[code].text for code in copy}
         )

@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
-from portal.drafting import service
+from portal.drafting import service, working_copy
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
 from portal.drafting.composition.library import load_current_clauses
@@ -67,7 +67,7 @@ def check_letter_readiness(
 
 def check_working_copy(session: Session, act: Actor, *, letter_id: str) -> tuple[CheckResult, ...]:
     """Run the readiness checks on the working copy. Raises `ValidationError` if it is invalid."""
-    document = service.parse_working_copy(session, act, letter_id=letter_id)
+    document = working_copy.parse_working_copy(session, act, letter_id=letter_id)
     return check_letter_readiness(
         session, act, letter=service.load_letter(session, letter_id), document=document
     )
@@ -76,6 +76,6 @@ def check_working_copy(session: Session, act: Actor, *, letter_id: str) -> tuple
 def screen_working_copy(session: Session, act: Actor, *, letter_id: str) -> int:
     """Hold the working copy's flagged passages for counsel, and return how many are not cleared."""
     require_permission(act, Permission.text_edit)
-    document = service.parse_working_copy(session, act, letter_id=letter_id)
+    document = working_copy.parse_working_copy(session, act, letter_id=letter_id)
     campaign_id = service.load_letter(session, letter_id).campaign_id
     return holds.hold_letter_texts(session, act, letter_id, campaign_id, holds.iter_screened_texts(document))

@@ -18,7 +18,7 @@ from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationE
 from portal.core.i18n.messages import msg
 from portal.core.parsing import parse_form_number
 from portal.core.permissions import Permission
-from portal.drafting import images, presence, service, translations
+from portal.drafting import images, service, working_copy
 from portal.drafting.docx.package import make_file_error
 from portal.drafting.forms.letters import build_edit_form, list_language_choices
 from portal.drafting.imports.html import read_html
@@ -27,7 +27,7 @@ from portal.drafting.imports.reader import fit_to_model, read_text
 from portal.drafting.imports.service import list_import_notices
 from portal.drafting.prosemirror import sections_to_json
 from portal.drafting.readiness.service import check_working_copy
-from portal.drafting.service import LetterView, StaleTextError, WorkingCopyText
+from portal.drafting.service import LetterView
 from portal.drafting.text import merge, plain_text
 from portal.drafting.text.blocks import build_sections
 from portal.drafting.text.document import Block, BlockKind, BodyImage
@@ -37,6 +37,7 @@ from portal.drafting.text.redline import group_redline_rows
 from portal.drafting.text.validation import check_block_text
 from portal.drafting.views.base import bp
 from portal.drafting.views.wizard import is_autosave_request
+from portal.drafting.working_copy import StaleTextError, WorkingCopyText
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, is_polling_request
 from portal.web.forms import Form
@@ -50,7 +51,7 @@ _EXCERPT_LENGTH: Final = 40
 class PublishForm(Form):
     """The note that accompanies a new revision."""
 
-    note = TextAreaField(_l("Changes and reasons"), validators=[Length(max=service.MAX_NOTE)])
+    note = TextAreaField(_l("Changes and reasons"), validators=[Length(max=working_copy.MAX_NOTE)])
 
 
 @route(bp, "/drafts/<letter_id>/edit", Permission.text_edit, methods=("GET", "POST"))
@@ -58,14 +59,14 @@ def edit(letter_id: str) -> ResponseReturnValue:
     """Edit all languages side by side, with autosave and merging. A file can replace the text."""
     act = current_actor()
     view = db.read(service.get_letter, act, letter_id=letter_id)
-    other_editors = db.run(presence.record_presence, act, letter_id=letter_id)
+    other_editors = db.run(working_copy.record_presence, act, letter_id=letter_id)
     if is_polling_request():
         return render_template("drafting/beside.html", letter=view, beside=other_editors)
     _require_same_languages(view)
     form = build_edit_form(view.languages)()
     context: dict[str, Any] = {}
     if request.method == "GET":
-        for text in db.read(service.get_working_copy, act, letter_id=letter_id).values():
+        for text in db.read(working_copy.get_working_copy, act, letter_id=letter_id).values():
             _set_base_version(form, text)
         context = {"problems": _find_publish_errors(letter_id), "notices": list_import_notices(view)}
     elif "preview" in request.form:
@@ -86,7 +87,7 @@ def edit(letter_id: str) -> ResponseReturnValue:
         context = context or _try_save(act, view, form)
         if not context and not is_autosave_request():
             return _continue_after_save(act, view, form)
-    copy = db.read(service.get_working_copy, act, letter_id=letter_id)
+    copy = db.read(working_copy.get_working_copy, act, letter_id=letter_id)
     context |= {"copy": copy, "beside": other_editors, "while_writing": is_autosave_request()}
     choices = list_language_choices(view.languages)
     page = render_template("drafting/edit.html", letter=view, form=form, language_choices=choices, **context)
@@ -123,7 +124,7 @@ def _save_languages(act: Actor, view: LetterView, form: Any) -> None:
     if len(dict(pairs)) != len(pairs):
         raise ValidationError([FieldError("languages", msg("Select each language only once."))])
     db.run(
-        translations.set_languages,
+        working_copy.set_languages,
         act,
         letter_id=view.id,
         sources=dict(pairs),
@@ -230,7 +231,7 @@ def _save_edited(act: Actor, view: LetterView, form: Any) -> None:
     for choice in request.form.getlist("replace"):  # Overwrite, chosen by a user who saw both texts.
         code, _, version = choice.rpartition(":")
         versions |= {code: parse_form_number(version)} if version else {}
-    saved = db.run(service.save_texts, act, letter_id=view.id, texts=texts, versions=versions)
+    saved = db.run(working_copy.save_texts, act, letter_id=view.id, texts=texts, versions=versions)
     for code in texts:
         _set_base_version(form, saved[code])
 
@@ -238,7 +239,7 @@ def _save_edited(act: Actor, view: LetterView, form: Any) -> None:
 def _merge_into_form(view: LetterView, form: Any) -> dict[str, merge.MergeResult]:
     """Merge the stored text into the form's text, without saving."""
     result = {}
-    for code, stored in db.read(service.get_working_copy, current_actor(), letter_id=view.id).items():
+    for code, stored in db.read(working_copy.get_working_copy, current_actor(), letter_id=view.id).items():
         began, yours = form[f"began_{code}"].data, form[f"text_{code}"].data or ""
         if began and form[f"version_{code}"].data != stored.version:
             result[code] = merge.merge_texts(*map(plain_text.remove_ids, (began, stored.text, yours)))
@@ -257,9 +258,9 @@ def _build_preview(source: str) -> dict[str, Any]:
 def _find_publish_errors(letter_id: str) -> tuple[FieldError, ...]:
     """Return the errors that prevent the saved working copy from being published."""
     try:
-        db.read(service.parse_working_copy, current_actor(), letter_id=letter_id)
+        db.read(working_copy.parse_working_copy, current_actor(), letter_id=letter_id)
     except ValidationError as error:
-        copy = db.read(service.get_working_copy, current_actor(), letter_id=letter_id)
+        copy = db.read(working_copy.get_working_copy, current_actor(), letter_id=letter_id)
         texts = {code: plain_text.SourceParser(stored.text).text for code, stored in copy.items()}
         return tuple(_quote_location(problem, texts) for problem in error.problems)
     return ()
@@ -281,7 +282,7 @@ def publish(letter_id: str) -> ResponseReturnValue:
     """Preview the changes and publish the working copy."""
     act = current_actor()
     view = db.read(service.get_letter, act, letter_id=letter_id)
-    copy = db.read(service.get_working_copy, act, letter_id=letter_id)
+    copy = db.read(working_copy.get_working_copy, act, letter_id=letter_id)
     form, problems, conflict = PublishForm(), _find_publish_errors(letter_id), None
     required = (
         [DataRequired(_l("Describe what changed and why. Members will see this summary."))]
@@ -292,7 +293,7 @@ def publish(letter_id: str) -> ResponseReturnValue:
         try:
             versions = {code: int(request.form.get(f"version_{code}", "0")) for code in view.languages}
             revision = db.run(
-                service.publish_revision,
+                working_copy.publish_revision,
                 act,
                 letter_id=letter_id,
                 versions=versions,
@@ -306,7 +307,7 @@ def publish(letter_id: str) -> ResponseReturnValue:
             return flash_and_redirect(
                 msg("Revision published."), "drafting.revision", revision_id=revision.id
             )
-    changes = None if problems else db.read(service.compare_working_copy, act, letter_id=letter_id)
+    changes = None if problems else db.read(working_copy.compare_working_copy, act, letter_id=letter_id)
     page = render_template(
         "drafting/publish.html",
         letter=view,

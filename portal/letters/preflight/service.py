@@ -20,6 +20,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.core.statements import is_statement
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.composition.brief import Publication
 from portal.drafting.readiness.context import CheckResult, Severity
 from portal.drafting.readiness.signatory_checks import check_typed_signatories
@@ -147,7 +148,7 @@ def check_draft(session: Session, act: Actor, *, letter_id: str, house: Installa
     """Check the working copy with the members asked so far. Raise `ValidationError` if it is invalid."""
     require_permission(act, Permission.round_open)
     letter = drafting.get_letter(session, act, letter_id=letter_id)
-    document = drafting.parse_working_copy(session, act, letter_id=letter_id)
+    document = working_copy.parse_working_copy(session, act, letter_id=letter_id)
     lines = build_roll(session, letter, include_invited=True)
     planned = PlannedLetter(
         letter,

@@ -16,6 +16,7 @@ from portal.core.errors import Conflict, FieldError, PortalError, ValidationErro
 from portal.core.i18n.messages import LazyMessage, get_localized_text, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.imports.service import list_import_notices
 from portal.letters.supplements import AWAITING_ADDITION_MESSAGE
 from portal.notifications.mailer import refresh_mailer
@@ -148,7 +149,7 @@ def _save_options(act: Actor, form: ReviewForm, current: service.Review) -> serv
 def _redirect_to_errors(act: Actor, letter_id: str) -> ResponseReturnValue:
     """Redirect to the editor if the text is invalid, and otherwise to the signers."""
     try:
-        db.read(drafting.parse_working_copy, act, letter_id=letter_id)
+        db.read(working_copy.parse_working_copy, act, letter_id=letter_id)
     except ValidationError:
         return redirect(url_for("drafting.edit", letter_id=letter_id), 303)
     return redirect(url_for("sending.signers", letter_id=letter_id), 303)

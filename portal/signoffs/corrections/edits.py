@@ -14,6 +14,7 @@ from portal.core.errors import StaleDataError, ValidationError
 from portal.core.permissions import Permission
 from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.text import redline
 from portal.drafting.text.document import Document
 from portal.signoffs import tally
@@ -83,7 +84,7 @@ def find_edit(session: Session, act: Actor, *, letter_id: str) -> LetterEdit | N
     view = find_open_round(session, act, letter_id=letter_id)
     if view is None or drafting.load_letter(session, letter_id).supplements:
         return None
-    document = drafting.parse_working_copy(session, act, letter_id=letter_id)
+    document = working_copy.parse_working_copy(session, act, letter_id=letter_id)
     if document.digest == view.revision_digest:
         return None
     return LetterEdit(view, document, *corrections.compare_texts(session, view, view.revision_id, document))
@@ -99,7 +100,7 @@ def get_unapplied_changes(session: Session, act: Actor, *, view: RoundView) -> U
     if not act.may(Permission.text_edit) or drafting.load_letter(session, view.letter_id).supplements:
         return UnappliedChanges(correction_id=correction_id)
     try:
-        document = drafting.parse_working_copy(session, act, letter_id=view.letter_id)
+        document = working_copy.parse_working_copy(session, act, letter_id=view.letter_id)
     except ValidationError:
         return UnappliedChanges(True, correction_id, has_edits=True)
     if document.digest in {view.revision_digest, pending and pending.digest}:
@@ -112,7 +113,7 @@ def discard_edit(session: Session, act: Actor, *, letter_id: str, shown: str) ->
     """Reset the working copy to the latest revision. Raises `StaleDataError` unless its digest is *shown*."""
     require_permission(act, Permission.text_edit)
     drafting.lock_letter(session, letter_id)
-    document = drafting.parse_working_copy(session, act, letter_id=letter_id)
+    document = working_copy.parse_working_copy(session, act, letter_id=letter_id)
     if document.digest != shown:
         raise StaleDataError(corrections.STALE_EDIT_MESSAGE)
     draft_corrections.revert_working_copy(session, act, letter_id=letter_id, unwanted=document)

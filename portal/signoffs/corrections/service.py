@@ -25,6 +25,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import POLICY, Permission
 from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.text import redline
 from portal.drafting.text.document import Document, check_text, document_from_json
 from portal.identity import service as identity
@@ -125,7 +126,7 @@ def submit_working_copy(
         require_permission(act, Permission.correction_confirm, about=step_up_binding(round_id, shown))
     view = _lock_for_proposal(session, act, round_id)
     drafting.lock_letter(session, view.letter_id)
-    document = drafting.parse_working_copy(session, act, letter_id=view.letter_id)
+    document = working_copy.parse_working_copy(session, act, letter_id=view.letter_id)
     if document.digest != shown:
         raise StaleDataError(STALE_EDIT_MESSAGE)
     row = _store_proposal(session, act, view, document, reason)

@@ -19,6 +19,7 @@ from portal.core.permissions import Role
 from portal.correspondence.escalation import mandates
 from portal.dashboard import member_merge
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.composition import library
 from portal.drafting.discussion import proposals
 from portal.drafting.docx import writer
@@ -196,7 +197,7 @@ def _send_for_signature(world: World) -> Body:
 
 
 def _edit_text(world: World) -> Body:
-    copy = _read(drafting.get_working_copy, letter_id=world.things["own"]["letter_id"])
+    copy = _read(working_copy.get_working_copy, letter_id=world.things["own"]["letter_id"])
     return {f"text_{code}": draft.text for code, draft in copy.items()} | {
         f"version_{code}": str(draft.version) for code, draft in copy.items()
     }

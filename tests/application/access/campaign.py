@@ -21,7 +21,7 @@ from portal.core.permissions import Role
 from portal.correspondence import service as correspondence
 from portal.correspondence.escalation import mandates
 from portal.correspondence.service import Assessment, Attachment, DeliveryChannel
-from portal.drafting import read_confirmations, visibility
+from portal.drafting import read_confirmations, visibility, working_copy
 from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
@@ -166,10 +166,10 @@ def _drafting(result: CampaignIds, staff: Actor, campaign_id: str, brief: briefs
     """Add a letter with two revisions and no vote."""
     first = _publish(staff, campaign_id, brief)
     _change(staff, first.letter_id, "Soon.")
-    copy = db.read(drafting.get_working_copy, staff, letter_id=first.letter_id)
+    copy = db.read(working_copy.get_working_copy, staff, letter_id=first.letter_id)
     versions = {code: draft.version for code, draft in copy.items()}
     second = db.run(
-        drafting.publish_revision, staff, letter_id=first.letter_id, versions=versions, note="Second."
+        working_copy.publish_revision, staff, letter_id=first.letter_id, versions=versions, note="Second."
     )
     _change(staff, first.letter_id, "Very soon.")
     # A completed brief, for the next letter.
@@ -229,13 +229,13 @@ def _discussed(result: CampaignIds, staff: Actor, actors: list[Actor]) -> None:
 
 def _change(staff: Actor, letter_id: str, more: str) -> None:
     """Append a sentence to the longest paragraph in each language."""
-    copy = db.read(drafting.get_working_copy, staff, letter_id=letter_id)
+    copy = db.read(working_copy.get_working_copy, staff, letter_id=letter_id)
     longest = {code: max(draft.text.splitlines(), key=len) for code, draft in copy.items()}
     texts = {
         code: draft.text.replace(longest[code], f"{longest[code]} {more}", 1) for code, draft in copy.items()
     }
     versions = {code: draft.version for code, draft in copy.items()}
-    db.run(drafting.save_texts, staff, letter_id=letter_id, versions=versions, texts=texts)
+    db.run(working_copy.save_texts, staff, letter_id=letter_id, versions=versions, texts=texts)
 
 
 def _open(staff: Actor, letter_id: str) -> signoffs.RoundView:

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from portal import db
 from portal.core.ids import new_id
 from portal.core.permissions import Role
-from portal.drafting import read_confirmations
+from portal.drafting import read_confirmations, working_copy
 from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
@@ -151,18 +151,19 @@ def show_revision_changes(director: Director) -> None:
     """Show the changes between two revisions."""
     letter = second_letter(director)
     act = staff(Role.case_manager)
-    copy = db.read(drafting.get_working_copy, act, letter_id=letter)
+    copy = db.read(working_copy.get_working_copy, act, letter_id=letter)
     db.run(
-        drafting.save_texts,
+        working_copy.save_texts,
         act,
         letter_id=letter,
         versions={key: draft.version for key, draft in copy.items()},
         texts={key: _append_sentence(draft.text) for key, draft in copy.items()},
     )
     versions = {
-        key: draft.version for key, draft in db.read(drafting.get_working_copy, act, letter_id=letter).items()
+        key: draft.version
+        for key, draft in db.read(working_copy.get_working_copy, act, letter_id=letter).items()
     }
-    second = db.run(drafting.publish_revision, act, letter_id=letter, versions=versions, note="Clearer.")
+    second = db.run(working_copy.publish_revision, act, letter_id=letter, versions=versions, note="Clearer.")
     first = director.ids("revision", f"letter_id = '{letter}' AND id != '{second.id}'")[0]
 
     def scene(walker: Walker) -> None:

@@ -7,7 +7,7 @@ import sqlalchemy as sa
 
 from portal import db
 from portal.core.errors import Conflict, Forbidden, NotFound, ValidationError
-from portal.drafting import service
+from portal.drafting import service, working_copy
 from portal.drafting.discussion import proposal_queries, proposals
 from portal.drafting.discussion.proposals import PassageChanged, ProposalState
 from portal.drafting.text import edits, plain_text, redline
@@ -45,18 +45,18 @@ def rewording(scenario, new="We ask for an answer.", language="en"):
 
 
 def get_working_text(scenario, language="en"):
-    copy = db.read(service.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     return plain_text.parse_source(copy[language].text)
 
 
 def edit_working_copy(scenario, change, language="en"):
     """Edit the working copy directly, as staff."""
-    copy = db.read(service.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     text = plain_text.text_to_source(
         edits.apply_changes(plain_text.parse_source(copy[language].text), [change]), language
     )
     db.run(
-        service.save_texts,
+        working_copy.save_texts,
         scenario.staff,
         letter_id=scenario.letter_id,
         texts={language: text},

@@ -6,7 +6,7 @@ import lxml.html
 import pytest
 
 from portal import db
-from portal.drafting import service, translations
+from portal.drafting import working_copy
 from portal.drafting.discussion import comments, policy, proposals
 from portal.drafting.text import edits
 from portal.drafting.text.edits import ChangeKind, TextChange
@@ -202,9 +202,9 @@ def test_discussion_email_has_subject_link_and_reason(app, outcome, language):
 def test_accepted_proposal_mentions_other_languages_only_if_there_are_any(app, scenario, languages):
     place, words = get_passage(scenario)
     (proposal,) = propose(scenario, edits.make_rewording(place, words, "We ask for an answer."))
-    copy = db.read(service.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     chosen = {"sources": {code: code for code in languages}, "versions": {c: copy[c].version for c in copy}}
-    db.run(translations.set_languages, scenario.staff, letter_id=scenario.letter_id, prevails="en", **chosen)
+    db.run(working_copy.set_languages, scenario.staff, letter_id=scenario.letter_id, prevails="en", **chosen)
     staff = client_of(app, scenario.staff)
     submit(staff, f"/proposals/{proposal.id}/accept", on=passage_url(scenario), back=passage_url(scenario))
     page = staff.get(passage_url(scenario)).text

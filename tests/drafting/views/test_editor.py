@@ -10,7 +10,7 @@ from flask import Flask
 from portal import db
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.identity import service as identity
 from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.small_app import client_of, client_with_new_seat
@@ -41,7 +41,7 @@ def get_form_fields(html: str) -> dict[str, str]:
 
 
 def get_saved_texts(scenario: SignoffScenario) -> dict[str, str]:
-    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     return {code: draft.text for code, draft in copy.items()}
 
 

@@ -12,7 +12,7 @@ from portal.audit import log
 from portal.audit.keys import load_or_make_signer
 from portal.core.actor import system_actor
 from portal.core.errors import ValidationError
-from portal.drafting import corrections, images
+from portal.drafting import corrections, images, working_copy
 from portal.drafting import service as drafting
 from portal.drafting.imports.service import copy_letter
 from portal.drafting.text.document import Block, BlockKind, BodyImage
@@ -80,7 +80,7 @@ def test_image_is_added_without_javascript_and_rejections_keep_the_text(app, sce
         assert response.status_code == 422
         assert "See the survey." in get_form_fields(response.text)["text_en"]
     assert submit(make_image(), "Fees [net]").status_code == 303
-    document = db.read(drafting.parse_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    document = db.read(working_copy.parse_working_copy, scenario.staff, letter_id=scenario.letter_id)
     *_, image, enclosure = (block for block in document.iter_blocks("en") if block.kind != "closing")
     assert (image.image.width, enclosure.kind) == (300, BlockKind.enclosure)
     assert image.image.file in db.read(lambda session, _act: list_required_digests(session), scenario.staff)
@@ -137,7 +137,7 @@ def test_redline_shows_a_swapped_image_and_a_copy_keeps_it(app, scenario):
     ]
     assert "Image replaced." in extract_pdf_text(staff.get(f"{url}.pdf").data)
     copy = db.run(copy_letter, scenario.staff, campaign_id=scenario.campaign_id, letter_id=scenario.letter_id)
-    assert db.read(drafting.parse_working_copy, scenario.staff, letter_id=copy.id) == new.document
+    assert db.read(working_copy.parse_working_copy, scenario.staff, letter_id=copy.id) == new.document
 
 
 @pytest.mark.integration

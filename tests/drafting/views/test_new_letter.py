@@ -8,6 +8,7 @@ import pytest
 
 from portal import db
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.composition.formulas import get_section_heading
 from portal.drafting.discussion import comments, proposals
 from portal.drafting.imports.reader import import_text
@@ -50,7 +51,7 @@ def start(staff, scenario, /, **data):
 
 
 def sources(scenario):
-    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     return {code: text.text for code, text in copy.items()}
 
 
@@ -113,7 +114,7 @@ def test_the_editor_keeps_hidden_section_ids_and_the_digest(staff, scenario):
     document = source_to_json(sources(scenario)["en"], EditorMode.letter)
     edit(staff, scenario, text_en_document=json.dumps(document))
     assert (
-        db.read(drafting.parse_working_copy, scenario.staff, letter_id=scenario.letter_id).digest
+        db.read(working_copy.parse_working_copy, scenario.staff, letter_id=scenario.letter_id).digest
         == published.digest
     )
     heading = get_section_heading("standing", "en")

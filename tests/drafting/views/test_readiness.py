@@ -5,7 +5,7 @@ from flask import Flask
 
 from portal import db
 from portal.core.errors import Conflict
-from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.antitrust import holds
 from tests.application.html_checks import ValidatingClient, page, text_of
 from tests.application.small_app import client_of
@@ -19,11 +19,13 @@ def scenario(app: Flask) -> SignoffScenario:
 
 
 def replace_in_draft(scenario: SignoffScenario, old: str, new: str) -> None:
-    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert old in copy["en"].text
     versions = {code: draft.version for code, draft in copy.items()}
     texts = {"en": copy["en"].text.replace(old, new)}
-    db.run(drafting.save_texts, scenario.staff, letter_id=scenario.letter_id, texts=texts, versions=versions)
+    db.run(
+        working_copy.save_texts, scenario.staff, letter_id=scenario.letter_id, texts=texts, versions=versions
+    )
 
 
 def ask_counsel(client: ValidatingClient, scenario: SignoffScenario) -> str:

@@ -20,7 +20,7 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
 from portal.core.ids import new_id
 from portal.dashboard import member_merge
-from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.imports import service as imports
 from portal.drafting.imports.reader import import_text
 from portal.evidence import service as evidence
@@ -171,7 +171,7 @@ class LetterMachine(CheckedCampaign):
             imports.create_imported_letter, self.staff, campaign_id=self.world.campaign_id, imported=imported
         )
         self.letter_id, self.vote, self.is_supplement = letter.id, None, False
-        self.template = db.read(drafting.get_working_copy, self.staff, letter_id=letter.id)["en"].text
+        self.template = db.read(working_copy.get_working_copy, self.staff, letter_id=letter.id)["en"].text
         self.publish_text(mention)
 
     def publish_text(self, mention: str) -> None:

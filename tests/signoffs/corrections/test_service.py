@@ -12,7 +12,7 @@ from portal.core.permissions import Role
 from portal.dashboard import progress
 from portal.dashboard.progress import MemberProgress
 from portal.drafting import corrections as drafts
-from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.signoffs import service as signoffs
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.corrections import objections
@@ -294,18 +294,18 @@ def test_correction_updates_working_copy_only_if_unedited(scenario):
     scenario.open()
     colleague = add_second_staff_user(scenario)
     amend(scenario, act=colleague)
-    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert "Yet, in response" in copy["en"].text
     changed = copy["en"].text + "\n\nSomething new.\n"
     db.run(
-        drafting.save_texts,
+        working_copy.save_texts,
         scenario.staff,
         letter_id=scenario.letter_id,
         texts={"en": changed},
         versions={"en": copy["en"].version},
     )
     amend(scenario, lambda _code, text: text.replace("Yet, in", "Yet in"), colleague)
-    after = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    after = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     assert after["en"].text.strip() == changed.strip()
 
 

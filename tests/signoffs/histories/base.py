@@ -24,6 +24,7 @@ from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.drafting.composition.brief import brief_from_json
 from portal.drafting.wizard import examples
 from portal.identity import service as identity
@@ -113,7 +114,7 @@ def _build_world() -> HistoryWorld:
     first_day, midway = (
         _build_starting_campaign(scenario.staff, people, joined) for joined in (0, COMPANIES - 1)
     )
-    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=midway.letter_id)
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=midway.letter_id)
     texts = {language: draft.text for language, draft in copy.items()}
     db.run(publish_texts, scenario.staff, letter_id=midway.letter_id, texts=reword_texts(texts, "A"))
     return HistoryWorld(
@@ -159,11 +160,11 @@ def publish_texts(
     session: Session, act: Actor, *, letter_id: str, texts: dict[str, str]
 ) -> drafting.RevisionView:
     """Save *texts* and publish them as the next revision."""
-    copy = drafting.get_working_copy(session, act, letter_id=letter_id)
+    copy = working_copy.get_working_copy(session, act, letter_id=letter_id)
     versions = {language: draft.version for language, draft in copy.items()}
-    copy = drafting.save_texts(session, act, letter_id=letter_id, texts=texts, versions=versions)
+    copy = working_copy.save_texts(session, act, letter_id=letter_id, texts=texts, versions=versions)
     versions = {language: draft.version for language, draft in copy.items()}
-    return drafting.publish_revision(
+    return working_copy.publish_revision(
         session, act, letter_id=letter_id, versions=versions, note="As discussed."
     )
 

@@ -8,6 +8,7 @@ import pytest
 from portal import db
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
+from portal.drafting import working_copy
 from portal.signoffs import service as signoffs
 from portal.works import service as works
 from tests.application.html_checks import ValidatingClient
@@ -175,7 +176,7 @@ def test_member_can_read_and_compare_revisions_but_not_edit(site):
 
 def test_conflicting_draft_edit_is_rejected_and_both_versions_are_shown(site):
     scenario, path = site.scenario, f"/drafts/{site.scenario.letter_id}/edit"
-    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     texts = {f"text_{code}": draft.text for code, draft in copy.items()}
     versions = {f"version_{code}": str(draft.version) for code, draft in copy.items()}
     site.post(scenario.staff, path, **{**texts, "text_en": texts["text_en"] + "\nMine.\n"}, **versions)
@@ -191,7 +192,7 @@ def test_conflicting_draft_edit_is_rejected_and_both_versions_are_shown(site):
 
 def test_invalid_draft_or_brief_shows_error_location(site):
     scenario, path = site.scenario, f"/drafts/{site.scenario.letter_id}"
-    copy = db.read(drafting.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
+    copy = db.read(working_copy.get_working_copy, scenario.staff, letter_id=scenario.letter_id)
     texts = {"text_en": "nonsense", "text_ja": copy["ja"].text}
     site.post(scenario.staff, f"{path}/edit", **texts, version_en="1", version_ja="1")
     assert "English, line 1" in site.get(scenario.staff, f"{path}/edit")
