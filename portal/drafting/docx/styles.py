@@ -21,9 +21,7 @@ def _build_style(kind: str, name: str, label: str, content: str, *, extra: str =
     return f'<w:style w:type="{kind}" w:styleId="{name}"{extra}><w:name w:val="{label}"/>{content}</w:style>'
 
 
-def _build_paragraph_style(
-    name: str, label: str, paragraph: str, run: str = "", following: str = ""
-) -> str:
+def _build_paragraph_style(name: str, label: str, paragraph: str, run: str = "", following: str = "") -> str:
     after = f'<w:next w:val="{following}"/>' if following else ""
     content = f'<w:basedOn w:val="Normal"/>{after}<w:qFormat/><w:pPr>{paragraph}</w:pPr><w:rPr>{run}</w:rPr>'
     return _build_style("paragraph", name, label, content)
