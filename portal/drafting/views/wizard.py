@@ -39,7 +39,6 @@ from portal.drafting.wizard.questions import (
     LAW_LABELS,
     REPEATABLE_ROWS,
     build_questions,
-    get_default_answers,
     parse_step_answers,
 )
 from portal.drafting.wizard.service import StaleStepError, WizardState, list_missing_exhibits
@@ -49,6 +48,7 @@ from portal.drafting.wizard.steps import (
     STEP_TITLES,
     WizardStep,
     assemble_brief,
+    get_default_answers,
 )
 from portal.web.access import route
 from portal.web.context import current_actor, current_language

@@ -1,4 +1,4 @@
-"""The questions, labels and default answers for each step of the brief wizard."""
+"""The questions and labels for each step of the brief wizard."""
 
 from __future__ import annotations
 
@@ -6,10 +6,8 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from portal.core.i18n.categories import get_category_label, is_industry_category
 from portal.core.i18n.field_labels import ERROR_FIELD_LABELS
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, get_localized_text, msg
-from portal.core.i18n.salutations import join_names
 from portal.drafting.composition.brief import (
     JURISDICTIONS,
     FactBasis,
@@ -35,7 +33,7 @@ from portal.drafting.wizard.fields import (
     collect_answers,
     get_at_path,
 )
-from portal.drafting.wizard.steps import WizardContext, WizardStep
+from portal.drafting.wizard.steps import WizardContext, WizardStep, get_default_answers
 
 Options = tuple[tuple[str, str | LazyMessage], ...]
 
@@ -78,10 +76,6 @@ OTHER_LAWS_FIELD: Final = "others"
 """The list of jurisdictions is split into two questions: the governing one and the others."""
 EXCERPT_LENGTH: Final = 110
 """Maximum length of a clause excerpt, in characters. Japanese excerpts are half as long."""
-DEFAULT_DEMANDS: Final = ("stop-training", "filter-outputs", "written-confirmation")
-"""The default demands of a new brief."""
-DEFAULT_DELIVERY: Final[Mapping[str, str]] = {"en": "By email", "ja": "電子メールにより送付"}
-"""The default delivery line. It is letter text, so it does not depend on the user's language."""
 
 
 @dataclass(frozen=True)
@@ -130,35 +124,6 @@ def parse_step_answers(
         pleaded = [part.get(GOVERNING_LAW_FIELD), *part.pop(OTHER_LAWS_FIELD, [])]
         part["jurisdictions"] = list(dict.fromkeys(jurisdiction for jurisdiction in pleaded if jurisdiction))
     return part
-
-
-def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple[str, ...]) -> dict[str, Any]:
-    """Return the default answers for a step that has not been saved."""
-    categories = list(
-        dict.fromkeys(member.category for member in known.members if is_industry_category(member.category))
-    )
-    if step is WizardStep.coalition and categories:
-        return {
-            "fields": {
-                language: join_names(
-                    [get_category_label(category).render(language) for category in categories], language
-                )
-                for language in languages
-            },
-        }
-    demands = list(DEFAULT_DEMANDS)
-    if "uk" in known.jurisdictions:  # UK law reaches only training that took place there.
-        demands.insert(-1, "uk-training-location")
-    defaults: dict[WizardStep, dict[str, Any]] = {
-        WizardStep.addressee: {
-            "delivery": {language: get_localized_text(DEFAULT_DELIVERY, language) for language in languages}
-        },
-        WizardStep.facts: {"facts": [{"basis": "observed"}]},
-        WizardStep.law: {"frames": ["opt-out"]},
-        WizardStep.demands: {"demands": [{"clause": clause_id} for clause_id in demands]},
-        WizardStep.tone: {"tone": "request", "languages": list(languages), "prevails": languages[0]},
-    }
-    return defaults.get(step, {})
 
 
 def _build_coalition_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:

@@ -12,7 +12,9 @@ from enum import StrEnum
 from typing import Any, Final
 
 from portal.core.errors import FieldError
+from portal.core.i18n.categories import get_category_label, is_industry_category
 from portal.core.i18n.messages import LANGUAGES, LazyMessage, get_localized_text, msg
+from portal.core.i18n.salutations import join_names
 from portal.drafting.composition.brief import FORMAT, parse_partial_brief
 from portal.drafting.composition.clauses import Clause
 from portal.drafting.text.document import LANGUAGE
@@ -71,6 +73,14 @@ EXAMPLE_BRIEFS: Final[Mapping[str, str]] = {
 """The example brief for each jurisdiction, in ``portal/rehearsal/example``."""
 
 
+DEFAULT_DEMANDS: Final = ("stop-training", "filter-outputs", "written-confirmation")
+"""The default demands of a new brief."""
+
+
+DEFAULT_DELIVERY: Final[Mapping[str, str]] = {"en": "By email", "ja": "電子メールにより送付"}
+"""The default delivery line. It is letter text, so it does not depend on the user's language."""
+
+
 @dataclass(frozen=True)
 class WizardMember:
     """A participating member: its names by language, its name in its own language, and its category."""
@@ -101,6 +111,35 @@ def get_brief_languages(parts: WizardAnswers) -> tuple[str, ...]:
     chosen = [language for language in dict.fromkeys(selected) if LANGUAGE.fullmatch(language)] or LANGUAGES
     reads = (parts.get(WizardStep.addressee, {}).get("addressee") or {}).get("language")
     return tuple(sorted(chosen, key=lambda language: language != reads))
+
+
+def get_default_answers(step: WizardStep, known: WizardContext, languages: tuple[str, ...]) -> dict[str, Any]:
+    """Return the default answers for a step that has not been saved."""
+    categories = list(
+        dict.fromkeys(member.category for member in known.members if is_industry_category(member.category))
+    )
+    if step is WizardStep.coalition and categories:
+        return {
+            "fields": {
+                language: join_names(
+                    [get_category_label(category).render(language) for category in categories], language
+                )
+                for language in languages
+            },
+        }
+    demands = list(DEFAULT_DEMANDS)
+    if "uk" in known.jurisdictions:  # UK law reaches only training that took place there.
+        demands.insert(-1, "uk-training-location")
+    defaults: dict[WizardStep, dict[str, Any]] = {
+        WizardStep.addressee: {
+            "delivery": {language: get_localized_text(DEFAULT_DELIVERY, language) for language in languages}
+        },
+        WizardStep.facts: {"facts": [{"basis": "observed"}]},
+        WizardStep.law: {"frames": ["opt-out"]},
+        WizardStep.demands: {"demands": [{"clause": clause_id} for clause_id in demands]},
+        WizardStep.tone: {"tone": "request", "languages": list(languages), "prevails": languages[0]},
+    }
+    return defaults.get(step, {})
 
 
 def assemble_brief(parts: WizardAnswers, known: WizardContext) -> dict[str, Any]:
