@@ -185,14 +185,8 @@ def list_pending_holds(session: Session, act: Actor, *, campaign_id: str) -> tup
     return tuple(view for view in list_holds(session, act, campaign_id=campaign_id) if view.decision is None)
 
 
-@db.cached_query
-def count_pending_holds(session: Session, campaign_id: str) -> int:
-    """Count a campaign's pending holds. No access check."""
-    return session.scalar(select_pending_count(campaign_id)) or 0
-
-
 def select_pending_count(campaign_id: str) -> sa.Select[int]:
-    """Build the query of `count_pending_holds`."""
+    """Build a query that counts a campaign's pending holds. No access check."""
     return sa.select(sa.func.count()).where(
         WordingHold.campaign_id == campaign_id, WordingHold.decision.is_(None)
     )

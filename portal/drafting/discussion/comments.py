@@ -47,7 +47,6 @@ __all__ = [
     "CommentView",
     "ThreadView",
     "add_comment",
-    "count_answered_threads",
     "list_threads",
     "moderate_comment",
     "reopen_thread",
@@ -309,14 +308,11 @@ def list_threads(session: Session, act: Actor, *, revision_id: str) -> tuple[Thr
     )
 
 
-def count_answered_threads(session: Session, act: Actor, *, letter_id: str) -> int:
-    """Count the open threads of the actor's member whose last comment is a staff reply."""
-    require_permission(act, Permission.comment_read)
-    return count_answered_threads_in(session, act, service.get_letter(session, act, letter_id=letter_id))
-
-
 def count_answered_threads_in(session: Session, act: Actor, letter: service.LetterView) -> int:
-    """Return `count_answered_threads` for a *letter* that was loaded for this actor."""
+    """Count the open threads of the actor's member whose last comment is a staff reply.
+
+    *letter* must have been loaded for this actor.
+    """
     require_permission(act, Permission.comment_read)
     if not _select_open_comment(session, letter.id, act.member_id):
         return 0

@@ -186,14 +186,8 @@ def list_visible_contributions(
     return tuple(row for row in rows if row.id in readable_ids), held
 
 
-def count_open_contributions(session: Session, act: Actor, *, letter_id: str) -> int:
-    """Return the number of members' open threads plus open proposals. Requires moderation permission."""
-    require_permission(act, Permission.comment_moderate)
-    return session.scalar(select_open_count(letter_id)) or 0
-
-
 def select_open_count(letter_id: str) -> sa.Select[int]:
-    """Build the query of `count_open_contributions`."""
+    """Build a query that counts members' open threads plus open proposals. No access check."""
     comments = sa.and_(
         Comment.answers.is_(None),
         Comment.member_id.is_not(None),
