@@ -14,8 +14,7 @@ from portal.drafting.composition.clauses import (
     load_builtin_clauses,
 )
 from portal.drafting.composition.composer import compose_draft
-from portal.drafting.wizard.questions import get_default_answers
-from portal.drafting.wizard.steps import WizardContext, WizardStep
+from portal.drafting.wizard.steps import WizardContext, WizardStep, get_default_answers
 from portal.rehearsal.example_letters import DAY, load_example_brief
 
 CLAUSES = {clause.id: clause for clause in load_builtin_clauses()}
