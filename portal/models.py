@@ -19,6 +19,8 @@ _PACKAGES: Final = (
     "ops.settings",
     "sending",
     "signoffs",
+    "signoffs.corrections",
+    "signoffs.offline",
     "signoffs.requests",
     "signoffs.sign_on",
     "tasks",

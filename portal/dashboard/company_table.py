@@ -28,6 +28,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.requests import overview
+from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.web.components.table_view import TableListing
 from portal.web.components.tables import TablePage, get_page_bounds
@@ -165,10 +166,10 @@ def _get_omitted_ids(session: Session, status: CampaignStatus) -> set[str]:
     late = {
         line.member_id
         for letter_id in list_supplement_ids(session, status.campaign.id, status.issue.reference)
-        for view in tally.list_letter_rounds(session, letter_id)
-        for line in tally.get_roll(session, view.id)
+        for view in list_letter_rounds(session, letter_id)
+        for line in get_roll(session, view.id)
     }
-    return late and late - {line.member_id for line in tally.get_roll(session, status.round.id)}
+    return late and late - {line.member_id for line in get_roll(session, status.round.id)}
 
 
 def _to_board(status: CampaignStatus, lines: Sequence[BoardRow]) -> CampaignBoard:

@@ -31,7 +31,7 @@ from portal.members.invitations.referrals import select_any_unsettled
 from portal.members.seats.authority import select_pending_claim_count
 from portal.signoffs import service as signoffs
 from portal.signoffs import tally
-from portal.signoffs.offline import service as offline
+from portal.signoffs.offline.queries import list_offline_answers, select_any_answer
 from portal.signoffs.sign_on.models import select_pending_count
 from portal.works import service as works
 
@@ -198,7 +198,7 @@ def _query_pending(campaign_id: str, letter_id: str, round_id: str) -> sa.Execut
         policy.select_open_count(letter_id).label("comments"),
         holds.select_pending_count(campaign_id).label("holds"),
         select_pending_count(letter_id).scalar_subquery().label("sign_on_requests"),
-        offline.select_any_answer(round_id).label("has_offline_answers"),
+        select_any_answer(round_id).label("has_offline_answers"),
         sa.or_(select_any_issue(campaign_id), select_any_inquiry(campaign_id)).label("has_correspondence"),
     )
 
@@ -314,7 +314,7 @@ def _list_offline_answer_todos(
     session: Session, act: Actor, round_: signoffs.RoundView
 ) -> Iterable[TodoItem]:
     """Yield a task for offline answers that a colleague recorded and a second person must confirm."""
-    answers = offline.list_offline_answers(session, act, round_id=round_.id)
+    answers = list_offline_answers(session, act, round_id=round_.id)
     waiting = sum(
         answer.state == "waiting" and answer.person_id != act.person_id and answer.is_in_time(round_, act.at)
         for answer in answers

@@ -22,7 +22,7 @@ from portal.identity import service as identity
 from portal.letters import service as letters
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from portal.signoffs.offline import service as offline
+from portal.signoffs.offline.queries import get_offline_answer
 
 UrlArguments = Mapping[str, Any]
 
@@ -45,7 +45,7 @@ _LOOKUPS: Final[Mapping[str, Callable[[Session, Actor, UrlArguments], object]]] 
     "round_id": lambda s, act, at: signoffs.get_round(s, act, round_id=at["round_id"]),
     "reservation_id": _require_own_reservation,
     "signoff_id": lambda s, act, at: signoffs.get_receipt(s, act, signoff_id=at["signoff_id"]),
-    "heard_id": lambda s, act, at: offline.get_offline_answer(s, act, heard_id=at["heard_id"]),
+    "heard_id": lambda s, act, at: get_offline_answer(s, act, heard_id=at["heard_id"]),
     "exhibit_id": lambda s, act, at: evidence.get_exhibit(s, act, exhibit_id=at["exhibit_id"]),
     "issue_id": lambda s, act, at: letters.get_issue(s, act, at["issue_id"]),
     "delivery_id": lambda s, act, at: correspondence.get_delivery(s, act, delivery_id=at["delivery_id"]),

@@ -46,8 +46,8 @@ from portal.letters.register.public_text import check_public_text
 from portal.letters.register.withdrawals import WithdrawalSummary, get_edition_withdrawals
 from portal.members import service as members
 from portal.signoffs import service as signoffs
-from portal.signoffs import tally
 from portal.signoffs.answers import merged_entries
+from portal.signoffs.rounds.queries import get_member_round_ids, list_letter_rounds
 
 # --- Publishing and withdrawing ---
 
@@ -163,7 +163,7 @@ def _end_supplements(session: Session, act: Actor, row: Issue) -> list[str]:
     for letter_id in follow_ups.list_supplement_ids(session, row.campaign_id, row.reference):
         if queries.find_live_issue(session, letter_id) is None:
             signoffs.abandon_letter(session, act, letter_id=letter_id, notify=False)
-        rounds = sorted(tally.list_letter_rounds(session, letter_id), key=lambda view: view.number)
+        rounds = sorted(list_letter_rounds(session, letter_id), key=lambda view: view.number)
         round_ids += [view.id for view in rounds]
     return round_ids
 
@@ -225,7 +225,7 @@ def list_issue_references(session: Session, act: Actor) -> tuple[IssueReference,
     query = query.where(Issue.state != IssueState.void)
     if not act.is_staff:
         own = members.list_represented_ids(session, act)
-        rounds = {round_id for entry in own for round_id in tally.get_member_round_ids(session, entry)}
+        rounds = {round_id for entry in own for round_id in get_member_round_ids(session, entry)}
         query = query.where(Issue.round_id.in_(rounds))
     return tuple(
         IssueReference(issue_id, letter_id, text, state.value)

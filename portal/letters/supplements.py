@@ -40,6 +40,7 @@ from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.requests.dispatch import move_requests
 from portal.signoffs.requests.stage import build_round_stage
 from portal.signoffs.rounds.opening import find_roll_obstacles
+from portal.signoffs.rounds.queries import get_revision_by_digest, get_roll, list_letter_rounds
 from portal.signoffs.rounds.readiness import MIN_ROUND_DURATION
 
 MAX_TEXT: Final = 2_000
@@ -97,7 +98,7 @@ def start_supplement(session: Session, act: Actor, *, issue_id: str) -> str:
     if pending := _find_pending_supplement(session, row):
         return pending
     text = load_revision(
-        session, tally.get_revision_by_digest(session, row.letter_id, row.record["revision"]["digest"]).id
+        session, get_revision_by_digest(session, row.letter_id, row.record["revision"]["digest"]).id
     )
     return follow_ups.create_supplement_letter(
         session, act, letter_id=row.letter_id, text=text.document, of=_describe_original(session, row)
@@ -113,7 +114,7 @@ def get_or_open_round(session: Session, act: Actor, *, letter_id: str) -> str:
     if (row := queries.find_live_issue(session, letter_id)) is None:
         raise Conflict(msg("The letter has not been issued yet."))
     supplement_id = start_supplement(session, act, issue_id=row.id)
-    for view in tally.list_letter_rounds(session, supplement_id):
+    for view in list_letter_rounds(session, supplement_id):
         current = signoffs.close_round_if_due(session, system_actor(act.at, act.language), view.id)
         if current.takes_acts(act.at):
             return current.id
@@ -162,7 +163,7 @@ def _carry_over_unanswered(session: Session, act: Actor, original: Issue, view: 
         *tally.get_latest_answers(session, view.id),
         *tally.list_members_with_withdrawals(session, view.id),
     }
-    waiting = {line.member_id for line in tally.get_roll(session, view.id)} - answered
+    waiting = {line.member_id for line in get_roll(session, view.id)} - answered
     waiting -= find_roll_obstacles(session, drafting.load_letter(session, view.letter_id), waiting).keys()
     if waiting:
         deadline = max(view.deadline, act.at + MIN_ROUND_DURATION)

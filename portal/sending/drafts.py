@@ -28,6 +28,7 @@ from portal.sending.models import PlannedSigner
 from portal.sending.signers import Signer
 from portal.signoffs import tally
 from portal.signoffs.requests import service as requests
+from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.rounds.roll import build_roll
 
 
@@ -160,7 +161,7 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
         return planned
     letter = drafting.load_letter(session, letter_id)
     if letter.supplements:
-        is_sent = any(view.leads_to_letter for view in tally.list_letter_rounds(session, letter_id))
+        is_sent = any(view.leads_to_letter for view in list_letter_rounds(session, letter_id))
         return () if is_sent else list_late_signers(session, act, letter=letter)
     asked = requests.list_letter_requests(session, act, letter_id=letter_id)
     return tuple(
@@ -190,10 +191,10 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
     waiting = {line.member_id for line in build_roll(session, letter, include_invited=True)}
     round_ids = [letter.supplements.round_id]
     for supplement_id in list_supplement_ids(session, letter.campaign_id, letter.supplements.reference):
-        for view in tally.list_letter_rounds(session, supplement_id):
+        for view in list_letter_rounds(session, supplement_id):
             round_ids.append(view.id)
             if view.takes_acts(act.at):
-                waiting -= {line.member_id for line in tally.get_roll(session, view.id)}
+                waiting -= {line.member_id for line in get_roll(session, view.id)}
     for round_id in round_ids:
         answers = tally.get_latest_answers(session, round_id).values()
         waiting -= {answer.member_id for answer in answers if not answer.approves}

@@ -30,11 +30,12 @@ from portal.notifications.daily_limit import count_sendable_today
 from portal.notifications.mailer import Mailer
 from portal.sending.matching import Match, build_member_row, match_signers
 from portal.sending.signers import Signer
-from portal.signoffs import consents, tally
+from portal.signoffs import consents
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.requests.accounts import list_account_rules
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.preview import RoundTerms
+from portal.signoffs.rounds.queries import get_roll, list_letter_rounds
 from portal.signoffs.rounds.roll import (
     Rule,
     build_roll,
@@ -141,9 +142,9 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
         ),
         *(_build_new_line(match, country) for match in matches if match.member is None),
     )
-    rounds = tally.list_letter_rounds(session, letter_id)
+    rounds = list_letter_rounds(session, letter_id)
     open_round = next((view for view in rounds if view.takes_acts(act.at)), None)
-    roll = tally.get_roll(session, open_round.id) if open_round and letter.supplements else ()
+    roll = get_roll(session, open_round.id) if open_round and letter.supplements else ()
     return Review(
         letter,
         _load_document(session, act, letter),

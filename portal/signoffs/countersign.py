@@ -36,10 +36,10 @@ from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.rounds import separation_of_duties
 from portal.signoffs.rounds.closing import refuse_countersigning, take_snapshot
+from portal.signoffs.rounds.queries import build_round_view, get_countersigning, get_round_row
 from portal.signoffs.schedule.changes import require_changes_seen
 from portal.signoffs.seat_check import require_live_seat
 from portal.signoffs.signatures import Signature, find_own_signature
-from portal.signoffs.tally import get_round_row
 
 MAX_REASON: Final = 2_000
 
@@ -91,7 +91,7 @@ def countersign_letter(
     authority = require_live_seat(session, act, Permission.countersignature_place)
     if (why := separation_of_duties.find_duty_conflict(session, act, row)) is not None:
         raise Forbidden(why)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     if revision_digest != view.revision_digest:
         raise StaleDataError(STALE_CONTENT_MESSAGES["revision"])
     if frame_digest != row.frame_digest:
@@ -256,6 +256,6 @@ def _complete_if_fully_signed(session: Session, act: Actor, row: Round, part: Co
 
 
 def _to_countersigning_view(session: Session, row: Round) -> CountersigningView:
-    view = tally.get_countersigning(session, row)
+    view = get_countersigning(session, row)
     assert view is not None
     return view

@@ -8,8 +8,8 @@ from sqlalchemy.orm import Session
 from portal.core.i18n.messages import get_localized_text, msg, msg_plural
 from portal.drafting import service as drafting
 from portal.members.merge_plan import MergePlan
-from portal.signoffs import tally
 from portal.signoffs.models import RollEntry, Round, RoundState, Signoff
+from portal.signoffs.rounds.queries import build_round_view
 
 
 def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
@@ -19,7 +19,7 @@ def plan_signoff_merge(session: Session, *, twin_id: str) -> MergePlan:
     twice in it. A vote that was sent back, superseded or cancelled blocks nothing.
     """
     rounds = _list_unissued_rounds(session, twin_id)
-    running = [row for row in rounds if tally.build_round_view(session, row).leads_to_letter]
+    running = [row for row in rounds if build_round_view(session, row).leads_to_letter]
     refusals = tuple(
         msg(
             "This member has been asked to sign revision %(number)s of “%(subject)s”, which is still in "

@@ -306,138 +306,6 @@ class PreparedAnswer(Base):
     )
 
 
-class Correction(Base):
-    """A proposed editorial correction. It has no effect until a second staff user confirms it."""
-
-    __tablename__ = "correction"
-
-    id: Mapped[str] = mapped_column(Id, primary_key=True)
-    round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"))
-    base_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("revision.id"), comment="the text it corrects")
-    document: Mapped[Any] = mapped_column(Json, comment="the corrected text in its canonical form")
-    digest: Mapped[str] = mapped_column(Digest, comment="digest of the corrected text")
-    reason: Mapped[str] = mapped_column(sa.Text, comment="what is corrected and why, as members read it")
-    proposed_at: Mapped[datetime] = mapped_column(Instant)
-    proposed_by: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
-    ended_at: Mapped[datetime | None] = mapped_column(Instant, comment="when it was withdrawn or rejected")
-    ended_by: Mapped[str | None] = mapped_column(Id, sa.ForeignKey("person.id"))
-    end_reason: Mapped[str | None] = mapped_column(sa.Text, comment="reason for the refusal or withdrawal")
-
-    __table_args__ = (sa.Index("ix_correction_round_id", "round_id"),)
-
-
-class Amendment(Base):
-    """A confirmed correction, which replaces the round's text."""
-
-    __tablename__ = "amendment"
-
-    id: Mapped[str] = mapped_column(Id, primary_key=True)
-    round_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("round.id"))
-    number: Mapped[int] = mapped_column(comment="1, 2, 3 … within the round")
-    correction_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("correction.id"), unique=True)
-    before_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("revision.id"))
-    before_digest: Mapped[str] = mapped_column(Digest, comment="digest of the text that it corrects")
-    revision_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("revision.id"), unique=True)
-    revision_digest: Mapped[str] = mapped_column(Digest, comment="digest of the corrected text")
-    object_until: Mapped[datetime] = mapped_column(
-        Instant, comment="after this, signatures that allowed corrections count for the corrected text"
-    )
-    act: Mapped[Any] = mapped_column(Json, comment="rensho/amendment/1: the complete evidence")
-    digest: Mapped[str] = mapped_column(
-        Digest, unique=True, comment="digest of the act column; recorded in the log"
-    )
-    at: Mapped[datetime] = mapped_column(Instant)
-    proposed_by: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
-    confirmed_by: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
-    sole_staff: Mapped[bool] = mapped_column(
-        server_default=sa.false(), comment="confirmed by its proposer, because nobody else could"
-    )
-
-    __table_args__ = (
-        # Reject concurrent confirmations, and enforce the two-person rule in the database too.
-        sa.UniqueConstraint("round_id", "number"),
-        sa.CheckConstraint("proposed_by <> confirmed_by OR sole_staff", name="two_people"),
-    )
-
-
-class Objection(Base):
-    """A member's objection to an amendment, which stops its earlier approval from carrying over."""
-
-    __tablename__ = "objection"
-
-    id: Mapped[str] = mapped_column(Id, primary_key=True)
-    amendment_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("amendment.id"))
-    round_id: Mapped[str] = mapped_column(Id)
-    member_id: Mapped[str] = mapped_column(Id)
-    reason: Mapped[str] = mapped_column(sa.Text, comment="the member's reason; may be empty")
-    act: Mapped[Any] = mapped_column(Json, comment="rensho/objection/1: the complete evidence")
-    digest: Mapped[str] = mapped_column(
-        Digest, unique=True, comment="digest of the act column; recorded in the log"
-    )
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"))
-    at: Mapped[datetime] = mapped_column(Instant)
-
-    __table_args__ = (
-        sa.ForeignKeyConstraint(
-            ["round_id", "member_id"],
-            ["roll_entry.round_id", "roll_entry.member_id"],
-            name="fk_objection_roll_entry",
-        ),
-        sa.UniqueConstraint("amendment_id", "member_id"),
-    )
-
-
-class OfflineAnswer(Base):
-    """An answer given outside the portal and entered by staff. A second staff user must confirm it."""
-
-    __tablename__ = "heard_answer"
-
-    id: Mapped[str] = mapped_column(Id, primary_key=True)
-    round_id: Mapped[str] = mapped_column(Id)
-    member_id: Mapped[str] = mapped_column(Id)
-    key: Mapped[str] = mapped_column(sa.String(64), comment="idempotency key of the submitted form")
-    heard: Mapped[Any] = mapped_column(
-        Json, comment="who gave the answer (name, office), how (channel) and when (at)"
-    )
-    content: Mapped[Any] = mapped_column(Json, comment="decision, consents, reason, reservation")
-    shown: Mapped[Any] = mapped_column(Json, comment="digests of what the answer is about")
-    files: Mapped[Any] = mapped_column(
-        Json, comment="evidence files: name, media_type, size (bytes), sha256", info=PERMANENT_FILES
-    )
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="the user who entered it")
-    person_name: Mapped[str] = mapped_column(sa.Text, comment="the user's name at the time")
-    at: Mapped[datetime] = mapped_column(Instant)
-
-    __table_args__ = (
-        sa.ForeignKeyConstraint(
-            ["round_id", "member_id"],
-            ["roll_entry.round_id", "roll_entry.member_id"],
-            name="fk_heard_answer_roll_entry",
-        ),
-        sa.UniqueConstraint("round_id", "key", name="uq_heard_answer_key"),
-    )
-
-
-class OfflineAnswerOutcome(Base):
-    """The outcome of an offline answer: confirmed, which creates a sign-off, or rejected."""
-
-    __tablename__ = "heard_outcome"
-
-    heard_id: Mapped[str] = mapped_column(
-        Id, sa.ForeignKey("heard_answer.id"), primary_key=True, comment="at most one outcome per answer"
-    )
-    signoff_id: Mapped[str | None] = mapped_column(
-        Id,
-        sa.ForeignKey("signoff.id"),
-        unique=True,
-        comment="the resulting sign-off; null: the answer was sent back",
-    )
-    reason: Mapped[str] = mapped_column(sa.Text, comment="staff's reason for sending it back")
-    person_id: Mapped[str] = mapped_column(Id, sa.ForeignKey("person.id"), comment="who decided")
-    person_name: Mapped[str] = mapped_column(sa.Text, comment="the user's name at the time")
-    at: Mapped[datetime] = mapped_column(Instant)
-
-
 class Reservation(Base):
     """A reservation about one section, attached to an approval."""
 
@@ -526,10 +394,6 @@ append_only(Reminder.__table__)
 append_only(RollEntry.__table__)
 append_only(Signoff.__table__)
 append_only(PreparedAnswer.__table__)
-append_only(Amendment.__table__)
-append_only(Objection.__table__)
-append_only(OfflineAnswer.__table__)
-append_only(OfflineAnswerOutcome.__table__)
 append_only(Countersignature.__table__)
 append_only(RoundSnapshot.__table__)
 # Only the listed columns may change. The rest record what people voted on, objected to or signed.
@@ -547,7 +411,6 @@ append_only(
         "frozen_at",
     ),
 )
-append_only(Correction.__table__, but=("ended_at", "ended_by", "end_reason"))
 append_only(
     Reservation.__table__,
     but=("state", "answer", "answered_at", "answered_by", "lifted_at", "lifted_by"),

@@ -66,19 +66,25 @@ from portal.signoffs.rounds.extension import (
 from portal.signoffs.rounds.frame import restrict_to_supporter
 from portal.signoffs.rounds.opening import add_to_roll, open_round
 from portal.signoffs.rounds.preview import OpeningDigests, RoundPreview, RoundTerms, preview_round
+from portal.signoffs.rounds.queries import (
+    build_round_view,
+    find_carried_round,
+    get_revision_by_digest,
+    get_roll,
+    get_round_row,
+    list_letter_rounds,
+    list_round_rows,
+    to_roll_line,
+)
 from portal.signoffs.rounds.reminders import get_reminder_history
 from portal.signoffs.rounds.what_if import simulate_approvals
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.signoffs.tally import (
     current_signoffs,
-    find_carried_round,
     get_pending_approvals,
-    get_roll,
-    get_round_row,
     get_tally,
     get_verdict,
     list_late_withdrawals,
-    list_letter_rounds,
     list_signoff_history,
 )
 
@@ -200,13 +206,13 @@ def get_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
 
 
 def _build_reader_view(session: Session, act: Actor, row: Round) -> RoundView:
-    view = signoff_tally.build_round_view(session, row, reader=None if act.is_staff else act.member_id)
+    view = build_round_view(session, row, reader=None if act.is_staff else act.member_id)
     return restrict_to_supporter(view) if act.is_supporter else view
 
 
 def get_round_unchecked(session: Session, round_id: str) -> RoundView:
     """Return a round without checking access."""
-    return signoff_tally.build_round_view(session, get_round_row(session, round_id))
+    return build_round_view(session, get_round_row(session, round_id))
 
 
 def list_campaign_rounds(session: Session, act: Actor, *, campaign_id: str) -> tuple[RoundView, ...]:
@@ -218,7 +224,7 @@ def list_campaign_rounds(session: Session, act: Actor, *, campaign_id: str) -> t
     rounds: list[RoundView] = []
     if act.is_staff:
         for letter in drafting.list_letters(session, act, campaign_id=campaign_id):
-            rounds += signoff_tally.list_letter_rounds(session, letter.id)
+            rounds += list_letter_rounds(session, letter.id)
     else:
         by_id = {
             view.id: view
@@ -237,7 +243,7 @@ def get_ballot(session: Session, act: Actor, *, round_id: str) -> MemberBallot:
 def find_letter_ballot(session: Session, act: Actor, *, letter_id: str) -> MemberBallot | None:
     """Return the acting member's view of the letter's latest round whose roll it is on, if any."""
     require_permission(act, Permission.round_read)
-    for row in signoff_tally.list_round_rows(session, letter_id):
+    for row in list_round_rows(session, letter_id):
         if merged_entries.is_on_roll(session, act, row.id):
             return _build_ballot(session, act, _build_reader_view(session, act, row))
     return None
@@ -253,10 +259,10 @@ def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot
     if view.visibility is Visibility.names:
         signoffs = signoff_tally.current_signoffs(session, round_id, at)
         named = {signoff.member_id for signoff in signoffs.values() if signoff.is_public}
-        names = [line.names for line in signoff_tally.get_roll(session, round_id) if line.member_id in named]
+        names = [line.names for line in get_roll(session, round_id) if line.member_id in named]
     return MemberBallot(
         view,
-        signoff_tally.to_roll_line(entry),
+        to_roll_line(entry),
         merged_acts + acts,
         current,
         None if view.visibility is Visibility.nothing else signoff_tally.get_tally(session, round_id, at),
@@ -337,7 +343,7 @@ def _build_proofs(
     by_id = {one.signoff.id: one for one in receipts}
     texts = {
         digest: drafting.load_revision(
-            session, signoff_tally.get_revision_by_digest(session, letter_id, digest).id
+            session, get_revision_by_digest(session, letter_id, digest).id
         ).document.as_json()
         for letter_id, digest in {(one.signoff.act["round"]["letter"], one.signoff.text) for one in receipts}
     }
@@ -414,7 +420,7 @@ def _query_member_rounds(
         .where(RollEntry.member_id == member_id, *which)
         .order_by(Round.deadline)
     )
-    return tuple(signoff_tally.build_round_view(session, row, reader=member_id) for row in rows)
+    return tuple(build_round_view(session, row, reader=member_id) for row in rows)
 
 
 @db.cached_query

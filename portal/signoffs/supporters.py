@@ -39,6 +39,7 @@ from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.rounds.frame import restrict_to_supporter, takes_supporters
 from portal.signoffs.rounds.opening import add_to_roll
+from portal.signoffs.rounds.queries import build_round_view, get_revision_by_digest, get_roll, get_round_row
 from portal.signoffs.rounds.roll import serialize_roll_line
 
 
@@ -85,7 +86,7 @@ class Supporter:
 def list_supporters(session: Session, act: Actor, *, round_id: str) -> tuple[Supporter, ...]:
     """Return the supporters whose signature counts for the round's text, ordered by id. Staff only."""
     require_permission(act, Permission.board_read)
-    lines = {line.member_id: line for line in tally.get_roll(session, round_id, supporters=True)}
+    lines = {line.member_id: line for line in get_roll(session, round_id, supporters=True)}
     signoffs = tally.list_supporter_signoffs(session, round_id, act.at)
     return tuple(Supporter(lines[signoff.member_id], signoff) for signoff in signoffs)
 
@@ -143,7 +144,7 @@ def accept_as_member(
     line = session.get(RollEntry, (round_id, member_id))
     if line is None:
         add_to_roll(session, act, round_id=round_id, member_id=member_id, notify=False)
-        view = tally.build_round_view(session, session.get_one(Round, round_id))
+        view = build_round_view(session, session.get_one(Round, round_id))
     elif line.kind == SUPPORTER_KIND or tally.list_signoff_history(session, round_id, member_id):
         raise Conflict(msg("This member has already answered."))
     signed = _require_signed_text(session, view, answer.shown)
@@ -163,16 +164,12 @@ def find_signed_text(session: Session, view: RoundView, shown: DisplayedDigests)
     The text from before an editorial correction still serves: `amendment_rules` decides whether it counts.
     """
     first = drafting.load_letter(session, view.letter_id).supplements
-    rounds = (
-        (view, tally.build_round_view(session, tally.get_round_row(session, first.round_id)))
-        if first
-        else (view,)
-    )
+    rounds = (view, build_round_view(session, get_round_row(session, first.round_id))) if first else (view,)
     texts = {view.revision_digest, *(amendment.before_digest for amendment in view.amendments)}
     terms = {(round_.consent_digest, round_.frame_digest) for round_ in rounds}
     if shown.revision not in texts or (shown.consents, shown.frame) not in terms:
         return None
-    text = tally.get_revision_by_digest(session, view.letter_id, shown.revision)
+    text = get_revision_by_digest(session, view.letter_id, shown.revision)
     return replace(
         view,
         revision_id=text.id,
@@ -190,9 +187,9 @@ def _require_signed_text(session: Session, view: RoundView, shown: DisplayedDige
 
 def _lock_round(session: Session, act: Actor, round_id: str) -> RoundView:
     require_permission(act, Permission.round_change)
-    letter = drafting.load_letter(session, tally.get_round_row(session, round_id).letter_id)
+    letter = drafting.load_letter(session, get_round_row(session, round_id).letter_id)
     campaigns.lock_campaign(session, letter.campaign_id)
-    view = tally.build_round_view(session, db.lock_row(session, Round, round_id))
+    view = build_round_view(session, db.lock_row(session, Round, round_id))
     if not takes_supporters(view.frame):
         raise Conflict(msg("This letter cannot be signed through a sign-on link."))
     return view

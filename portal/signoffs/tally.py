@@ -1,4 +1,4 @@
-"""Read-only queries for a round's roll, sign-offs and quorum result."""
+"""Read-only queries for a round's sign-offs and quorum result."""
 
 from __future__ import annotations
 
@@ -12,14 +12,11 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased
 
 from portal import db
-from portal.core.errors import NotFound
-from portal.core.i18n.messages import msg, msg_plural
-from portal.drafting import service as drafting
+from portal.core.i18n.messages import msg_plural
 from portal.signoffs import amendment_rules, consents, vote_groups
-from portal.signoffs.amendment_rules import AmendmentView, AnswerTerms, AnswerValidity, get_answer_validity
+from portal.signoffs.amendment_rules import AnswerTerms, AnswerValidity, get_answer_validity
+from portal.signoffs.corrections.models import Objection
 from portal.signoffs.dto import (
-    CountersignatureView,
-    CountersigningView,
     ReservationView,
     RollLine,
     RoundView,
@@ -27,13 +24,7 @@ from portal.signoffs.dto import (
 )
 from portal.signoffs.models import (
     SUPPORTER_KIND,
-    Amendment,
-    Correction,
-    Countersignature,
-    Countersigning,
-    CountersigningState,
     Decision,
-    Objection,
     Reservation,
     RollEntry,
     Round,
@@ -46,29 +37,13 @@ from portal.signoffs.quorum.evaluation import (
     VoteChoice,
     Voter,
     counts_works,
-    describe_quorum_rule,
     evaluate_quorum,
-    list_named_members,
 )
 from portal.signoffs.quorum.rules import NO_MINIMUM
+from portal.signoffs.rounds.queries import get_roll, get_round_row, list_amendments
 from portal.signoffs.schedule import snapshots
 
 _MIN_TIME: Final = datetime.min.replace(tzinfo=UTC)
-
-
-def _is_on_roll(round_id: str, supporters: bool) -> sa.ColumnElement[bool]:
-    return sa.and_(RollEntry.round_id == round_id, (RollEntry.kind == SUPPORTER_KIND) == supporters)
-
-
-@db.prepared_query
-def _query_roll(round_id: str, supporters: bool) -> sa.Select[RollEntry]:
-    return sa.select(RollEntry).where(_is_on_roll(round_id, supporters)).order_by(RollEntry.member_id)
-
-
-@db.prepared_query
-def _query_amendments(round_id: str) -> sa.Executable:
-    query = sa.select(Amendment, Correction.reason).join(Correction, Correction.id == Amendment.correction_id)
-    return query.where(Amendment.round_id == round_id).order_by(Amendment.number)
 
 
 @db.prepared_query
@@ -92,65 +67,8 @@ def _query_latest_signoffs(round_id: str, supporters: bool) -> sa.Select[Signoff
     acts = acts.where(vote_groups.is_before_numbering(own))
     latest = acts.order_by(own.sequence.desc()).limit(1).correlate(RollEntry).scalar_subquery()
     query = sa.select(Signoff).join_from(RollEntry, Signoff, Signoff.id == latest)
-    return query.where(_is_on_roll(round_id, supporters)).order_by(RollEntry.member_id)
-
-
-@db.prepared_query
-def _query_rounds(letter_id: str) -> sa.Select[Round]:
-    return sa.select(Round).where(Round.letter_id == letter_id).order_by(Round.number.desc())
-
-
-def list_round_rows(session: Session, letter_id: str) -> Sequence[Round]:
-    """Return the rows of a letter's rounds for reading only, newest first. Package-internal."""
-    return _query_rounds(session, letter_id)
-
-
-def get_round_row(session: Session, round_id: str) -> Round:
-    """Return a round's row for reading only. Raises `NotFound`. Package-internal."""
-    row = db.get_row(session, Round, round_id)
-    if row is None:
-        raise NotFound
-    return row
-
-
-@db.cached_query
-def get_roll(session: Session, round_id: str, *, supporters: bool = False) -> tuple[RollLine, ...]:
-    """Return the frozen roll's members, or its *supporters* instead, ordered by member id."""
-    return tuple(to_roll_line(row) for row in _query_roll(session, round_id, supporters))
-
-
-def get_roll_line(session: Session, round_id: str, member_id: str) -> RollLine:
-    """Return a member's or a supporter's line of the roll. Raises `NotFound`."""
-    row = db.get_row(session, RollEntry, round_id, member_id)
-    if row is None:
-        raise NotFound(msg("This company was not asked to sign this letter."))
-    return to_roll_line(row)
-
-
-def get_member_round_ids(session: Session, member_id: str) -> frozenset[str]:
-    """Return the ids of the rounds whose roll includes the member."""
-    query = sa.select(RollEntry.round_id).where(RollEntry.member_id == member_id)
-    return frozenset(session.scalars(query))
-
-
-def to_roll_line(row: RollEntry) -> RollLine:
-    """Convert a `RollEntry` row to its DTO. Package-internal."""
-    return RollLine(
-        row.member_id,
-        row.kind,
-        row.names,
-        row.language,
-        row.reading,
-        row.category,
-        row.country,
-        row.weight,
-        row.submission_id,
-        row.submission_digest,
-        row.works,
-        row.added_at,
-        row.legal_name,
-        row.location,
-    )
+    query = query.where(RollEntry.round_id == round_id, (RollEntry.kind == SUPPORTER_KIND) == supporters)
+    return query.order_by(RollEntry.member_id)
 
 
 @db.cached_query
@@ -207,25 +125,6 @@ def to_reservation_view(row: Reservation) -> ReservationView:
     )
 
 
-@db.cached_query
-def list_amendments(session: Session, round_id: str) -> tuple[AmendmentView, ...]:
-    """Return the round's confirmed corrections, oldest first."""
-    return tuple(
-        AmendmentView(
-            row.id,
-            row.number,
-            row.before_id,
-            row.before_digest,
-            row.revision_id,
-            row.revision_digest,
-            row.reason,
-            row.at,
-            row.object_until,
-        )
-        for row in _query_amendments(session, round_id)
-    )
-
-
 def get_tally_cache_time(session: Session, round_id: str, at: datetime) -> datetime:
     """Return the latest time up to *at* when an amendment was applied or its objection period ended.
 
@@ -238,14 +137,6 @@ def get_tally_cache_time(session: Session, round_id: str, at: datetime) -> datet
         for turn in (amendment.at, amendment.object_until)
     )
     return max((turn for turn in turns if turn <= at), default=_MIN_TIME)
-
-
-def get_revision_by_digest(session: Session, letter_id: str, digest: str) -> drafting.RevisionSummary:
-    """Return the letter's newest revision with this digest. Raises `NotFound`."""
-    for revision in drafting.load_letter(session, letter_id).revisions:
-        if revision.digest == digest:
-            return revision
-    raise NotFound
 
 
 @db.cached_query
@@ -541,128 +432,3 @@ def evaluate_prospects(session: Session, round_id: str, at: datetime) -> tuple[V
 def get_tally(session: Session, round_id: str, at: datetime) -> Tally:
     """Return the vote counts at time *at*."""
     return get_verdict(session, round_id, at).tally
-
-
-def build_round_view(session: Session, row: Round, *, reader: str | None = None) -> RoundView:
-    """Convert a `Round` row to its DTO. Package-internal.
-
-    If *reader* (a member id) is given, the rule's description hides the names of other members.
-    """
-    text = drafting.load_revision_status(session, row.letter_id, row.revision_id)
-    # Every amendment publishes a revision, so a round on the newest revision has none.
-    applied = list_amendments(session, row.id) if text.superseded else ()
-    if applied:
-        text = drafting.load_revision_status(session, row.letter_id, applied[-1].revision_id)
-    revision = text.revision
-    mentioned = list_named_members(row.rule)
-    names: dict[str, Mapping[str, str] | None] = dict(
-        session.execute(
-            sa.select(RollEntry.member_id, RollEntry.names).where(
-                RollEntry.round_id == row.id, RollEntry.member_id.in_(mentioned)
-            )
-        ).all()
-        if mentioned
-        else ()
-    )
-    if reader is not None:
-        names = {
-            member_id: member_names if member_id == reader else None
-            for member_id, member_names in names.items()
-        }
-    return RoundView(
-        id=row.id,
-        letter_id=row.letter_id,
-        campaign_id=text.campaign_id,
-        number=row.number,
-        revision_id=revision.id,
-        revision_number=revision.number,
-        revision_digest=revision.digest,
-        opened_revision_id=row.revision_id,
-        amendments=applied,
-        subject=revision.subject,
-        rule=row.rule,
-        rule_sentence=describe_quorum_rule(row.rule, names),
-        rule_digest=row.rule_digest,
-        consent_texts=row.consent_texts,
-        consent_digest=row.consent_digest,
-        roll_digest=row.extended_roll_digest or row.roll_digest,
-        frame=row.frame,
-        frame_digest=row.frame_digest,
-        visibility=row.visibility,
-        officers_needed=row.officers_needed,
-        deadline=row.deadline,
-        state=row.state,
-        opened_at=row.opened_at,
-        closed_at=row.closed_at,
-        close_reason=row.close_reason,
-        close_code=row.close_code,
-        frozen_at=row.frozen_at,
-        superseded=text.superseded,
-        countersigning=get_countersigning(session, row),
-    )
-
-
-def get_countersigning(session: Session, row: Round) -> CountersigningView | None:
-    """Return a round's countersigning state, or None if it has not been carried."""
-    part = None if row.state is RoundState.open else session.get(Countersigning, row.id)
-    if part is None:
-        return None
-    signatures = session.scalars(
-        sa.select(Countersignature).where(Countersignature.round_id == row.id).order_by(Countersignature.id)
-    )
-    return CountersigningView(
-        part.state,
-        part.quorum_lost,
-        part.reason,
-        row.officers_needed,
-        tuple(
-            CountersignatureView(
-                signature.id,
-                signature.person_id,
-                signature.names,
-                signature.title,
-                signature.at,
-                signature.digest,
-                signature.signature,
-            )
-            for signature in signatures
-        ),
-        part.void_reference,
-    )
-
-
-@db.cached_query
-def list_letter_rounds(
-    session: Session, letter_id: str, *, reader: str | None = None
-) -> tuple[RoundView, ...]:
-    """Return the letter's rounds, newest first. See `build_round_view` for *reader*."""
-    rows = _query_rounds(session, letter_id)
-    db.prime_rows(session, Round, rows)
-    views = tuple(build_round_view(session, row, reader=reader) for row in rows)
-    for view in views:
-        db.prime_query(session, list_amendments, view.id, result=view.amendments)
-    return views
-
-
-def find_carried_row(session: Session, letter_id: str) -> Round | None:
-    """Return the letter's latest carried round that has not been returned to drafting, if any."""
-    return session.scalars(
-        sa.select(Round)
-        .join(Countersigning, Countersigning.round_id == Round.id)
-        .where(
-            Round.letter_id == letter_id,
-            Round.state == RoundState.carried,
-            Countersigning.state != CountersigningState.refused,
-        )
-        .order_by(Round.number.desc())
-        .limit(1)
-    ).first()
-
-
-def find_carried_round(session: Session, letter_id: str) -> RoundView | None:
-    """Return the letter's carried round, unless it was returned to drafting or superseded before issuance."""
-    row = find_carried_row(session, letter_id)
-    if row is None:
-        return None
-    view = build_round_view(session, row)
-    return None if view.superseded and view.frozen_at is None else view

@@ -15,7 +15,7 @@ from portal.api.v1 import OPERATIONS
 from portal.core.errors import Conflict
 from portal.core.permissions import Role
 from portal.rehearsal import scenario
-from portal.signoffs import tally
+from portal.signoffs.rounds.queries import get_round_row
 from tests.api import scenario as api_scenario
 from tests.application import demo_after_issue
 from tests.application.rows import insert
@@ -38,7 +38,7 @@ def test_every_api_list_can_be_exported_as_a_table(portal, api):
         )
     api.post("/api/v1/members", json={"names": {"en": "=1+1"}, "category": "games"})
     with db.transaction() as session:
-        view = tally.get_round_row(session, api_scenario.list_path_values()["round_id"][-1])
+        view = get_round_row(session, api_scenario.list_path_values()["round_id"][-1])
         insert(session, "sign_on_link", letter_id=view.letter_id)
         sent = {"letter_id": view.letter_id, "round_id": view.id, "confirmed_at": view.opened_at}
         insert(session, "sign_on_request", state="pending", email="pat@nova.example", **sent)

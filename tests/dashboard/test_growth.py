@@ -4,6 +4,7 @@ from portal import db
 from portal.dashboard import board_queries, progress
 from portal.signoffs import tally
 from portal.signoffs.quorum.evaluation import evaluate_quorum
+from portal.signoffs.rounds.queries import get_roll
 from tests.bench.query_counter import count_queries
 
 
@@ -24,7 +25,7 @@ def test_sql_grouped_tally_equals_per_member_tally(database, make_scenario):
 
     def compare(session, act):
         answers = tally.current_signoffs(session, round_.id, act.at)
-        voters = tally.build_voters(tally.get_roll(session, round_.id), answers)
+        voters = tally.build_voters(get_roll(session, round_.id), answers)
         expected = evaluate_quorum(
             round_.rule, voters, {key: answer.voice for key, answer in answers.items()}
         )

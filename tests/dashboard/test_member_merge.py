@@ -26,7 +26,7 @@ from portal.members import service as members
 from portal.members.models import Invitation, InvitationState, Member, Merged, Seat, Sister
 from portal.signoffs import member_merge as signoff_member_merge
 from portal.signoffs import service as signoffs
-from portal.signoffs import tally
+from portal.signoffs.rounds.queries import get_roll
 from portal.works import repository
 from portal.works import service as works
 from portal.works.fields.columns import WorkField
@@ -589,7 +589,7 @@ def test_concurrent_vote_opening_and_merge_are_serialized(scenario):
     roll = {
         item.member_id
         for item in db.read(
-            lambda session, _act: tally.get_roll(session, opened.id),
+            lambda session, _act: get_roll(session, opened.id),
             system_actor(AT),
         )
     }

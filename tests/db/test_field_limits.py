@@ -14,8 +14,9 @@ from portal.members.models import Member
 from portal.members.registry.validation import member_row
 from portal.sending.signers import Signer
 from portal.signoffs import service as signoffs
-from portal.signoffs import supporters, tally
+from portal.signoffs import supporters
 from portal.signoffs.preconditions import get_current_digests
+from portal.signoffs.rounds.queries import get_roll
 from portal.web.context import current_actor
 from tests.application.small_app import small_app
 from tests.conftest import make_actor
@@ -92,7 +93,7 @@ def test_letter_is_issued_with_every_field_at_its_limit(app):
     reserved = db.run(issuance.reserve_issue, staff, letter_id=office.letter.id, house=house)
     issuance.seal_issue(staff, issue_id=reserved.id, house=house)
     assert db.read(letters.get_issue, staff, reserved.id).sealed_at is not None
-    roll = db.read(lambda session, _act: tally.get_roll(session, round_.id), staff)
+    roll = db.read(lambda session, _act: get_roll(session, round_.id), staff)
     assert db.read(lambda session, _act: count_signatories(session, reserved.id), staff) == 2
     assert LONGEST_MEMBER["category"] in {line.category for line in roll}
 

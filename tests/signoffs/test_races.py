@@ -22,6 +22,7 @@ from portal.signoffs import tally
 from portal.signoffs.answers import service as answers
 from portal.signoffs.models import Round, Signoff
 from portal.signoffs.rounds import closing
+from portal.signoffs.rounds.queries import build_round_view
 from tests.conftest import ON_POSTGRES
 from tests.signoffs.scenario import DEADLINE
 from tests.support.tiers import SOAK
@@ -249,7 +250,7 @@ class LastSecond:
 
     def add_slow_members(self, monkeypatch, patience):
         """Make one member in ten pause after reading that the vote is open, until it is carried or time runs out."""
-        real = tally.build_round_view
+        real = build_round_view
         self.has_read.clear()
 
         def round_view(session, row, **kw):
@@ -259,7 +260,7 @@ class LastSecond:
                 self.carried.wait(patience)
             return view
 
-        monkeypatch.setattr(tally, "build_round_view", round_view)
+        monkeypatch.setattr(answers, "build_round_view", round_view)
         return self
 
     def answer(self, member, what, **kw):

@@ -12,6 +12,7 @@ from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs import supporters, tally
 from portal.signoffs.rounds import progress
+from portal.signoffs.rounds.queries import get_roll
 from portal.signoffs.sign_on import links
 from portal.signoffs.voiding.service import void_approval
 from tests.bench.query_counter import count_queries
@@ -104,7 +105,7 @@ def test_new_round_takes_over_the_supporters_whose_signature_was_not_removed(sce
         db.run(signoffs.cancel_round, scenario.staff, round_id=scenario.round.id, reason="To be revised.")
         scenario.open()
         roll = db.read(
-            lambda session, _act: tally.get_roll(session, scenario.round.id, supporters=True), scenario.staff
+            lambda session, _act: get_roll(session, scenario.round.id, supporters=True), scenario.staff
         )
         assert [(line.member_id, line.location) for line in roll] == [(kept.member_id, "Lyon, France")]
         assert list_names(scenario) == []

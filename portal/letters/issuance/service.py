@@ -63,6 +63,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.rounds import closing
+from portal.signoffs.rounds.queries import find_carried_round
 from portal.tasks import service as tasks
 from portal.tasks.service import NextLink, TaskStep
 
@@ -237,7 +238,7 @@ def preview_issue(session: Session, act: Actor, *, letter_id: str) -> IssuePrevi
     """Return the counts shown before issuing. Raise `Conflict` if no round has carried the letter."""
     require_permission(act, Permission.letter_issue, to_look=True)
     drafting.load_letter(session, letter_id)
-    round_ = tally.find_carried_round(session, letter_id)
+    round_ = find_carried_round(session, letter_id)
     if round_ is None:
         raise Conflict(msg("The letter has not been approved, or an officer has returned it to drafting."))
     signoffs = tally.current_signoffs(session, round_.id, act.at)

@@ -15,9 +15,9 @@ from portal.letters.record.editions import list_edition_works, list_editions
 from portal.letters.record.schema import Consent, EditionKind, ScheduledWork
 from portal.signoffs.dto import IssuanceSnapshot, RollLine
 from portal.signoffs.quorum.evaluation import Tally, VoteChoice
+from portal.signoffs.rounds.queries import get_round_row
 from portal.signoffs.schedule.snapshots import count_disputed_works
 from portal.signoffs.sign_on.models import select_pending_count
-from portal.signoffs.tally import get_round_row
 from portal.works import service as works
 
 

@@ -19,8 +19,8 @@ from portal.letters.preflight.findings import Finding
 from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.supporters import list_all_named, replace_entries
-from portal.signoffs import tally
 from portal.signoffs.disclosure.matcher import TermKind
+from portal.signoffs.rounds.queries import get_round_row
 
 _EARLIER_SENTENCES: Final = {
     Publication.letter: (
@@ -45,9 +45,7 @@ def find_publication_choice(
     """
     letter = drafting.load_letter(session, letter_id)
     if letter.supplements:
-        letter = drafting.load_letter(
-            session, tally.get_round_row(session, letter.supplements.round_id).letter_id
-        )
+        letter = drafting.load_letter(session, get_round_row(session, letter.supplements.round_id).letter_id)
     if not letter.from_template:
         return None
     texts = [block["text"] for parts in sections.values() for part in parts for block in part["blocks"]]

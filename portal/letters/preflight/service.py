@@ -38,7 +38,7 @@ from portal.lib.company_names import get_base_key
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.dto import IssuanceSnapshot
-from portal.signoffs.offline.pending import list_pending_withdrawals
+from portal.signoffs.offline.queries import list_pending_withdrawals
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.rounds import closing, frame, progress
 from portal.signoffs.rounds.preflight import PlannedLetter

@@ -15,15 +15,14 @@ from portal.notifications import outbox
 from portal.signoffs import tally
 from portal.signoffs.emails import build_link_secrets
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
+from portal.signoffs.rounds.queries import get_roll
 
 
 def iter_recipients(session: Session, round_id: str) -> Iterator[tuple[str | None, members.Recipient]]:
     """Yield everyone who is emailed about a round's letter, with their member's id or None for staff."""
     for seat in members.list_active_seats(session, None):
         yield None, members.Recipient(seat.id, seat.email, seat.language, seat.person_name, {})
-    roll = members.include_merge_targets(
-        session, (line.member_id for line in tally.get_roll(session, round_id))
-    )
+    roll = members.include_merge_targets(session, (line.member_id for line in get_roll(session, round_id)))
     supporters = tally.get_latest_answers(session, round_id, supporters=True)
     signed = [member_id for member_id, signoff in supporters.items() if signoff.approves]
     for member_id, recipients in list_round_recipients(session, round_id, [*roll, *signed]).items():

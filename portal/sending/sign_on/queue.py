@@ -28,6 +28,7 @@ from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests.accounts import has_two_person_rule
+from portal.signoffs.rounds.queries import get_roll, get_round_row, list_letter_rounds
 from portal.signoffs.sign_on.links import get_link
 from portal.signoffs.sign_on.models import RequestState, SignOnRequest
 from portal.signoffs.supporters import SignOnAnswer, Supporter, find_signed_text, list_supporters
@@ -97,9 +98,9 @@ def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
     """
     require_permission(act, Permission.board_read)
     if first := drafting.load_letter(session, letter_id).supplements:
-        letter_id = tally.get_round_row(session, first.round_id).letter_id
+        letter_id = get_round_row(session, first.round_id).letter_id
     link = get_link(session, act, letter_id=letter_id)
-    if link is None or not (sent := tally.list_letter_rounds(session, letter_id)):
+    if link is None or not (sent := list_letter_rounds(session, letter_id)):
         return None
     original, issue = sent[0], find_live_issue(session, letter_id)
     rounds = [original, *_list_supplement_rounds(session, original, issue.reference)] if issue else [original]
@@ -131,7 +132,7 @@ def _list_supplement_rounds(session: Session, original: RoundView, reference: st
     return [
         view
         for letter_id in follow_ups.list_supplement_ids(session, original.campaign_id, reference)
-        for view in tally.list_letter_rounds(session, letter_id)
+        for view in list_letter_rounds(session, letter_id)
         if view.leads_to_letter and not find_letter_withdrawal(session, letter_id, with_reason=False)
     ]
 
@@ -147,8 +148,8 @@ def _index_names(
     """Index everyone who is printed, or who may still be printed by using a personal link."""
     index = _NameIndex()
     for view in rounds:
-        unissued = () if view.frozen_at else tally.get_roll(session, view.id, supporters=True)
-        for line in (*tally.get_roll(session, view.id), *unissued):
+        unissued = () if view.frozen_at else get_roll(session, view.id, supporters=True)
+        for line in (*get_roll(session, view.id), *unissued):
             index.add(line.names)
     for supporter in supporters:
         index.add(supporter.line.names)
@@ -258,7 +259,7 @@ def _list_unanswered_ids(session: Session, act: Actor, view: RoundView | None) -
         *tally.get_latest_answers(session, view.id),
         *tally.list_members_with_withdrawals(session, view.id),
     }
-    return {line.member_id for line in tally.get_roll(session, view.id)} - answered
+    return {line.member_id for line in get_roll(session, view.id)} - answered
 
 
 def _get_domain(email: str) -> str:

@@ -30,7 +30,7 @@ from portal.lib.pdf.images import describe_image
 from portal.lib.storage.store import FileStore
 from portal.members import service as members
 from portal.members.registry.printing import check_printable
-from portal.signoffs import preconditions, tally
+from portal.signoffs import preconditions
 from portal.signoffs.answers.entry import PrintedEntry, get_signatory_style
 from portal.signoffs.consents import Naming, fit_consents
 from portal.signoffs.dto import RoundView
@@ -39,6 +39,7 @@ from portal.signoffs.requests import codes
 from portal.signoffs.requests import links as personal_links
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.stage import get_letter_id
+from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_letter_rounds
 from portal.signoffs.sign_on import links
 from portal.signoffs.sign_on.models import REQUEST_CONFIRMED, RequestState, SignOnLink, SignOnRequest
 
@@ -101,7 +102,7 @@ def load_page(session: Session, act: Actor, *, token: str) -> SignOnPage:
         raise NotFound
     issue = find_letter_issue(session, link.letter_id)
     is_issued = issue is not None and issue.stands
-    for view in tally.list_letter_rounds(session, link.letter_id):
+    for view in list_letter_rounds(session, link.letter_id):
         if view.id == issue.round_id if issue and is_issued else view.takes_acts(act.at):
             document = drafting.load_revision(session, view.revision_id).document
             entry = PrintedEntry(get_signatory_style(view.frame))
@@ -212,7 +213,7 @@ def get_status(session: Session, act: Actor, *, token: str) -> RequestStatus:
         row.state,
         row.organisation,
         row.email,
-        tally.build_round_view(session, tally.get_round_row(session, row.round_id)).subject,
+        build_round_view(session, get_round_row(session, row.round_id)).subject,
         _find_signature_request(session, act, row) is not None,
         links.get_link_path(session.get_one(SignOnLink, row.letter_id)) if offers_link else "",
     )

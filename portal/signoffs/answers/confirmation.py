@@ -17,7 +17,7 @@ from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
-from portal.signoffs import preconditions, tally
+from portal.signoffs import preconditions
 from portal.signoffs.answers.entry import get_printed_signer, parse_latin_name, wants_latin_name
 from portal.signoffs.answers.history import get_earlier_consents
 from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
@@ -27,6 +27,7 @@ from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import Decision, Round
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.grants import declare_authority
+from portal.signoffs.rounds.queries import build_round_view
 
 UNSEEN: Final = "unseen"
 _APPROVALS: Final = frozenset({Decision.approve, Decision.approve_with_reservation})
@@ -86,7 +87,7 @@ def submit_answer(
         row = db.lock_row_shared(session, Round, round_id)
         # Lock the roll entry now, so that no colleague answers between this check and the sign-off.
         member_id = preconditions.lock_roll_entry(session, act, row).member_id
-        view = tally.build_round_view(session, row)
+        view = build_round_view(session, row)
         if _needs_confirmation(session, view, member_id, title, earlier, answer) and not is_answer_recorded(
             session, round_id, member_id, answer["key"]
         ):

@@ -17,6 +17,7 @@ from portal.signoffs import tally
 from portal.signoffs.consents import fit_consents, narrow_consents
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Decision, Round, Signoff
+from portal.signoffs.rounds.queries import get_revision_by_digest
 
 _APPROVALS: Final = (Decision.approve, Decision.approve_with_reservation)
 
@@ -47,7 +48,7 @@ def find_last_approved_revision(
     signed = next((row for row in rows if row.decision in _APPROVALS and row.id not in voided), None)
     if signed is None:
         return None
-    return tally.get_revision_by_digest(session, letter_id, signed.act["shown"]["revision"]).id
+    return get_revision_by_digest(session, letter_id, signed.act["shown"]["revision"]).id
 
 
 def get_last_consents(session: Session, letter_id: str, member_id: str) -> Mapping[str, Any] | None:

@@ -17,6 +17,7 @@ from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round, RoundState
 from portal.signoffs.preconditions import lock_roll_entry, require_open
 from portal.signoffs.requests.stage import Stage, build_round_stage, get_stage
+from portal.signoffs.rounds.queries import build_round_view, get_round_row
 from portal.signoffs.schedule import confirmation
 from portal.works import service as works
 from portal.works import tasks as works_tasks
@@ -40,7 +41,7 @@ def get_own_stage(
     Raises `NotFound` if the member has no part in the letter, or acts under a request for another one.
     """
     require_permission(act, Permission.round_read)
-    letter_id = letter_id or tally.get_round_row(session, round_id or "").letter_id
+    letter_id = letter_id or get_round_row(session, round_id or "").letter_id
     if act.member_id is None or (act.grant is not None and act.grant.letter_id not in {letter_id, ""}):
         raise NotFound
     if round_id is not None and db.get_row(session, RollEntry, round_id, act.member_id) is None:
@@ -67,7 +68,7 @@ def take_part(session: Session, act: Actor, *, round_id: str) -> RoundView:
     require_permission(act, Permission.round_read)
     row = db.lock_row_shared(session, Round, round_id)
     line = lock_roll_entry(session, act, row)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     require_open(view, act)
     if act.is_supporter:
         raise NotFound
@@ -117,7 +118,7 @@ def _notify_if_signed(session: Session, act: Actor, view: RoundView, member_id: 
 def find_open_round_id(session: Session, act: Actor, *, campaign_id: str) -> str | None:
     """Return the id of the campaign's newest round that the acting member can still answer, if any."""
     for row in _open_rounds_query(session, act.member_id) if act.member_id else ():
-        view = tally.build_round_view(session, row)
+        view = build_round_view(session, row)
         if view.campaign_id == campaign_id and view.takes_acts(act.at):
             return row.id
     return None

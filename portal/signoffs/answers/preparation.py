@@ -24,7 +24,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
 from portal.members import service as members
-from portal.signoffs import emails, tally
+from portal.signoffs import emails
 from portal.signoffs.consents import Consents
 from portal.signoffs.models import Decision, PreparedAnswer, Round
 from portal.signoffs.preconditions import (
@@ -37,6 +37,7 @@ from portal.signoffs.preconditions import (
 )
 from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
 from portal.signoffs.requests.recipients import list_round_recipients
+from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.seat_check import is_same_person
 
 
@@ -89,7 +90,7 @@ def prepare_answer(
     if act.person_id is None:
         raise Forbidden(msg("Sign in with a user account to prepare an answer."))
     decision = parse_decision(decision)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     require_open(view, act)
     require_current(view, get_current_submission(session, view.campaign_id, line.member_id), shown)
     parsed_consents, objection = validate_answer_content(

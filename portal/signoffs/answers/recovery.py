@@ -15,7 +15,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.notifications import outbox
-from portal.signoffs import emails, tally
+from portal.signoffs import emails
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import DeadlineChange, RollEntry, Round, RoundState
 from portal.signoffs.receipts.document import format_evidence_time
@@ -23,6 +23,7 @@ from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
 from portal.signoffs.rounds.extension import get_deadline_extensions
+from portal.signoffs.rounds.queries import build_round_view
 
 
 def resume_open_rounds(session: Session, act: Actor, *, backup_at: datetime) -> int:
@@ -33,13 +34,11 @@ def resume_open_rounds(session: Session, act: Actor, *, backup_at: datetime) -> 
     require_permission(act, Permission.round_change)
     session.execute(sa.update(SignatureRequest).values(code_hash=None))
     query = sa.select(Round).where(Round.state == RoundState.open, Round.deadline > backup_at)
-    rows = [
-        row for row in session.scalars(query).all() if not tally.build_round_view(session, row).superseded
-    ]
+    rows = [row for row in session.scalars(query).all() if not build_round_view(session, row).superseded]
     for row in rows:
         if row.deadline < act.at + CHECKING_PERIOD:
             _extend_deadline(session, act, row)
-        _ask_to_check(session, act, tally.build_round_view(session, row), backup_at)
+        _ask_to_check(session, act, build_round_view(session, row), backup_at)
     return len(rows)
 
 

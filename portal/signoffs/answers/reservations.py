@@ -27,6 +27,7 @@ from portal.signoffs.preconditions import (
     MAX_REASON,
 )
 from portal.signoffs.rounds.closing import close_if_past_deadline
+from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.seat_check import require_live_seat
 
 RESERVATION_CHANGED_MESSAGE: Final = msg("The association’s reply has changed. Read the updated reply.")
@@ -43,7 +44,7 @@ def answer_reservation(
     reservation, signoff = _lock_reservation(session, reservation_id, round_id)
     row = session.get_one(Round, signoff.round_id)
     close_if_past_deadline(session, act, row)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     if not view.settles:
         raise Conflict(msg("Signing has ended, so the reservation cannot be changed."))
     error = check_text(" ".join(answer.split()), MAX_REASON)
@@ -87,7 +88,7 @@ def lift_reservation(
     require_live_seat(session, act, Permission.reservation_lift)
     row = session.get_one(Round, signoff.round_id)
     close_if_past_deadline(session, act, row)
-    if not tally.build_round_view(session, row).settles:
+    if not build_round_view(session, row).settles:
         raise Conflict(msg("Signing has ended, so the reservation cannot be changed."))
     current = tally.get_latest_answers_for(session, signoff.round_id, [signoff.member_id]).get(
         signoff.member_id

@@ -54,6 +54,7 @@ from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quorum_lost
 from portal.signoffs.rounds.frame import redact_frame, restrict_to_supporter
+from portal.signoffs.rounds.queries import build_round_view, get_revision_by_digest, get_round_row
 from portal.signoffs.seat_check import require_live_seat
 
 
@@ -97,7 +98,7 @@ def submit_signoff(
         return repeated
     approves = decision in {Decision.approve, Decision.approve_with_reservation}
     authority = require_live_seat(session, act, Permission.signoff_place, binding=approves)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     view = restrict_to_supporter(view) if line.kind == SUPPORTER_KIND else view
     require_open(view, act)
     if line.kind == SUPPORTER_KIND and decision not in SUPPORTER_DECISIONS:
@@ -191,7 +192,7 @@ def withdraw_signoff(
     if reason.strip() and (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
         raise ValidationError([FieldError("reason", error)])
     close_if_past_deadline(session, act, row)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     if view.state not in {RoundState.open, RoundState.carried}:
         raise Conflict(
             msg("Signing ended without the letter being approved, so there is nothing to withdraw.")
@@ -476,11 +477,11 @@ def _create_reservation(
 
 def build_receipt_view(session: Session, row: Signoff, view: RoundView | None = None) -> ReceiptView:
     """Return a sign-off's receipt. Pass the round's *view* if already loaded. Package-internal."""
-    view = view or tally.build_round_view(session, tally.get_round_row(session, row.round_id))
+    view = view or build_round_view(session, get_round_row(session, row.round_id))
     view = restrict_to_supporter(view) if row.act.get("supporter") else view
     about = row.act["round"]
     if "subject" not in about:  # Early sign-offs stored only the letter's id.
-        text = tally.get_revision_by_digest(session, view.letter_id, row.act["shown"]["revision"])
+        text = get_revision_by_digest(session, view.letter_id, row.act["shown"]["revision"])
         about = {"subject": text.subject, "revision": text.number}
     signoff_document = row.act
 

@@ -15,7 +15,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.text.document import Document
 from portal.members.names import describe_list_position
-from portal.signoffs import service, tally
+from portal.signoffs import service
 from portal.signoffs.answers.coalition_preview import preview_coalition_paragraph
 from portal.signoffs.answers.entry import PrintedEntry, build_entry, build_own_entry, wants_latin_name
 from portal.signoffs.answers.history import get_last_latin_name
@@ -33,6 +33,7 @@ from portal.signoffs.preconditions import get_current_digests
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.dto import LinkView, SignatureRequestView
+from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.schedule.marks import list_marked_titles
 from portal.works import service as works
 
@@ -146,7 +147,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
 def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
     view = link.round
     assert view is not None  # A draft has a page of its own.
-    line = tally.get_roll_line(session, view.id, link.member_id)
+    line = get_roll_line(session, view.id, link.member_id)
     return SigningPage(
         round=view,
         line=line,

@@ -17,11 +17,11 @@ from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.text import redline
 from portal.drafting.text.document import Document
-from portal.signoffs import tally
 from portal.signoffs.corrections import service as corrections
 from portal.signoffs.corrections.classifier import ChangeCategory, FlaggedChange
 from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
+from portal.signoffs.rounds.queries import list_letter_rounds
 
 _MIN_TYPO_SIMILARITY: Final = 0.7
 """The `SequenceMatcher.ratio` from which a replaced word looks like a misspelling of its replacement."""
@@ -71,9 +71,7 @@ def find_open_round(session: Session, act: Actor, *, letter_id: str) -> RoundVie
     """Return the letter's round that accepts answers, if any. Raises `NotFound`."""
     require_permission(act, Permission.correction_propose)
     drafting.load_letter(session, letter_id)
-    return next(
-        (view for view in tally.list_letter_rounds(session, letter_id) if view.takes_acts(act.at)), None
-    )
+    return next((view for view in list_letter_rounds(session, letter_id) if view.takes_acts(act.at)), None)
 
 
 def find_edit(session: Session, act: Actor, *, letter_id: str) -> LetterEdit | None:

@@ -23,10 +23,12 @@ from portal.core.permissions import Permission, Role
 from portal.drafting.text.document import check_text
 from portal.signoffs import emails, tally
 from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity, list_amendments_since
+from portal.signoffs.corrections.models import Objection
 from portal.signoffs.dto import SignoffView
-from portal.signoffs.models import Objection, RollEntry, Round, RoundState
+from portal.signoffs.models import RollEntry, Round, RoundState
 from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES, lock_roll_entry
 from portal.signoffs.receipts import document as receipt_document
+from portal.signoffs.rounds.queries import build_round_view, get_revision_by_digest, list_amendments
 from portal.signoffs.seat_check import require_live_seat
 
 OBJECTION_FORMAT: Final = "rensho/objection/1"
@@ -59,7 +61,7 @@ def get_amended_answer_status(
     if answer is None:
         return None
     row = session.get_one(Round, round_id)
-    later = list_amendments_since(answer.text, tally.list_amendments(session, round_id))
+    later = list_amendments_since(answer.text, list_amendments(session, round_id))
     if not later:
         return None
     bearing = tally.get_answer_validities(session, round_id, {member_id: answer}, act.at)[member_id]
@@ -69,7 +71,7 @@ def get_amended_answer_status(
         bearing,
         later,
         max(amendment.object_until for amendment in later) if waits else None,
-        tally.get_revision_by_digest(session, row.letter_id, answer.text).id,
+        get_revision_by_digest(session, row.letter_id, answer.text).id,
     )
 
 
@@ -102,7 +104,7 @@ def object_to_amendments(
     authority = require_live_seat(session, act, Permission.amendment_object)
     if (reason := reason.strip()) and (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
         raise ValidationError([FieldError("reason", error)])
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     status = get_amended_answer_status(session, act, round_id=round_id, member_id=line.member_id)
     if status is not None and _has_objected(session, status, line.member_id):
         return status

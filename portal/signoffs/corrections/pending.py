@@ -5,7 +5,7 @@ from __future__ import annotations
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.signoffs.models import Amendment, Correction
+from portal.signoffs.corrections.models import Amendment, Correction
 
 
 def find_pending_correction(session: Session, round_id: str) -> Correction | None:

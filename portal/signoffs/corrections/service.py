@@ -37,13 +37,15 @@ from portal.signoffs.corrections.classifier import (
     count_typo_fixes,
     find_flagged_changes,
 )
+from portal.signoffs.corrections.models import Amendment, Correction
 from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
-from portal.signoffs.models import Amendment, Correction, Round
+from portal.signoffs.models import Round
 from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds.extension import extend_round
+from portal.signoffs.rounds.queries import build_round_view, get_roll, list_amendments
 from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
 
 AMENDMENT_FORMAT: Final = "rensho/amendment/1"
@@ -139,7 +141,7 @@ def submit_working_copy(
 
 def _lock_for_proposal(session: Session, act: Actor, round_id: str) -> RoundView:
     require_permission(act, Permission.correction_propose)
-    view = tally.build_round_view(session, db.lock_row(session, Round, round_id))
+    view = build_round_view(session, db.lock_row(session, Round, round_id))
     _require_open(view, act)
     return view
 
@@ -254,11 +256,11 @@ def confirm_correction(
     require_permission(act, Permission.correction_confirm, about=step_up_binding(correction_id, shown))
     row = db.lock_row(session, Round, round_id)
     drafting.lock_letter(session, row.letter_id)
-    amendments = tally.list_amendments(session, round_id)
+    amendments = list_amendments(session, round_id)
     amendment_id = session.scalar(sa.select(Amendment.id).where(Amendment.correction_id == correction_id))
     if amendment_id is not None:
         return next(amendment for amendment in amendments if amendment.id == amendment_id)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     _require_open(view, act)
     pending = find_pending_correction(session, round_id)
     if pending is None or (pending.id, pending.digest, pending.base_id) != (
@@ -273,7 +275,7 @@ def confirm_correction(
     ):
         raise Forbidden(msg("You proposed this correction, so a colleague must confirm it."))
     _confirm(session, act, view, correction, Confirmation(accepted, window, extend))
-    return tally.list_amendments(session, round_id)[-1]
+    return list_amendments(session, round_id)[-1]
 
 
 def _confirm(
@@ -359,12 +361,12 @@ def _notify_of_amendment(
     session: Session, act: Actor, amendment: Amendment, correction: CorrectionView
 ) -> None:
     """Email each member and supporter what changed, and what that means for its answer."""
-    view = tally.build_round_view(session, session.get_one(Round, amendment.round_id))
+    view = build_round_view(session, session.get_one(Round, amendment.round_id))
     supporting = tally.get_latest_answers(session, view.id, supporters=True)
     answers = {**tally.get_latest_answers(session, view.id), **supporting}
     validities = tally.get_answer_validities(session, view.id, answers, act.at)
     changes = _quote_changes(correction)
-    for member_id in (*(line.member_id for line in tally.get_roll(session, view.id)), *supporting):
+    for member_id in (*(line.member_id for line in get_roll(session, view.id)), *supporting):
         validity = validities.get(member_id)
         approves = member_id in answers and answers[member_id].approves
         context = {
@@ -436,7 +438,7 @@ def _require_person_id(act: Actor) -> str:
 
 def _to_correction_view(session: Session, row: Correction) -> CorrectionView:
     new = document_from_json(row.document)
-    view = tally.build_round_view(session, session.get_one(Round, row.round_id))
+    view = build_round_view(session, session.get_one(Round, row.round_id))
     return CorrectionView(
         row.id,
         row.round_id,
@@ -467,6 +469,6 @@ def _collect_protected_names(session: Session, view: RoundView) -> frozenset[str
     """Return the member, association, addressee and product names, in which any change is flagged."""
     product = (drafting.load_letter(session, view.letter_id).brief.get("product") or {}).get("names") or {}
     name_sets = [view.frame["addressee"]["names"], view.frame["association"]["names"], product]
-    name_sets += [line.names for line in tally.get_roll(session, view.id)]
+    name_sets += [line.names for line in get_roll(session, view.id)]
     recipients = (line for key in ("recipients", "cc") for line in view.frame["addressee"].get(key, ()))
     return frozenset(name for names in name_sets for name in names.values() if name).union(recipients)

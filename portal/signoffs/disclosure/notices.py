@@ -25,6 +25,7 @@ from portal.signoffs.disclosure.passages import iter_exhibit_mentions, iter_lett
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import VoteChoice, Voter, evaluate_quorum, list_named_members
+from portal.signoffs.rounds.queries import get_roll
 from portal.works import service as works
 
 MAX_PASSAGES: Final = 5
@@ -84,7 +85,7 @@ def get_mention_notice(
     mentions, in_exhibits = search()
     if any(mention.kind is TermKind.company for mention in (*mentions, *in_exhibits)):
         # Only now read the roll, which can be long: the match may be part of another member's name.
-        mentions, in_exhibits = search(*_list_longer_names(tally.get_roll(session, view.id), line))
+        mentions, in_exhibits = search(*_list_longer_names(get_roll(session, view.id), line))
     return MentionNotice(
         _summarize(mention for mention in mentions if mention.is_certain),
         _summarize(mention for mention in mentions if not mention.is_certain),
@@ -97,7 +98,7 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
     """Return the mentions in the text that would prevent the issue if nobody changed its answer."""
     if view.frozen_at is not None or not view.leads_to_letter:
         return ()
-    roll = tally.get_roll(session, view.id)
+    roll = get_roll(session, view.id)
     answers = tally.current_signoffs(session, view.id, at)
     approvals = {signoff.member_id: signoff for signoff in tally.filter_approvals(view.rule, answers)}
     names: dict[str, RollLine] = {}

@@ -13,7 +13,6 @@ to any approval, is bound to that approval instead of the text, and is possible 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -23,7 +22,6 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission, step_up_binding
-from portal.core.digest import digest_of
 from portal.core.errors import Conflict, FieldError, Forbidden, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
@@ -36,16 +34,10 @@ from portal.signoffs.answers import preparation
 from portal.signoffs.answers.service import build_receipt_view, find_receipt_by_key, insert_signoff
 from portal.signoffs.consents import parse_stored_consents
 from portal.signoffs.dto import ReceiptView, RoundView
-from portal.signoffs.models import (
-    SUPPORTER_KIND,
-    Decision,
-    OfflineAnswer,
-    OfflineAnswerOutcome,
-    RollEntry,
-    Round,
-    Signoff,
-)
+from portal.signoffs.models import SUPPORTER_KIND, Decision, RollEntry, Round, Signoff
 from portal.signoffs.offline import emails, withdrawals
+from portal.signoffs.offline.models import OfflineAnswer, OfflineAnswerOutcome
+from portal.signoffs.offline.queries import OfflineAnswerView, load_offline_answers, to_offline_view
 from portal.signoffs.offline.validation import (
     OfflineAnswerSource,
     apply_consent_defaults,
@@ -58,7 +50,6 @@ from portal.signoffs.preconditions import (
     MAX_REASON,
     SubmissionRef,
     get_current_submission,
-    get_removal_error,
     parse_decision,
     require_current,
     require_open,
@@ -66,6 +57,7 @@ from portal.signoffs.preconditions import (
 )
 from portal.signoffs.receipts.document import DisplayedDigests, format_evidence_time
 from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quorum_lost
+from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.seat_check import is_same_person, needs_second_person, require_live_seat
 
 OFFLINE_LOG_KIND: Final = "signoffs:act:recorded"
@@ -73,45 +65,6 @@ OFFLINE_LOG_KIND: Final = "signoffs:act:recorded"
 ANSWERED_DIRECTLY_MESSAGE: Final = msg(
     "The company’s signer has answered in the portal. Staff cannot replace that answer."
 )
-
-
-@dataclass(frozen=True)
-class OfflineAnswerView:
-    """An offline answer. ``content`` is from `serialize_answer`; ``files`` have a name, size and digest.
-
-    ``state`` is ``waiting`` (for confirmation), ``confirmed`` or ``returned``.
-    """
-
-    id: str
-    round_id: str
-    member_id: str
-    names: Mapping[str, str]
-    heard: Mapping[str, str]
-    content: Mapping[str, Any]
-    shown: Mapping[str, str | None]
-    files: tuple[Mapping[str, Any], ...]
-    person_id: str
-    person_name: str
-    at: datetime
-    state: str
-    signoff_id: str | None
-    decided_by: str
-    decided_at: datetime | None
-    reason: str
-
-    @property
-    def is_withdrawal(self) -> bool:
-        return bool(self.content["decision"] == Decision.withdraw)
-
-    def is_in_time(self, round_: RoundView, at: datetime) -> bool:
-        """Return True if the round still accepts this kind of answer."""
-        return get_removal_error(round_) is None if self.is_withdrawal else round_.takes_acts(at)
-
-    @property
-    def digest(self) -> str:
-        """The digest of everything that the confirming user reviews."""
-        files = [dict(file) for file in self.files]
-        return digest_of([self.id, dict(self.heard), dict(self.content), dict(self.shown), files])
 
 
 # --- Recording ---
@@ -150,12 +103,12 @@ def record_offline_answer(
         sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, OfflineAnswer.key == key)
     )
     if existing is not None:
-        return _to_offline_view(session, existing)
+        return to_offline_view(session, existing)
     _require_independent(session, act, member_id, heard.name)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     if decision == Decision.withdraw:
         close_if_past_deadline(session, act, row)
-        view = tally.build_round_view(session, row)
+        view = build_round_view(session, row)
         content, shown = withdrawals.validate_withdrawal(
             session, act, view=view, member_id=member_id, heard=heard, uploads=uploads, reason=reason
         )
@@ -191,7 +144,7 @@ def record_offline_answer(
     session.flush()
     log.append(session, act, "signoffs:answer:heard", new.id, {"round": round_id})
     emails.request_offline_confirmation(session, act, round_=view, heard_id=new.id)
-    return _to_offline_view(session, new)
+    return to_offline_view(session, new)
 
 
 def _require_recordable(
@@ -205,7 +158,7 @@ def _require_recordable(
     require_open(view, act)
     require_current(view, get_current_submission(session, view.campaign_id, member_id), shown)
     _require_nothing_newer(session, view.id, member_id, heard.at)
-    if any(answer.state == "waiting" for answer in _load_views(session, view.id, member_id)):
+    if any(answer.state == "waiting" for answer in load_offline_answers(session, view.id, member_id)):
         raise Conflict(
             msg(
                 "This company already has a pending answer. That answer must be confirmed or sent back first."
@@ -319,7 +272,7 @@ def confirm_offline_answer(session: Session, act: Actor, *, heard_id: str, shown
     require_live_seat(session, act, Permission.answer_confirm)
     if view.is_withdrawal:
         close_if_past_deadline(session, act, row)
-    round_ = tally.build_round_view(session, row)
+    round_ = build_round_view(session, row)
     submission = _require_confirmable(session, act, round_, view)
     placed = _create_signoff(session, act, round_, view, submission)
     _insert_outcome(session, act, view, signoff_id=placed.signoff.id)
@@ -367,8 +320,8 @@ def reject_offline_answer(
         )
     _insert_outcome(session, act, view, reason=reason.strip())
     log.append(session, act, "signoffs:answer:returned", heard_id, {"round": view.round_id})
-    decided = _to_offline_view(session, answer)
-    round_ = tally.build_round_view(session, session.get_one(Round, view.round_id))
+    decided = to_offline_view(session, answer)
+    round_ = build_round_view(session, session.get_one(Round, view.round_id))
     emails.notify_offline_answer_rejected(
         session, act, round_=round_, heard_id=heard_id, to=view.person_id, reason=decided.reason
     )
@@ -383,7 +336,7 @@ def _lock_offline_answer(
     if answer is None:
         raise NotFound
     row = db.lock_row(session, Round, answer.round_id)
-    view = _to_offline_view(session, answer)
+    view = to_offline_view(session, answer)
     if shown != view.digest:
         raise Conflict(msg("This answer has changed. Reload the page."))
     return row, answer, view
@@ -454,84 +407,3 @@ def _insert_outcome(
         )
     )
     session.flush()
-
-
-# --- Queries ---
-
-
-def select_any_answer(round_id: str) -> sa.Exists:
-    """Return an SQL condition that the round has an offline answer, in any state."""
-    return sa.exists().where(OfflineAnswer.round_id == round_id)
-
-
-def list_offline_answers(session: Session, act: Actor, *, round_id: str) -> tuple[OfflineAnswerView, ...]:
-    """Return a round's offline answers, oldest first, or none if the actor may not read them."""
-    if not (act.is_staff and act.may(Permission.heard_read)):
-        return ()
-    return _load_views(session, round_id)
-
-
-def get_offline_answer(session: Session, act: Actor, *, heard_id: str) -> OfflineAnswerView:
-    """Return an offline answer. A member can read only its own confirmed ones."""
-    require_permission(act, Permission.heard_read)
-    row = session.get(OfflineAnswer, heard_id)
-    if row is None:
-        raise NotFound
-    view = _to_offline_view(session, row)
-    is_own = view.member_id in members.list_represented_ids(session, act)
-    if not act.is_staff and not (is_own and view.state == "confirmed"):
-        raise NotFound
-    return view
-
-
-def get_offline_evidence_file(
-    session: Session, act: Actor, *, heard_id: str, number: int, files: EvidenceStore
-) -> tuple[Mapping[str, Any], bytes]:
-    """Return the metadata and bytes of an evidence file. *number* starts at 1."""
-    evidence_files = get_offline_answer(session, act, heard_id=heard_id).files
-    if not 1 <= number <= len(evidence_files):
-        raise NotFound
-    return evidence_files[number - 1], files.get(evidence_files[number - 1]["sha256"])
-
-
-@db.cached_query
-def _load_views(
-    session: Session, round_id: str, member_id: str | None = None
-) -> tuple[OfflineAnswerView, ...]:
-    query = sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id).order_by(OfflineAnswer.id)
-    if member_id is not None:
-        query = query.where(OfflineAnswer.member_id == member_id)
-    return tuple(_to_offline_view(session, row) for row in session.scalars(query))
-
-
-def _to_offline_view(session: Session, row: OfflineAnswer) -> OfflineAnswerView:
-    line = session.get_one(RollEntry, (row.round_id, row.member_id))
-    view = OfflineAnswerView(
-        row.id,
-        row.round_id,
-        row.member_id,
-        line.names,
-        row.heard,
-        row.content,
-        row.shown,
-        tuple(row.files),
-        row.person_id,
-        row.person_name,
-        row.at,
-        "waiting",
-        None,
-        "",
-        None,
-        "",
-    )
-    outcome = session.get(OfflineAnswerOutcome, row.id)
-    if outcome is None:
-        return view
-    return replace(
-        view,
-        state="returned" if outcome.signoff_id is None else "confirmed",
-        signoff_id=outcome.signoff_id,
-        decided_by=outcome.person_name,
-        decided_at=outcome.at,
-        reason=outcome.reason,
-    )

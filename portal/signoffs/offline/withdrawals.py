@@ -16,7 +16,7 @@ from portal.members import service as members
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Decision
-from portal.signoffs.offline.pending import list_pending_withdrawals
+from portal.signoffs.offline.queries import list_pending_withdrawals
 from portal.signoffs.offline.validation import (
     OfflineAnswerSource,
     validate_answer_source,

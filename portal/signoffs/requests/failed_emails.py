@@ -13,11 +13,11 @@ from portal.core.actor import Actor, require_permission
 from portal.core.permissions import Permission
 from portal.notifications import outbox
 from portal.notifications.failures.resend import FailedEmail
-from portal.signoffs import tally
 from portal.signoffs.models import Round
 from portal.signoffs.requests import dispatch, links
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
 from portal.signoffs.requests.stage import awaits_answer, get_letter_id, lock_stage
+from portal.signoffs.rounds.queries import build_round_view
 
 _OPEN_ROUND_TEMPLATES: Final = frozenset(
     {"signoffs/opened", "signoffs/extended", "signoffs/reminder", "signoffs/prepared"}
@@ -34,7 +34,7 @@ def is_round_email_relevant(session: Session, act: Actor, email: FailedEmail) ->
     if email.template not in _OPEN_ROUND_TEMPLATES:
         return True
     row = session.get(Round, email.context["round_id"])
-    return row is not None and tally.build_round_view(session, row).takes_acts(act.at)
+    return row is not None and build_round_view(session, row).takes_acts(act.at)
 
 
 def has_round_email_expired(session: Session, act: Actor, email: FailedEmail) -> bool:

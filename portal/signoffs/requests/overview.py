@@ -30,6 +30,7 @@ from portal.signoffs.requests.links import select_message_key
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest, is_for_letter
 from portal.signoffs.requests.service import list_letter_requests
 from portal.signoffs.requests.stage import Stage, get_stage
+from portal.signoffs.rounds.queries import get_round_row
 
 _MAX_ADDRESS_USES: Final = 3
 _IS_LOCKED: Final = SignatureRequest.wrong_codes >= MAX_WRONG_CODES
@@ -52,7 +53,7 @@ def get_signer(
     require_permission(act, Permission.round_remind)
     if round_id is not None and session.get(RollEntry, (round_id, member_id)) is None:
         raise NotFound
-    stage = get_stage(session, letter_id or tally.get_round_row(session, round_id or "").letter_id, member_id)
+    stage = get_stage(session, letter_id or get_round_row(session, round_id or "").letter_id, member_id)
     return SignerView(
         stage,
         members.load_member(session, member_id).names,

@@ -21,7 +21,6 @@ from portal.identity import rate_limits
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
 from portal.members.invitations import signers
-from portal.signoffs import tally
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import IS_MEMBER, RollEntry, Round, is_supporter_id
 from portal.signoffs.requests import accounts, dispatch, links
@@ -33,6 +32,7 @@ from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.models import SignatureRequest, is_for_letter, is_for_round
 from portal.signoffs.requests.stage import Stage, build_draft_stage, build_round_stage, lock_stage
 from portal.signoffs.rounds.frame import get_campaign_assurance
+from portal.signoffs.rounds.queries import build_round_view, get_round_row
 
 __all__ = [
     "MAX_MESSAGE",
@@ -103,7 +103,7 @@ def request_signatures(
     """
     require_permission(act, Permission.round_remind)
     # The exclusive lock on the round stands in for a lock on each roll entry.
-    stage = build_round_stage(tally.build_round_view(session, db.lock_row(session, Round, round_id)))
+    stage = build_round_stage(build_round_view(session, db.lock_row(session, Round, round_id)))
     _require_open(stage, act)
     roll = session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id))
     if not {invitee.member_id for invitee in invitees} <= set(roll):
@@ -270,7 +270,7 @@ def _lock_stage(session: Session, round_id: str | None, letter_id: str | None, m
     if round_id is not None:
         if session.get(RollEntry, (round_id, member_id)) is None:
             raise NotFound
-        letter_id = tally.get_round_row(session, round_id).letter_id
+        letter_id = get_round_row(session, round_id).letter_id
     return lock_stage(session, letter_id or "", member_id)
 
 

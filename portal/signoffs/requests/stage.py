@@ -26,6 +26,7 @@ from portal.signoffs.rounds.frame import (
     has_schedule,
     restrict_to_supporter,
 )
+from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_letter_rounds
 
 
 @dataclass(frozen=True)
@@ -61,7 +62,7 @@ class Stage:
 
 def get_letter_id(session: Session, row: SignatureRequest) -> str:
     """Return the id of the request's letter."""
-    return row.letter_id or tally.get_round_row(session, row.round_id or "").letter_id
+    return row.letter_id or get_round_row(session, row.round_id or "").letter_id
 
 
 def get_request_stage(session: Session, row: SignatureRequest) -> Stage:
@@ -78,7 +79,7 @@ def get_stage(session: Session, letter_id: str, member_id: str) -> Stage:
     """
     view = None
     if row := db.first_or_none(_query_latest_round(session, letter_id, member_id)):
-        view = tally.build_round_view(session, row, reader=member_id)
+        view = build_round_view(session, row, reader=member_id)
         if row.kind == SUPPORTER_KIND:
             return build_supporter_stage(view)
         if view.leads_to_letter:
@@ -128,7 +129,7 @@ def build_draft_stage(session: Session, letter: drafting.LetterView) -> Stage:
     """Return the stage of the companies that are asked for comments. Raises `NotFound` if none can be."""
     if letter.latest is None:
         raise NotFound
-    is_voted_on = any(view.leads_to_letter for view in tally.list_letter_rounds(session, letter.id))
+    is_voted_on = any(view.leads_to_letter for view in list_letter_rounds(session, letter.id))
     return Stage(
         letter.id,
         letter.campaign_id,

@@ -39,11 +39,17 @@ from portal.signoffs.models import (
     RoundState,
     SnapshotEvent,
 )
-from portal.signoffs.offline.pending import require_no_pending_withdrawal
+from portal.signoffs.offline.queries import require_no_pending_withdrawal
 from portal.signoffs.quorum.evaluation import Verdict
 from portal.signoffs.rounds import progress
+from portal.signoffs.rounds.queries import (
+    build_round_view,
+    find_carried_row,
+    get_countersigning,
+    get_roll,
+    get_round_row,
+)
 from portal.signoffs.schedule import changes, snapshots
-from portal.signoffs.tally import get_round_row
 
 MAX_OFFICERS: Final = 20
 MAX_REASON: Final = 2_000
@@ -65,7 +71,7 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
     require_permission(act, Permission.round_close)
     row = db.lock_row(session, Round, round_id)
     drafting.lock_letter(session, row.letter_id)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     if row.state is RoundState.carried:
         return view  # A repeated request, or the deadline closed the round first.
     if act.at >= row.deadline or view.superseded:
@@ -138,12 +144,12 @@ def close_if_finished(session: Session, act: Actor, *, round_id: str) -> None:
     """Carry an open round that may be countersigned, as the system. The caller checks access."""
     row = db.lock_row(session, Round, round_id)
     drafting.lock_letter(session, row.letter_id)
-    if progress.can_countersign_open_round(session, tally.build_round_view(session, row), act.at):
+    if progress.can_countersign_open_round(session, build_round_view(session, row), act.at):
         _mark_carried(session, system_actor(act.at, act.language), row)
 
 
 def _close_if_due(session: Session, act: Actor, row: Round, *, notify: bool = True) -> RoundView:
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     if row.state is not RoundState.open:
         return view
     if view.superseded:
@@ -158,7 +164,7 @@ def _close_if_due(session: Session, act: Actor, row: Round, *, notify: bool = Tr
     session.flush()
     take_snapshot(session, act, row, SnapshotEvent.closed)
     verdict = tally.get_verdict(session, row.id, act.at)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     log.append(session, act, "signoffs:round:lapsed", row.id, {"tally": verdict.tally.as_json()})
     if view.is_gathering:  # Nobody signed, and the letter itself is unaffected.
         return view
@@ -177,7 +183,7 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
         Countersigning(round_id=row.id, state=CountersigningState.open, quorum_lost=False, opened_at=act.at)
     )
     session.flush()
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     take_snapshot(session, act, row, SnapshotEvent.closed)
     verdict = tally.get_verdict(session, row.id, act.at)
     if not verdict.reached:  # Editing a works list does not take the round's lock.
@@ -211,7 +217,7 @@ def _mark_cancelled(
     code, reason = (why, None) if isinstance(why, CloseCode) else (None, why)
     row.close_code, row.close_reason = code, reason
     session.flush()
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     log.append(session, act, "signoffs:round:cancelled", row.id, {})
     emails.notify_members(
         session,
@@ -270,7 +276,7 @@ def list_due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the ids of the open rounds that `close_round_if_due` would close now."""
     require_permission(act, Permission.round_close)
     rows = session.scalars(sa.select(Round).where(Round.state == RoundState.open).order_by(Round.deadline))
-    views = (tally.build_round_view(session, row) for row in rows.all())
+    views = (build_round_view(session, row) for row in rows.all())
     return tuple(
         view.id
         for view in views
@@ -295,7 +301,7 @@ def refuse_countersigning(
     """Return a carried letter to drafting. Package-internal; the caller must hold the round's lock."""
     _mark_refused(session, act, row, reason).quorum_lost = quorum_lost
     session.flush()
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     kind = "signoffs:round:quorum_lost" if quorum_lost else "signoffs:countersigning:refused"
     log.append(session, act, kind, row.id, {})
     template = "signoffs/quorum_lost" if quorum_lost else "signoffs/refused"
@@ -320,7 +326,7 @@ def refuse_countersigning(
 
 def return_if_quorum_lost(session: Session, act: Actor, row: Round) -> None:
     """Return a carried letter to drafting if it has lost its quorum. The caller must lock the round."""
-    countersigning = tally.get_countersigning(session, row)
+    countersigning = get_countersigning(session, row)
     if countersigning is None or countersigning.state is CountersigningState.refused:
         return
     if not tally.get_verdict(session, row.id, act.at).reached:
@@ -340,12 +346,12 @@ def freeze_for_issue(
     campaigns.lock_campaign(
         session, letter.campaign_id
     )  # Locked first, as in `open_round`, because the issue's row references the campaign.
-    carried = tally.find_carried_row(session, letter_id)
+    carried = find_carried_row(session, letter_id)
     if carried is None:
         raise Conflict(msg("The letter has not been approved, or an officer has returned it to drafting."))
     row = db.lock_row(session, Round, carried.id)
     drafting.lock_letter(session, letter_id)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     if row.frozen_at is None:
         _require_issuable(view)
         require_no_pending_withdrawal(session, row.id)
@@ -381,14 +387,12 @@ def release_cancelled_round(
 
     The round's approvals and countersignatures are spent. The caller checks access and logs the action.
     """
-    campaigns.lock_campaign(
-        session, tally.build_round_view(session, get_round_row(session, round_id)).campaign_id
-    )
+    campaigns.lock_campaign(session, build_round_view(session, get_round_row(session, round_id)).campaign_id)
     row = db.lock_row(session, Round, round_id)
     countersigning = _mark_refused(session, act, row, reason)
     countersigning.void_reference, row.frozen_at = reference, None
     session.flush()
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     emails.notify_staff(
         session,
         act,
@@ -427,7 +431,7 @@ def preview_issuance(session: Session, act: Actor, *, round_id: str) -> Issuance
     """
     require_permission(act, Permission.countersignature_read)
     row = get_round_row(session, round_id)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     if row.frozen_at is not None:
         raise Conflict(msg("The letter already has a reference number, so the draft is no longer available."))
     sent_back = view.countersigning is not None and view.countersigning.state is CountersigningState.refused
@@ -439,10 +443,10 @@ def preview_issuance(session: Session, act: Actor, *, round_id: str) -> Issuance
 def _build_snapshot(
     session: Session, at: datetime, row: Round, view: RoundView, verdict: Verdict
 ) -> IssuanceSnapshot:
-    lines, signoffs = tally.get_roll(session, row.id), tally.current_signoffs(session, row.id, at)
+    lines, signoffs = get_roll(session, row.id), tally.current_signoffs(session, row.id, at)
     revision = drafting.load_revision(session, view.revision_id)
     mandate = row.consent_texts["texts"]["mandate"]
-    countersigning = tally.get_countersigning(session, row)
+    countersigning = get_countersigning(session, row)
     return IssuanceSnapshot(
         round_id=row.id,
         letter_id=row.letter_id,

@@ -19,12 +19,12 @@ from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationE
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.signoffs import emails, tally
+from portal.signoffs import emails
 from portal.signoffs.dto import DeadlineExtension, RoundView
 from portal.signoffs.models import IS_MEMBER, DeadlineChange, RollEntry, Round, RoundState, Visibility
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds.closing import MAX_REASON
-from portal.signoffs.tally import get_round_row
+from portal.signoffs.rounds.queries import build_round_view, get_round_row
 
 VISIBILITY_ORDER: Final = (Visibility.names, Visibility.counts, Visibility.nothing)
 """Visibility levels, from least to most restrictive."""
@@ -44,7 +44,7 @@ def extend_round(
     require_permission(act, Permission.round_change)
     row = db.lock_row(session, Round, round_id)
     drafting.lock_letter(session, row.letter_id)
-    _require_running(tally.build_round_view(session, row), act)
+    _require_running(build_round_view(session, row), act)
     if shown != row.deadline:
         raise StaleDataError(
             msg("Another user has changed the deadline. Check the new deadline before you continue.")
@@ -63,7 +63,7 @@ def extend_round(
     session.add(change)
     row.deadline = deadline
     session.flush()
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     log.append(session, act, "signoffs:round:extended", row.id, {"deadline": format_evidence_time(deadline)})
     emails.notify_members(
         session,
@@ -140,7 +140,7 @@ def restrict_visibility(session: Session, act: Actor, *, round_id: str, visibili
     require_permission(act, Permission.round_change)
     row = db.lock_row(session, Round, round_id)
     drafting.lock_letter(session, row.letter_id)
-    _require_running(tally.build_round_view(session, row), act)
+    _require_running(build_round_view(session, row), act)
     if VISIBILITY_ORDER.index(visibility) < VISIBILITY_ORDER.index(row.visibility):
         raise Conflict(
             msg("While signing is open, you can let companies see less about each other, but not more.")
@@ -149,4 +149,4 @@ def restrict_visibility(session: Session, act: Actor, *, round_id: str, visibili
         row.visibility = visibility
         session.flush()
         log.append(session, act, "signoffs:round:tightened", row.id, {"visibility": visibility.value})
-    return tally.build_round_view(session, row)
+    return build_round_view(session, row)

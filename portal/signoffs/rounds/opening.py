@@ -23,7 +23,7 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.readiness.signatory_checks import TYPED_SIGNATORIES
 from portal.members import service as members
-from portal.signoffs import consents, emails, tally
+from portal.signoffs import consents, emails
 from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.models import (
     IS_MEMBER,
@@ -42,6 +42,7 @@ from portal.signoffs.requests.stage import build_supporter_stage
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.frame import takes_supporters
 from portal.signoffs.rounds.preview import OpeningDigests, RoundTerms, compute_opening_digests
+from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row
 from portal.signoffs.rounds.roll import (
     Rule,
     build_roll,
@@ -133,7 +134,7 @@ def open_round(
     if not accept_typed_signatories:
         _reject_typed_signatories(items)
     row = _insert_round(session, act, letter, lines=lines, rule=bound, letter_frame=letter_frame, terms=terms)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     log.append(session, act, "signoffs:round:opened", row.id, _build_log_payload(view, len(lines)))
     lapse_requests(session, act, view)
     _carry_over_supporters(session, act, view)
@@ -205,10 +206,10 @@ def add_to_roll(
     Raises `Conflict` if the round takes no more answers or the member cannot be added.
     """
     require_permission(act, Permission.round_change)
-    letter = drafting.load_letter(session, tally.get_round_row(session, round_id).letter_id)
+    letter = drafting.load_letter(session, get_round_row(session, round_id).letter_id)
     campaigns.lock_campaign(session, letter.campaign_id)
     row = db.lock_row(session, Round, round_id)
-    before = tally.build_round_view(session, row)
+    before = build_round_view(session, row)
     if not before.takes_acts(act.at):
         raise Conflict(msg("Signing has ended, so companies cannot be added."))
     if session.get(RollEntry, (round_id, member_id)) is not None:
@@ -220,11 +221,11 @@ def add_to_roll(
         session, act, campaign_id=letter.campaign_id, member_ids=[member_id], notify=False
     )
     line = replace(build_roll_lines(session, letter.campaign_id, [member_id])[0], added_at=act.at)
-    lines = (*tally.get_roll(session, round_id), line)
+    lines = (*get_roll(session, round_id), line)
     session.add(RollEntry(round_id=round_id, **serialize_roll_line(line)))
     row.extended_roll_digest = digest_roll(lines)
     session.flush()
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     payload = {
         "member": member_id,
         "previous": before.roll_digest,

@@ -29,6 +29,7 @@ from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Decision, Round, RoundState, Signoff, Visibility
 from portal.signoffs.quorum.evaluation import Voter, describe_quorum_rule
 from portal.signoffs.rounds import frame, preflight, readiness
+from portal.signoffs.rounds.queries import get_revision_by_digest
 from portal.signoffs.rounds.readiness import CheckResult, RollFacts, SealFacts
 from portal.signoffs.rounds.roll import (
     Rule,
@@ -272,7 +273,7 @@ def _list_earlier_approvals(
     registry, roll = members.load_members(session, approvals), {line.member_id for line in lines}
     results = []
     for member, (number, digest) in approvals.items():
-        text = tally.get_revision_by_digest(session, letter.id, digest)
+        text = get_revision_by_digest(session, letter.id, digest)
         same = letter.latest is not None and digest == letter.latest.digest
         results.append(
             EarlierApproval(

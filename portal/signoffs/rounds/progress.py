@@ -17,6 +17,7 @@ from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Round, RoundState
 from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
 from portal.signoffs.sign_on.lifecycle import expects_supporters
 from portal.works import service as works
@@ -79,7 +80,7 @@ def can_countersign_open_round(session: Session, view: RoundView, at: datetime) 
 
 
 def _find_new_milestone(session: Session, row: Round, at: datetime) -> Milestone | None:
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     if not view.takes_acts(at) or not (view.has_minimum or view.is_gathering):
         return None
     verdict = tally.get_verdict(session, row.id, at)
@@ -106,7 +107,7 @@ def report_milestone(session: Session, act: Actor, *, round_id: str) -> None:
         return
     counts = tally.get_tally(session, round_id, act.at).as_json()
     log.append(session, act, milestone.log_kind, round_id, {"tally": counts})
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     emails.notify_staff(
         session,
         act,

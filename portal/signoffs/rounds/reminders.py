@@ -30,7 +30,7 @@ from portal.signoffs.dto import ReminderView, RoundView
 from portal.signoffs.models import IS_MEMBER, Reminder, ReminderStage, RollEntry, Round, RoundState
 from portal.signoffs.requests import service as requests
 from portal.signoffs.rounds.extension import get_deadline_extensions
-from portal.signoffs.tally import get_round_row
+from portal.signoffs.rounds.queries import build_round_view, get_round_row
 
 REMINDER_BATCH_SIZE: Final = 200
 """Maximum members reminded per transaction, since nobody can sign while it holds the round's lock."""
@@ -176,7 +176,7 @@ def _load_schedule(session: Session, row: Round) -> _ReminderState:
     settings = association.settings if association else {}
     deadline_changes = get_deadline_extensions(session, [row.id]).get(row.id, ())
     return _ReminderState(
-        view=tally.build_round_view(session, row),
+        view=build_round_view(session, row),
         missing=(),
         sent={},
         days=members.get_vote_reminder_days(settings),

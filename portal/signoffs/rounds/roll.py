@@ -22,6 +22,7 @@ from portal.signoffs.models import Round, RoundState
 from portal.signoffs.quorum.evaluation import VoteChoice, bind_members, evaluate_quorum, parse_rule
 from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.rounds import frame, separation_of_duties
+from portal.signoffs.rounds.queries import find_carried_round
 from portal.signoffs.rounds.readiness import RollFacts, RoundReadinessFacts, SealFacts
 from portal.works import service as works
 
@@ -133,7 +134,7 @@ def collect_readiness_facts(
         if revision
         else (),
         open_round=_find_open_round(session, letter.id) is not None,
-        carried_round=tally.find_carried_round(session, letter.id) is not None,
+        carried_round=find_carried_round(session, letter.id) is not None,
         roll=tuple(
             _collect_member_facts(line, submissions.get(line.member_id), line.member_id in signed_for)
             for line in lines

@@ -16,15 +16,9 @@ from portal.core.actor import Actor
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
 from portal.members import service as members
-from portal.signoffs.models import (
-    Amendment,
-    DeadlineChange,
-    OfflineAnswer,
-    OfflineAnswerOutcome,
-    Reservation,
-    Round,
-    Signoff,
-)
+from portal.signoffs.corrections.models import Amendment
+from portal.signoffs.models import DeadlineChange, Reservation, Round, Signoff
+from portal.signoffs.offline.models import OfflineAnswer, OfflineAnswerOutcome
 
 
 def find_duty_conflict(session: Session, act: Actor, row: Round) -> LazyMessage | None:

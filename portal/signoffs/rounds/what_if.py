@@ -15,6 +15,7 @@ from portal.signoffs.dto import RollLine
 from portal.signoffs.models import Round
 from portal.signoffs.quorum.evaluation import Verdict, VoteChoice, evaluate_quorum
 from portal.signoffs.quorum.shortfall import ApprovalShortfall, compute_shortfall
+from portal.signoffs.rounds.queries import get_roll
 
 
 @dataclass(frozen=True)
@@ -38,7 +39,7 @@ def simulate_approvals(
     row = session.get(Round, round_id)
     if row is None:
         raise NotFound
-    signoffs, lines = tally.current_signoffs(session, round_id, act.at), tally.get_roll(session, round_id)
+    signoffs, lines = tally.current_signoffs(session, round_id, act.at), get_roll(session, round_id)
     votes: Mapping[str, VoteChoice] = {
         member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None
     }

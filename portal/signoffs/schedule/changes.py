@@ -18,6 +18,7 @@ from portal.core.i18n.messages import msg
 from portal.signoffs import tally
 from portal.signoffs.models import Round, RoundState, SnapshotEvent
 from portal.signoffs.quorum.evaluation import evaluate_quorum
+from portal.signoffs.rounds.queries import get_roll, get_round_row
 from portal.signoffs.schedule import snapshots
 from portal.works import service as works
 
@@ -58,7 +59,7 @@ class _LetterState:
 
 def get_letter_changes(session: Session, round_id: str, at: datetime) -> LetterChanges:
     """Return the changes to a letter that is carried and has no number yet. Other rounds have none."""
-    row = tally.get_round_row(session, round_id)
+    row = get_round_row(session, round_id)
     if row.state is not RoundState.carried or row.frozen_at is not None:
         return LetterChanges()
     stored = snapshots.list_snapshots(session, round_id)
@@ -91,7 +92,7 @@ def get_letter_changes(session: Session, round_id: str, at: datetime) -> LetterC
 def _compare(
     session: Session, round_id: str, before: _LetterState, after: _LetterState
 ) -> Iterator[MemberChange]:
-    for line in tally.get_roll(session, round_id):
+    for line in get_roll(session, round_id):
         if line.member_id not in before.approvals:
             continue
         if line.member_id not in after.approvals:
@@ -123,7 +124,7 @@ def _lacks_works(session: Session, row: Round, restrictions: works.Restrictions,
         for member_id, signoff in tally.current_signoffs(session, row.id, at).items()
     }
     votes = {member_id: signoff.voice for member_id, signoff in remaining.items() if signoff.voice}
-    voters = tally.build_voters(tally.get_roll(session, row.id), remaining)
+    voters = tally.build_voters(get_roll(session, row.id), remaining)
     return not evaluate_quorum(row.rule, voters, votes).reached
 
 

@@ -15,6 +15,7 @@ from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import RollEntry, Round, RoundState
 from portal.signoffs.rounds.frame import has_schedule
+from portal.signoffs.rounds.queries import build_round_view
 from portal.works import service as works
 
 
@@ -56,7 +57,7 @@ def report_unsigned_list(session: Session, act: Actor, *, campaign_id: str, memb
         Round.frozen_at.is_(None),
     )
     for row in session.scalars(query).all():
-        view = tally.build_round_view(session, row)
+        view = build_round_view(session, row)
         if view.campaign_id != campaign_id or not view.leads_to_letter:
             continue
         answers = tally.list_signoff_history(session, view.id, member_id)[-1:]

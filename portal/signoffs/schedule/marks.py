@@ -13,8 +13,8 @@ from sqlalchemy.orm import Session
 
 from portal.campaigns.service import CampaignView
 from portal.core.list_annex import METHOD
-from portal.signoffs import tally
 from portal.signoffs.dto import RoundView
+from portal.signoffs.rounds.queries import get_round_row
 from portal.works import service as works
 from portal.works.published_lists import service as published_lists
 
@@ -42,7 +42,7 @@ def load_marks(
 
     With *only*, the test knows the works of just the member with that id.
     """
-    row = tally.get_round_row(session, round_id)
+    row = get_round_row(session, round_id)
     counted = published_lists.list_counted(session, row.frame["published_list"]["check"], row.opened_at, only)
     return lambda member_id, work: published_lists.get_fingerprint(work) in counted.get(member_id, ())
 

@@ -25,8 +25,8 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.text.document import check_line
 from portal.notifications import mailer
-from portal.signoffs import tally
 from portal.signoffs.rounds.frame import get_assurance, get_campaign_assurance
+from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.signoffs.sign_on.models import SignOnLink
 
 MAX_ELIGIBILITY: Final = 300
@@ -75,7 +75,7 @@ def find_obstacle(session: Session, letter_id: str) -> LazyMessage | None:
     letter = drafting.load_letter(session, letter_id)
     if letter.supplements or letter.abandoned_at:
         return msg("A supplement or a discarded letter cannot have a sign-on link.")
-    frames = [view.frame for view in tally.list_letter_rounds(session, letter_id) if view.leads_to_letter]
+    frames = [view.frame for view in list_letter_rounds(session, letter_id) if view.leads_to_letter]
     if Assurance.strict in {get_campaign_assurance(session, letter.campaign_id), *map(get_assurance, frames)}:
         return _STRICT_MESSAGE
     if any(frame.get("layout", 0) < _FIRST_LAYOUT for frame in frames):

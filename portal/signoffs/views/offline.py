@@ -25,6 +25,11 @@ from portal.signoffs.forms.offline import (
     RejectOfflineAnswerForm,
 )
 from portal.signoffs.offline import service as offline
+from portal.signoffs.offline.queries import (
+    get_offline_answer,
+    get_offline_evidence_file,
+    list_offline_answers,
+)
 from portal.signoffs.offline.validation import CHANNEL_LABELS, Channel
 from portal.signoffs.offline.withdrawals import get_withdrawable_approval
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, get_current_digests, get_current_submission
@@ -53,7 +58,7 @@ def heard(round_id: str) -> ResponseReturnValue:
             tally.get_latest_answers(session, round_id),
         )
     )
-    entered = db.read(offline.list_offline_answers, act, round_id=round_id)
+    entered = db.read(list_offline_answers, act, round_id=round_id)
     waiting = {answer.member_id for answer in entered if answer.state == "waiting"}
     answered_directly = {member for member, signoff in answers.items() if signoff.recorded is None}
     return render_template(
@@ -183,7 +188,7 @@ def _render_offline_answer(
     back: RejectOfflineAnswerForm | None,
     problems: tuple[FieldError, ...] = (),
 ) -> ResponseReturnValue:
-    view = db.read(offline.get_offline_answer, act, heard_id=heard_id)
+    view = db.read(get_offline_answer, act, heard_id=heard_id)
     round_ = db.read(service.get_round, act, round_id=view.round_id)
     sent = confirm or back
     confirm = confirm or ConfirmOfflineAnswerForm(formdata=None).binds(heard_id, view.digest)
@@ -241,7 +246,7 @@ def send_back(heard_id: str) -> ResponseReturnValue:
 def heard_file(heard_id: str, number: int) -> ResponseReturnValue:
     """Serve an evidence file, always as a download. Its extension reflects the detected content type."""
     metadata, data = db.read(
-        offline.get_offline_evidence_file,
+        get_offline_evidence_file,
         current_actor(),
         heard_id=heard_id,
         number=number,

@@ -13,7 +13,7 @@ from portal.members.seats.departures import Departure, DepartureKind, list_depar
 from portal.signoffs import tally
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Decision
-from portal.signoffs.offline.pending import PendingWithdrawal, list_pending_withdrawals
+from portal.signoffs.offline.queries import PendingWithdrawal, list_pending_withdrawals
 from portal.signoffs.preconditions import get_removal_error
 from portal.signoffs.requests.service import list_revoked_signers
 

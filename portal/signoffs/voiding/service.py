@@ -31,6 +31,7 @@ from portal.signoffs.preconditions import MAX_REASON, SubmissionRef, get_removal
 from portal.signoffs.quorum.evaluation import VoteChoice
 from portal.signoffs.requests.service import revoke_signer_requests
 from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quorum_lost
+from portal.signoffs.rounds.queries import build_round_view
 from portal.signoffs.seat_check import require_live_seat
 
 VOID_LOG_KIND: Final = "signoffs:signoff:voided"
@@ -53,7 +54,7 @@ def void_approval(
         return build_receipt_view(session, session.get_one(Signoff, voiding.id))
     require_live_seat(session, act, Permission.approval_void)
     close_if_past_deadline(session, act, row)
-    view = tally.build_round_view(session, row)
+    view = build_round_view(session, row)
     if (error := get_void_error(session, view, approval)) is not None:
         raise Conflict(error)
     reason = " ".join(reason.split())

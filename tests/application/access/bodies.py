@@ -30,7 +30,7 @@ from portal.privacy import erasure, retention
 from portal.sending import service as sending
 from portal.signoffs import service as signoffs
 from portal.signoffs.corrections import service as corrections
-from portal.signoffs.offline import service as offline
+from portal.signoffs.offline.queries import get_offline_answer
 from portal.works import service as works
 from tests.application.access import campaign
 from tests.application.access.world import PASSWORD, World
@@ -139,7 +139,7 @@ def _record(world: World) -> Body:
 
 
 def _offline_answer_digest(world: World) -> str:
-    return str(_read(offline.get_offline_answer, heard_id=world.things["own"]["waiting_heard_id"]).digest)
+    return str(_read(get_offline_answer, heard_id=world.things["own"]["waiting_heard_id"]).digest)
 
 
 def _confirm_offline_answer(world: World) -> Body:

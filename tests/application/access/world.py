@@ -32,7 +32,7 @@ from portal.letters import letterhead
 from portal.members import service as members
 from portal.members.registry.logos import describe_image
 from portal.rehearsal import inputs, scenario
-from portal.signoffs import tally
+from portal.signoffs.rounds.queries import get_round_row
 from tests.application.access import campaign
 from tests.application.rows import insert
 from tests.signoffs.requests.helpers import configure
@@ -243,7 +243,7 @@ def _fill(test_world: World, assurance: Assurance) -> None:
 def _sign_on_request(round_id: str, logo: bytes) -> str:
     """Add a pending sign-on request with a stored *logo* to the round's letter, and return its ID."""
     with db.transaction() as session:
-        letter_id = tally.get_round_row(session, round_id).letter_id
+        letter_id = get_round_row(session, round_id).letter_id
         insert(session, "sign_on_link", letter_id=letter_id, token_hash=round_id)
         row = insert(
             session, "sign_on_request", letter_id=letter_id, round_id=round_id, token_hash=round_id,

@@ -17,7 +17,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.corrections import objections
 from portal.signoffs.corrections import service as corrections
-from portal.signoffs.models import Amendment
+from portal.signoffs.corrections.models import Amendment
 from portal.signoffs.rounds import reminders
 from tests.conftest import make_actor
 from tests.signoffs.scenario import AT, CONSENTS, DEADLINE

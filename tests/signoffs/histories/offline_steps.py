@@ -13,6 +13,7 @@ from portal.core.digest import digest_bytes
 from portal.core.ids import new_id
 from portal.members import service as members
 from portal.signoffs.offline import service as offline
+from portal.signoffs.offline.queries import list_offline_answers
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from tests.signoffs.histories.expected import CONFLICT, FORBIDDEN
 from tests.signoffs.histories.setup_steps import BaseCampaignMachine
@@ -83,7 +84,7 @@ class OfflineAnswerRules(BaseCampaignMachine):
         expected_errors |= {FORBIDDEN} if person == entered_by else set()
         pending = [
             entry
-            for entry in db.read(offline.list_offline_answers, self.staff, round_id=round_id)
+            for entry in db.read(list_offline_answers, self.staff, round_id=round_id)
             if (entry.member_id, entry.state) == (self.member(who), "waiting")
         ]
         receipt = self.attempt(

@@ -23,8 +23,14 @@ from portal.core.permissions import Role
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.answers.entry import describe_signer
-from portal.signoffs.models import OfflineAnswer, Signoff
+from portal.signoffs.models import Signoff
 from portal.signoffs.offline import service as offline
+from portal.signoffs.offline.models import OfflineAnswer
+from portal.signoffs.offline.queries import (
+    get_offline_answer,
+    get_offline_evidence_file,
+    list_offline_answers,
+)
 from portal.signoffs.offline.validation import Channel, OfflineAnswerSource
 from portal.signoffs.receipts.document import verify_receipt
 from portal.signoffs.receipts.labels import summarize_receipt
@@ -316,20 +322,18 @@ def test_offline_evidence_is_readable_only_by_own_company_after_confirmation(vot
         replace(voting.signatories[member_id], at=LATER) for member_id in voting.member_ids[:2]
     )
     with pytest.raises(NotFound):
-        db.read(offline.get_offline_answer, signatory, heard_id=entry.id)  # Not confirmed yet.
+        db.read(get_offline_answer, signatory, heard_id=entry.id)  # Not confirmed yet.
     confirm(voting, entry)
     file, data = db.read(
-        offline.get_offline_evidence_file, signatory, heard_id=entry.id, number=1, files=voting.files
+        get_offline_evidence_file, signatory, heard_id=entry.id, number=1, files=voting.files
     )
     assert (file["name"], data) == ("note.pdf", PDF)
     for act, number in ((other, 1), (signatory, 2), (signatory, 0)):
         with pytest.raises(NotFound):
-            db.read(
-                offline.get_offline_evidence_file, act, heard_id=entry.id, number=number, files=voting.files
-            )
+            db.read(get_offline_evidence_file, act, heard_id=entry.id, number=number, files=voting.files)
     with pytest.raises(Forbidden):
-        db.read(offline.get_offline_answer, voting.officers[0], heard_id=entry.id)
-    assert db.read(offline.list_offline_answers, voting.officers[0], round_id=voting.round.id) == ()
+        db.read(get_offline_answer, voting.officers[0], heard_id=entry.id)
+    assert db.read(list_offline_answers, voting.officers[0], round_id=voting.round.id) == ()
 
 
 def test_offline_answer_is_emailed_to_contact_address_if_company_has_no_users(voting):

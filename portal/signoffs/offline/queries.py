@@ -1,0 +1,176 @@
+"""Read offline answers, and find the withdrawals that hold up a letter until they are confirmed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.core.actor import Actor, require_permission
+from portal.core.digest import digest_of
+from portal.core.errors import Conflict, NotFound
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission
+from portal.members import service as members
+from portal.members.seats.authority import EvidenceStore
+from portal.signoffs import tally
+from portal.signoffs.dto import RoundView
+from portal.signoffs.models import Decision, RollEntry
+from portal.signoffs.offline.models import OfflineAnswer, OfflineAnswerOutcome
+from portal.signoffs.preconditions import (
+    get_removal_error,
+)
+
+
+@dataclass(frozen=True)
+class OfflineAnswerView:
+    """An offline answer. ``content`` is from `serialize_answer`; ``files`` have a name, size and digest.
+
+    ``state`` is ``waiting`` (for confirmation), ``confirmed`` or ``returned``.
+    """
+
+    id: str
+    round_id: str
+    member_id: str
+    names: Mapping[str, str]
+    heard: Mapping[str, str]
+    content: Mapping[str, Any]
+    shown: Mapping[str, str | None]
+    files: tuple[Mapping[str, Any], ...]
+    person_id: str
+    person_name: str
+    at: datetime
+    state: str
+    signoff_id: str | None
+    decided_by: str
+    decided_at: datetime | None
+    reason: str
+
+    @property
+    def is_withdrawal(self) -> bool:
+        return bool(self.content["decision"] == Decision.withdraw)
+
+    def is_in_time(self, round_: RoundView, at: datetime) -> bool:
+        """Return True if the round still accepts this kind of answer."""
+        return get_removal_error(round_) is None if self.is_withdrawal else round_.takes_acts(at)
+
+    @property
+    def digest(self) -> str:
+        """The digest of everything that the confirming user reviews."""
+        files = [dict(file) for file in self.files]
+        return digest_of([self.id, dict(self.heard), dict(self.content), dict(self.shown), files])
+
+
+def select_any_answer(round_id: str) -> sa.Exists:
+    """Return an SQL condition that the round has an offline answer, in any state."""
+    return sa.exists().where(OfflineAnswer.round_id == round_id)
+
+
+def list_offline_answers(session: Session, act: Actor, *, round_id: str) -> tuple[OfflineAnswerView, ...]:
+    """Return a round's offline answers, oldest first, or none if the actor may not read them."""
+    if not (act.is_staff and act.may(Permission.heard_read)):
+        return ()
+    return load_offline_answers(session, round_id)
+
+
+def get_offline_answer(session: Session, act: Actor, *, heard_id: str) -> OfflineAnswerView:
+    """Return an offline answer. A member can read only its own confirmed ones."""
+    require_permission(act, Permission.heard_read)
+    row = session.get(OfflineAnswer, heard_id)
+    if row is None:
+        raise NotFound
+    view = to_offline_view(session, row)
+    is_own = view.member_id in members.list_represented_ids(session, act)
+    if not act.is_staff and not (is_own and view.state == "confirmed"):
+        raise NotFound
+    return view
+
+
+def get_offline_evidence_file(
+    session: Session, act: Actor, *, heard_id: str, number: int, files: EvidenceStore
+) -> tuple[Mapping[str, Any], bytes]:
+    """Return the metadata and bytes of an evidence file. *number* starts at 1."""
+    evidence_files = get_offline_answer(session, act, heard_id=heard_id).files
+    if not 1 <= number <= len(evidence_files):
+        raise NotFound
+    return evidence_files[number - 1], files.get(evidence_files[number - 1]["sha256"])
+
+
+@db.cached_query
+def load_offline_answers(
+    session: Session, round_id: str, member_id: str | None = None
+) -> tuple[OfflineAnswerView, ...]:
+    """Return the round's offline answers, or one member's, oldest first. The caller checks access."""
+    query = sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id).order_by(OfflineAnswer.id)
+    if member_id is not None:
+        query = query.where(OfflineAnswer.member_id == member_id)
+    return tuple(to_offline_view(session, row) for row in session.scalars(query))
+
+
+def to_offline_view(session: Session, row: OfflineAnswer) -> OfflineAnswerView:
+    """Convert an `OfflineAnswer` row and its outcome to the DTO. Package-internal."""
+    line = session.get_one(RollEntry, (row.round_id, row.member_id))
+    view = OfflineAnswerView(
+        row.id,
+        row.round_id,
+        row.member_id,
+        line.names,
+        row.heard,
+        row.content,
+        row.shown,
+        tuple(row.files),
+        row.person_id,
+        row.person_name,
+        row.at,
+        "waiting",
+        None,
+        "",
+        None,
+        "",
+    )
+    outcome = session.get(OfflineAnswerOutcome, row.id)
+    if outcome is None:
+        return view
+    return replace(
+        view,
+        state="returned" if outcome.signoff_id is None else "confirmed",
+        signoff_id=outcome.signoff_id,
+        decided_by=outcome.person_name,
+        decided_at=outcome.at,
+        reason=outcome.reason,
+    )
+
+
+@dataclass(frozen=True)
+class PendingWithdrawal:
+    """An unconfirmed offline withdrawal. ``id`` is that of the offline answer."""
+
+    id: str
+    member_id: str
+    names: Mapping[str, str]
+
+
+def list_pending_withdrawals(session: Session, round_id: str) -> tuple[PendingWithdrawal, ...]:
+    """Return the unconfirmed withdrawals of approvals that are still current, oldest first."""
+    is_decided = sa.exists().where(OfflineAnswerOutcome.heard_id == OfflineAnswer.id)
+    query = sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, ~is_decided)
+    pending = []
+    for row in session.scalars(query.order_by(OfflineAnswer.id)).all():
+        if approval_id := row.content.get("withdraws"):
+            latest = tally.list_signoff_history(session, round_id, row.member_id)[-1]
+            if latest.id == approval_id:
+                pending.append(PendingWithdrawal(row.id, row.member_id, latest.act["member"]["names"]))
+    return tuple(pending)
+
+
+def require_no_pending_withdrawal(session: Session, round_id: str) -> None:
+    """Raise `Conflict` while a withdrawal awaits confirmation. The caller must hold the round's lock."""
+    if list_pending_withdrawals(session, round_id):
+        raise Conflict(
+            msg("Staff must confirm or send back the pending withdrawal before the letter can be issued.")
+        )
