@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final, Protocol
 
+from portal.core.files import sync_folder, write_file_atomically
 from portal.core.i18n.messages import LazyMessage, msg
 
 
@@ -66,10 +66,10 @@ class FolderBackend:
         try:
             _make_folders(path.parent)
             if _get_size(path) != len(data):
-                _write_atomically(path, data)
-            # Sync even if the file existed: its writer may not have done so yet.
-            _sync_folder(path.parent)
-            _sync_folder(path.parent.parent)
+                write_file_atomically(path, data, 0o600, replace=True)
+            else:
+                sync_folder(path.parent)  # The file's writer may not have done so yet.
+            sync_folder(path.parent.parent)
         except OSError as error:
             raise StorageUnavailableError(f"{path} cannot be written: {error}") from error
 
@@ -110,25 +110,4 @@ def _make_folders(folder: Path) -> None:
     if not folder.is_dir():
         _make_folders(folder.parent)
         folder.mkdir(exist_ok=True)
-        _sync_folder(folder.parent)
-
-
-def _write_atomically(path: Path, data: bytes) -> None:
-    handle, temporary = tempfile.mkstemp(dir=path.parent, prefix=".")
-    try:
-        with os.fdopen(handle, "wb") as file:
-            file.write(data)
-            file.flush()
-            os.fsync(file.fileno())
-        Path(temporary).replace(path)
-    except BaseException:
-        Path(temporary).unlink(missing_ok=True)
-        raise
-
-
-def _sync_folder(folder: Path) -> None:
-    handle = os.open(folder, os.O_RDONLY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
+        sync_folder(folder.parent)

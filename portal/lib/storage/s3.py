@@ -7,7 +7,7 @@ one. This is safe: only the operator sets the endpoint, and object names are dig
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, Final
@@ -50,11 +50,8 @@ class S3Backend:
                 return None
 
     def remove(self, name: str) -> None:
-        with _translate_errors():
-            try:
-                obstore.delete(self.store, self.prefix + name)
-            except FileNotFoundError:
-                return
+        with _translate_errors(), suppress(FileNotFoundError):
+            obstore.delete(self.store, self.prefix + name)
 
     def names(self) -> Iterator[StoredObject]:
         with _translate_errors():

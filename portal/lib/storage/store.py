@@ -54,7 +54,7 @@ class FileStore:
         """
         data = self.place.read(_digest_to_name(digest))
         if data is None:
-            data = self._brought_back(digest)
+            data = self._restore_quarantined(digest)
         if data is None:
             raise NotFound(msg("A stored file is missing. Contact your administrator."))
         if digest_bytes(data) != digest:
@@ -90,7 +90,7 @@ class FileStore:
         for item in [item for item in self.place.names() if item.since < than]:
             self.place.remove(item.name)
 
-    def _brought_back(self, digest: str) -> bytes | None:
+    def _restore_quarantined(self, digest: str) -> bytes | None:
         data = self.place.below(_QUARANTINE_PREFIX).read(_digest_to_name(digest))
         if data is not None:
             self.place.write(_digest_to_name(digest), data)
@@ -112,7 +112,7 @@ class FileStore:
 
     def may_have_orphans(self, act: Actor) -> bool:
         """Return whether any file is old enough for `sweep`. Read-only."""
-        return next(self._older(self.place, act.at - ORPHAN_MIN_AGE), None) is not None
+        return next(self._iter_older(self.place, act.at - ORPHAN_MIN_AGE), None) is not None
 
     def sweep(self, needed: ReferencedDigests, at: datetime) -> int:
         """Quarantine unreferenced files older than two days, and purge those quarantined a week ago.
@@ -122,13 +122,13 @@ class FileStore:
         """
         quarantine = self.place.below(_QUARANTINE_PREFIX)
         expired, old = (
-            list(self._older(quarantine, at - QUARANTINE_PERIOD)),
-            list(self._older(self.place, at - ORPHAN_MIN_AGE)),
+            list(self._iter_older(quarantine, at - QUARANTINE_PERIOD)),
+            list(self._iter_older(self.place, at - ORPHAN_MIN_AGE)),
         )
         referenced = {_digest_to_name(digest) for digest in needed() if _DIGEST.fullmatch(digest)}
         for name in expired:
             if name in referenced:
-                self._brought_back(_name_to_digest(name))
+                self._restore_quarantined(_name_to_digest(name))
             quarantine.remove(name)
         orphans = [name for name in old if name not in referenced]
         for name in orphans:
@@ -140,7 +140,7 @@ class FileStore:
         return len(orphans)
 
     @staticmethod
-    def _older(place: StorageBackend, than: datetime) -> Iterator[str]:
+    def _iter_older(place: StorageBackend, than: datetime) -> Iterator[str]:
         """Yield the names of older files, including partial writes but not quarantined files."""
         return (
             item.name for item in place.names() if item.since < than and _NAME_OR_PARTIAL.fullmatch(item.name)
