@@ -30,13 +30,13 @@ class FootnoteArea(Generic[NoteT]):
 
     def __init__(self, page: float) -> None:
         """Start an empty area. *page* is the height of the page's content area."""
-        self._most = page - _MIN_TEXT_HEIGHT
-        self._begin()
+        self._max_height = page - _MIN_TEXT_HEIGHT
+        self._start_page()
 
-    def _begin(self) -> None:
+    def _start_page(self) -> None:
         self.height = 0.0
-        self._set: list[tuple[NoteT, int, int, float]] = []
-        self._over: list[tuple[NoteT, int]] = []
+        self._placed: list[tuple[NoteT, int, int, float]] = []
+        self._overflow: list[tuple[NoteT, int]] = []
 
     def needed(self, notes: Sequence[NoteT]) -> float:
         """Return the height that *notes* would add."""
@@ -54,19 +54,19 @@ class FootnoteArea(Generic[NoteT]):
 
     def emptied(self) -> list[tuple[NoteT, int, int, float]]:
         """Return this page's (note, first line, end, height) items, top down, and start the next page."""
-        placed, overflow = self._set, self._over
-        self._begin()
+        placed, overflow = self._placed, self._overflow
+        self._start_page()
         for note, start in overflow:
-            self._put(note, start, self._most - self.height)
+            self._put(note, start, self._max_height - self.height)
         return placed
 
     def _put(self, note: NoteT, start: int, available: float) -> None:
         gap = 0.0 if self.height else FOOTNOTE_GAP
-        fitting = 0 if self._over else max(0, int((available - gap) / note.leading))
+        fitting = 0 if self._overflow else max(0, int((available - gap) / note.leading))
         end = min(note.count, start + fitting)
         if end > start:
             height = (end - start) * note.leading + (note.after if end == note.count else 0.0)
-            self._set.append((note, start, end, height))
+            self._placed.append((note, start, end, height))
             self.height += gap + height
         if end < note.count:
-            self._over.append((note, end))
+            self._overflow.append((note, end))

@@ -93,7 +93,7 @@ class JustifiedTextBlock(RichTextBlock):
             width = self._widths[start, end] = super()._width(start, end) - _SQUEEZE * squeezes
         return width
 
-    def _filled(self, available: float) -> list[str]:
+    def _fill_lines(self, available: float) -> list[str]:
         atoms = self._atoms
         ends = [*accumulate(map(len, atoms))]
 
@@ -121,7 +121,7 @@ class JustifiedTextBlock(RichTextBlock):
         line = line.rstrip()
         return available - self._width(at, at + len(line)) > _MAX_GAP * (sum(map(is_full_width, line)) - 3)
 
-    def _broken(self, available: float) -> list[str]:
+    def _break_lines(self, available: float) -> list[str]:
         self._atoms = self._split()
         self._texts = self._fill_without_runt(available)
         self._atoms, self._widths = [], {}
@@ -129,10 +129,10 @@ class JustifiedTextBlock(RichTextBlock):
 
     def _fill_without_runt(self, available: float) -> list[str]:
         """Break the text into lines, a little narrower if that avoids a last line of a few characters."""
-        best = self._filled(available)
+        best = self._fill_lines(available)
         if len(best) > 1 and len(best[-1].rstrip()) <= _RUNT_LENGTH:
             for less in (1000, 2000, 3000):
-                tried = self._filled(available - less)
+                tried = self._fill_lines(available - less)
                 if len(tried) == len(best) and len(tried[-1].rstrip()) > _RUNT_LENGTH:
                     return tried
         return best

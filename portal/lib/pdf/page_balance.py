@@ -11,7 +11,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
-from portal.lib.pdf.pagination import FlowBlock, PageBreak, PageFrame, Paginator, PlacedBlock
+from portal.lib.pdf.canvas import PdfCanvas
+from portal.lib.pdf.pagination import FlowBlock, PageBreak, PageFrame, Paginator, PlacedBlock, TextBlock
 
 MIN_PAGE_CONTENT: Final = 72.0
 """A page with less content than this, in points, is nearly empty. It is about five lines of body text."""
@@ -19,6 +20,9 @@ _TIGHTER_SPACING: Final = (0.8, 0.6)
 _STEP: Final = 15.0
 
 _Measured = tuple[FlowBlock, list[float]]
+_KEPT_LINES: Final = 3
+_MAX_WHOLE_HEIGHT: Final = 200.0
+"""Another kind of block, such as a table, is kept whole if it is no taller than this, in points."""
 
 
 class OptionalPageBreak(PageBreak):
@@ -146,3 +150,40 @@ def _paginate_part(part: Sequence[_Measured], frame: PageFrame) -> _PartPaginato
         if len(adjusted.result) <= count and not adjusted.ends_sparse:
             return adjusted
     return plain
+
+
+@dataclass
+class _LineRange(FlowBlock):
+    """Consecutive lines of a measured paragraph."""
+
+    block: TextBlock
+    lines: range
+    before: float = 0.0
+    after: float = 0.0
+    keep: bool = False
+
+    def measure(self, width: float) -> list[float]:
+        del width
+        return [self.block.leading] * len(self.lines)
+
+    def least(self) -> tuple[int, int]:
+        return (len(self.lines), len(self.lines)) if self.keep else (2, 1)
+
+    def notes(self, start: int, end: int) -> Sequence[TextBlock]:
+        return self.block.notes(self.lines.start + start, self.lines.start + end)
+
+    def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
+        self.block.draw(sheet, x, top, self.lines.start + start, self.lines.start + end)
+
+
+def keep_end_with_next(block: FlowBlock, width: float) -> list[FlowBlock]:
+    """Return blocks that print as *block* does, and whose end stays on the page of whatever follows."""
+    heights = block.measure(width)
+    split = len(heights) - _KEPT_LINES
+    if isinstance(block, TextBlock) and split >= 2 and not block.whole:
+        return [
+            _LineRange(block, range(split), before=block.before),
+            _LineRange(block, range(split, len(heights)), after=block.after, keep=True),
+        ]
+    block.keep = sum(heights) <= _MAX_WHOLE_HEIGHT
+    return [block]

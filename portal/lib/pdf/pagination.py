@@ -47,7 +47,10 @@ class BlockTooTallError(ValueError):
 
 
 class FlowBlock(Protocol):
-    """Content that flows across pages. Lengths are in points."""
+    """Content that flows across pages. Lengths are in points.
+
+    By default, a block repeats nothing on a new page and may break after any slice.
+    """
 
     before: float
     after: float
@@ -61,16 +64,19 @@ class FlowBlock(Protocol):
 
     def again(self, start: int) -> float:
         """Return the height of what is repeated above slice *start* when it starts a page."""
+        del start
+        return 0.0
 
     def foot(self, end: int) -> int:
         """Return the last allowed page break at or before slice *end*."""
+        return end
 
     def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
         """Draw the slices from *start* to *end* below *top*."""
 
 
 @dataclass
-class TextBlock:
+class TextBlock(FlowBlock):
     """A paragraph, heading or list item.
 
     `label` is drawn at `label_indent` on the first line, and the text is indented by `indent`. `language_tag`
@@ -104,10 +110,10 @@ class TextBlock:
     def measure(self, width: float) -> list[float]:
         available = (width - self.indent - self.narrow) * 1000 / self.size
         self._lines = []
-        self._check()
-        broken, at = self._broken(available), 0
+        self._check_printable()
+        broken, at = self._break_lines(available), 0
         for number, line in enumerate(broken, 1):
-            runs = self._set(at, line.rstrip(" \u3000\n"))
+            runs = self._shape_line(at, line.rstrip(" \u3000\n"))
             at += len(line)
             wide = total_width(runs)
             justified = self.justify and number < len(broken) and not line.endswith("\n")
@@ -118,16 +124,16 @@ class TextBlock:
             self._lines.append((runs, self.indent + offset * self.size / 1000, extra))
         return [self.leading] * len(self._lines)
 
-    def _broken(self, available: float) -> list[str]:
+    def _break_lines(self, available: float) -> list[str]:
         """Break the text into lines, narrowing them if that avoids a very short last line.
 
         The narrowing applies only to Japanese or justified text.
         """
-        best = self._filled(available)
+        best = self._fill_lines(available)
         if not self.justify and self.style.language != "ja":
             return best
         for less in (0, 1000, 2000):
-            tried = self._filled(available - less) if less else best
+            tried = self._fill_lines(available - less) if less else best
             if len(tried) < 2 or len(tried[-1].rstrip()) > _RUNT_LENGTH:
                 return tried if len(tried) == len(best) else best
         return best
@@ -144,15 +150,15 @@ class TextBlock:
         del start, end
         return ()
 
-    def _check(self) -> None:
+    def _check_printable(self) -> None:
         """Reject unprintable text before line breaking, so that the error names the whole line."""
         for whole in self.text.split("\n"):
             self.style.runs(whole)
 
-    def _filled(self, room: float) -> list[str]:
-        return list(line_breaks.break_lines_cached(self.text, self.style, room))
+    def _fill_lines(self, available: float) -> list[str]:
+        return list(line_breaks.break_lines_cached(self.text, self.style, available))
 
-    def _set(self, at: int, line: str) -> tuple[GlyphRun, ...]:
+    def _shape_line(self, at: int, line: str) -> tuple[GlyphRun, ...]:
         """Shape the line that starts at offset *at* in the text."""
         del at
         return self.style.runs(line)
@@ -161,15 +167,8 @@ class TextBlock:
         count = len(self._lines)
         return (count, count) if self.whole or count <= 3 else (2, 2)
 
-    def again(self, start: int) -> float:
-        del start
-        return 0.0
-
-    def foot(self, end: int) -> int:
-        return end
-
     def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
-        with sheet.marked(self._element(sheet, top)):
+        with sheet.marked(self._get_element(sheet, top)):
             for number in range(start, end):
                 runs, offset, extra = self._lines[number]
                 y = self._baseline(top, number - start)
@@ -177,7 +176,7 @@ class TextBlock:
                     self._draw_label(sheet, x, y)
                 sheet.text(x + offset, y, runs, self.size, colour=self.colour, extra=extra)
 
-    def _element(self, sheet: PdfCanvas, top: float) -> StructureNode:
+    def _get_element(self, sheet: PdfCanvas, top: float) -> StructureNode:
         """Return the block's structure element, creating it when the first line is drawn."""
         if self._node is None:
             parent = self.parent(sheet) if self.parent else sheet.tags.root
@@ -242,9 +241,8 @@ def _classify_script(text: str) -> str:
 def _justification_gap(runs: Sequence[GlyphRun], slack: float) -> float:
     """Return the space to add after each full-width glyph to justify a line, or 0 if it is too wide."""
     last = runs[-1].glyphs[-1] if runs else None
-    gap_count = count_stretchable_glyphs(runs) - (
-        1 if last and last.advance >= _FULL_WIDTH else 0
-    )  # No gap follows the last glyph.
+    # No gap follows the last glyph.
+    gap_count = count_stretchable_glyphs(runs) - (1 if last and last.advance >= _FULL_WIDTH else 0)
     if gap_count < _MIN_GAPS or slack <= 0:
         return 0.0
     gap = slack / gap_count
@@ -252,7 +250,7 @@ def _justification_gap(runs: Sequence[GlyphRun], slack: float) -> float:
 
 
 @dataclass
-class DrawingBlock:
+class DrawingBlock(FlowBlock):
     """An unsplittable block that is drawn by the callback ``paint(sheet, x, top)``."""
 
     height: float
@@ -269,13 +267,6 @@ class DrawingBlock:
 
     def least(self) -> tuple[int, int]:
         return 1, 1
-
-    def again(self, start: int) -> float:
-        del start
-        return 0.0
-
-    def foot(self, end: int) -> int:
-        return end
 
     def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
         del start, end
@@ -336,11 +327,11 @@ class Paginator:
 
     def turn(self) -> None:
         if not self.empty:
-            self._end()
+            self._place_footnotes()
             self.pages.append([])
             self._y = self._frame.top
 
-    def _end(self) -> None:
+    def _place_footnotes(self) -> None:
         """Place the footnotes of the current page."""
         top = self._frame.bottom + self._foot.height
         if self._foot.height:
@@ -352,10 +343,10 @@ class Paginator:
 
     def finish(self) -> list[list[PlacedBlock]]:
         """Return all pages, adding more if a footnote continues past the last one."""
-        self._end()
+        self._place_footnotes()
         while self._foot.height:
             self.pages.append([])
-            self._end()
+            self._place_footnotes()
         return self.pages if self.pages[-1] else self.pages[:-1]
 
     def noted(self, block: FlowBlock, start: int, end: int) -> float:
@@ -384,7 +375,7 @@ class Paginator:
         least, last = self.get_least(block, count)
         while start < count:
             repeated = block.again(start) if self.empty or start else 0.0
-            end = self._fitting(block, heights, start, self.room - repeated)
+            end = self._find_fitting_end(block, heights, start, self.room - repeated)
             if end < count:
                 end = block.foot(min(end, count - last))  # Avoid widows and stranded group headings.
             if end - start < (least if start == 0 else 1):
@@ -392,9 +383,7 @@ class Paginator:
                     self.turn()
                     continue
                 if heights[start] + repeated > self._frame.top - self._frame.bottom + 0.01:
-                    raise BlockTooTallError(
-                        _longest_string(block, start)
-                    )  # It would be clipped at the edge of the page.
+                    raise BlockTooTallError(_longest_string(block, start))  # It would be clipped.
                 end = max(end, min(count, start + 1))
             self.pages[-1].append(PlacedBlock(block, self._y, start, end))
             self.advance(sum(heights[start:end]) + repeated)
@@ -404,7 +393,9 @@ class Paginator:
                 self.turn()
         self._y -= self.scale_gap(block.after)
 
-    def _fitting(self, block: FlowBlock, heights: Sequence[float], start: int, available: float) -> int:
+    def _find_fitting_end(
+        self, block: FlowBlock, heights: Sequence[float], start: int, available: float
+    ) -> int:
         end = start
         while end < len(heights) and heights[end] + self.noted(block, start, end + 1) <= available:
             available -= heights[end]

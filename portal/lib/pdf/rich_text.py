@@ -85,12 +85,12 @@ class RichTextBlock(TextBlock):
     def notes(self, start: int, end: int) -> list[TextBlock]:
         return [piece.note for line in self._parts[start:end] for piece, _ in line if piece.note is not None]
 
-    def _check(self) -> None:
+    def _check_printable(self) -> None:
         for piece in self.pieces:
             for whole in piece.text.split("\n"):
                 piece.style.runs(whole)
 
-    def _filled(self, available: float) -> list[str]:
+    def _fill_lines(self, available: float) -> list[str]:
         return line_breaks.fill_lines(self._split(), self._width, available)
 
     def _split(self) -> list[str]:
@@ -107,7 +107,7 @@ class RichTextBlock(TextBlock):
             at += len(atom)
         return parts
 
-    def _within(self, start: int, end: int) -> list[tuple[TextSpan, str]]:
+    def _slice_spans(self, start: int, end: int) -> list[tuple[TextSpan, str]]:
         """Return each span's part of the text between two offsets."""
         parts: list[tuple[TextSpan, str]] = []
         for number in range(max(bisect_right(self._starts, start) - 1, 0), len(self.pieces)):
@@ -122,22 +122,22 @@ class RichTextBlock(TextBlock):
         piece = self.pieces[number]
         if end <= self._starts[number] + len(piece.text):
             return piece.style.width(self.text[start:end])
-        return sum(piece.style.width(text) for piece, text in self._within(start, end))
+        return sum(piece.style.width(text) for piece, text in self._slice_spans(start, end))
 
-    def _set(self, at: int, line: str) -> tuple[GlyphRun, ...]:
+    def _shape_line(self, at: int, line: str) -> tuple[GlyphRun, ...]:
         if has_right_to_left(line):
             parts = [
                 (piece, tuple(piece.style.shaped(text, rightward)))
                 for start, end, rightward in find_visual_spans(line)
-                for piece, text in self._within(at + start, at + end)[:: 1 if rightward else -1]
+                for piece, text in self._slice_spans(at + start, at + end)[:: 1 if rightward else -1]
             ]
         else:
-            parts = [(piece, piece.style.runs(text)) for piece, text in self._within(at, at + len(line))]
+            parts = [(piece, piece.style.runs(text)) for piece, text in self._slice_spans(at, at + len(line))]
         self._parts.append(parts)
         return tuple(run for _, runs in parts for run in runs)
 
     def draw(self, sheet: PdfCanvas, x: float, top: float, start: int, end: int) -> None:
-        node = self._element(sheet, top)
+        node = self._get_element(sheet, top)
         for number in range(start, end):
             y = self._baseline(top, number - start)
             _, offset, extra = self._lines[number]
@@ -176,9 +176,11 @@ class RichTextBlock(TextBlock):
         if is_skewed:
             sheet.put("Q")
         elif piece.dotted:
-            self._dots(sheet, x, y, runs, extra)
+            self._draw_emphasis_dots(sheet, x, y, runs, extra)
 
-    def _dots(self, sheet: PdfCanvas, x: float, y: float, runs: Sequence[GlyphRun], extra: float) -> None:
+    def _draw_emphasis_dots(
+        self, sheet: PdfCanvas, x: float, y: float, runs: Sequence[GlyphRun], extra: float
+    ) -> None:
         """Draw a dot above each Japanese letter or digit, as a zero-length line with round caps."""
         red, green, blue = self.colour
         out = [f"q 1 J {self.size * _DOT_DIAMETER:.2f} w {red:g} {green:g} {blue:g} RG"]

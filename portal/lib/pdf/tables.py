@@ -89,22 +89,22 @@ class TableBlock:
         """Wrap every cell once and return the row heights. The first includes the header."""
         del width  # The columns have fixed widths.
         self._laid, self._heights, self._owner = {}, [], []
-        look, owner = self.look, -1
+        look, group_row = self.look, -1
         widths = [(column.width - look.gutter) * 1000 / look.size for column in self.columns]
         single = look.leading + look.pad * 2
         for number, row in enumerate(self.rows):
             if isinstance(row, GroupHeading):
-                owner = number
+                group_row = number
                 title = self._wrap(row.title, self._span() - self._note_width(row), self._style(row))
                 self._laid[number] = [title]
                 self._heights.append(len(title) * look.leading + look.pad * 2 + look.pad * 2)
             elif self._fits(row, widths):
                 self._heights.append(single)
             else:
-                laid = [self._cell(cell, column) for cell, column in zip(row, self.columns, strict=True)]
-                self._laid[number] = laid
-                self._heights.append(max(map(len, laid)) * look.leading + look.pad * 2)
-            self._owner.append(owner)
+                wrapped = [self._cell(cell, column) for cell, column in zip(row, self.columns, strict=True)]
+                self._laid[number] = wrapped
+                self._heights.append(max(map(len, wrapped)) * look.leading + look.pad * 2)
+            self._owner.append(group_row)
         if not self._heights:
             return []
         return [self._heights[0] + self._head_height(), *self._heights[1:]]
@@ -131,7 +131,7 @@ class TableBlock:
         """Return the height that is repeated on a continuation page beginning at row *start*."""
         if start == 0:
             return 0.0  # The first row's height includes the header.
-        group = self._goes_on(start)
+        group = self._get_continued_group(start)
         return self._head_height() + (self._group_height(group) if group is not None else 0.0)
 
     def foot(self, end: int) -> int:
@@ -149,15 +149,15 @@ class TableBlock:
             left -= 1
         return left or end
 
-    def _goes_on(self, start: int) -> GroupHeading | None:
+    def _get_continued_group(self, start: int) -> GroupHeading | None:
         """Return the group that continues at row *start*, or None if that row is its heading."""
-        owner = self._owner[start]
-        row = self.rows[owner] if 0 <= owner < start else None
+        group_row = self._owner[start]
+        row = self.rows[group_row] if 0 <= group_row < start else None
         return row if isinstance(row, GroupHeading) else None
 
     def _group_height(self, group: GroupHeading) -> float:
         title = self._wrap(
-            self._again_title(group), self._span() - self._note_width(group), self._style(group)
+            self._get_continued_title(group), self._span() - self._note_width(group), self._style(group)
         )
         return len(title) * self.look.leading + self.look.pad * 4
 
@@ -165,7 +165,7 @@ class TableBlock:
         default = self.look.head_style
         return get_font_family(default.style, group.language) if group.language else default
 
-    def _again_title(self, group: GroupHeading) -> str:
+    def _get_continued_title(self, group: GroupHeading) -> str:
         return f"{group.title}  {self.look.continued}".rstrip()
 
     def _note_width(self, group: GroupHeading) -> float:
@@ -198,9 +198,9 @@ class TableBlock:
         available = width * 1000 / self.look.size
         if "\n" not in text and style.width(text) <= available:
             return [text]
-        return [line for part in text.split("\n") for line in self._wrapped(part, width, style)]
+        return [line for part in text.split("\n") for line in self._wrap_line(part, width, style)]
 
-    def _wrapped(self, text: str, width: float, style: FontFamily) -> list[str]:
+    def _wrap_line(self, text: str, width: float, style: FontFamily) -> list[str]:
         lines = wrap_to_width(text, style, self.look.size, width)
         # A lone character would not be read as part of the name above.
         if len(lines) > 1 and len(lines[-1]) == 1:
@@ -217,11 +217,11 @@ class TableBlock:
         y = top - self._head_height()
         self._draw_head(sheet, x, top, first=start == 0)
         rules = [_rule_operators(x, top, right, 0.8, BLACK), _rule_operators(x, y, right, 0.4, BLACK)]
-        group = self._goes_on(start) if start else None
+        group = self._get_continued_group(start) if start else None
         if group is not None:
             available = self._span() - self._note_width(group)
             with sheet.artifact("Pagination"):
-                title = self._wrap(self._again_title(group), available, self._style(group))
+                title = self._wrap(self._get_continued_title(group), available, self._style(group))
                 self._draw_group(sheet, x, y, title, replace(group, note=""))
             y -= self._group_height(group)
             rules.append(_rule_operators(x, y, right, 0.25, HAIRLINE_GREY))
@@ -262,7 +262,7 @@ class TableBlock:
         return top - look.pad - line * look.leading - (look.leading + look.size * 0.68) / 2
 
     def _draw_rows(self, sheet: PdfCanvas, x: float, y: float, rows: range) -> None:
-        pen, prefixes = sheet.ink.pen(self.look.style, self.look.size), self._beginnings(x)
+        pen, prefixes = sheet.ink.pen(self.look.style, self.look.size), self._get_column_prefixes(x)
         for number in rows:
             row = self.rows[number]
             node = self._node.add("TR") if self._node else None
@@ -271,15 +271,15 @@ class TableBlock:
                 with sheet.marked(head) if head else nullcontext():
                     self._draw_group(sheet, x, y, self._laid[number][0], row)
             elif node or not prefixes or number in self._laid:
-                laid = self._laid.get(number) or [[str(cell)] for cell in row]
-                self._draw_row(sheet, x, y, row, laid, node)
+                wrapped = self._laid.get(number) or [[str(cell)] for cell in row]
+                self._draw_row(sheet, x, y, row, wrapped, node)
             else:  # The fast path for most rows of a long table. The output is the same as `_draw_row`.
                 baseline = f"{self._baseline(y, 0):.2f}"
                 for prefix, cell in zip(prefixes, row, strict=True):
                     sheet.put(f"{prefix} {baseline} Tm{pen(str(cell))} ET")
             y -= self._heights[number]
 
-    def _beginnings(self, x: float) -> list[str]:
+    def _get_column_prefixes(self, x: float) -> list[str]:
         """Return each column's operator prefix, or an empty list if that depends on the cell."""
         prefixes = []
         for column in self.columns:
@@ -295,11 +295,11 @@ class TableBlock:
         x: float,
         y: float,
         row: PdfRow,
-        laid: list[list[str]],
+        wrapped: list[list[str]],
         node: StructureNode | None,
     ) -> None:
         look = self.look
-        for column, cell, lines in zip(self.columns, row, laid, strict=True):
+        for column, cell, lines in zip(self.columns, row, wrapped, strict=True):
             _, style = self._read(cell)
             at = self._edge(x, column)
             pen, operators = sheet.ink.pen(style, look.size), []

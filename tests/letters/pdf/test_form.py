@@ -101,7 +101,7 @@ def test_japanese_salutation_and_closing_are_in_their_conventional_positions(tex
 def test_line_does_not_break_between_exhibit_and_its_number():
     block = TextLayout("en").build_plain_paragraph("See also Exhibit 1.")
     block.measure(block.style.width("See also Exhibit ") * block.size / 1000)
-    assert block._filled(block.style.width("See also Exhibit ")) == ["See also ", "Exhibit 1."]
+    assert block._fill_lines(block.style.width("See also Exhibit ")) == ["See also ", "Exhibit 1."]
 
 
 def test_the_signature_is_never_alone_on_a_page():

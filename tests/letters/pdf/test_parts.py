@@ -206,4 +206,4 @@ def test_name_in_two_scripts_leads_with_the_script_of_the_text(name, english, ja
 def test_line_does_not_break_inside_a_citation(citation):
     block = LetterText(LayoutContext(RECORD), "en").build_plain_paragraph(f"As stated under {citation}")
     block.measure(WIDTH)
-    assert block._filled(block.style.width(block.text) - 1) == ["As stated under ", citation]
+    assert block._fill_lines(block.style.width(block.text) - 1) == ["As stated under ", citation]

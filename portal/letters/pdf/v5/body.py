@@ -27,7 +27,7 @@ from portal.letters.pdf.v5.signature import layout_signature_block
 from portal.letters.pdf.v5.text import JAPANESE_CLOSINGS, TextLayout
 from portal.letters.record.supporters import count_supporters
 from portal.lib.pdf.canvas import GREY, get_serif_family
-from portal.lib.pdf.keep import keep_end_with_next
+from portal.lib.pdf.page_balance import keep_end_with_next
 from portal.lib.pdf.pagination import FlowBlock, PageBreak
 from portal.signoffs.rounds.coalition import render_coalition_paragraph
 

@@ -135,7 +135,7 @@ class _Cell:
 
 
 @dataclass
-class _RowsBlock:
+class _RowsBlock(FlowBlock):
     """The rows of a list. A short list stays on one page, and a long one repeats its ``heading``."""
 
     rows: Sequence[DrawingBlock]
@@ -153,9 +153,6 @@ class _RowsBlock:
 
     def again(self, start: int) -> float:
         return self.heading.height + 6 if start else 0.0
-
-    def foot(self, end: int) -> int:
-        return end
 
     def text(self, start: int) -> str:
         """Return a row's longest name, for the error if the row is taller than a page."""
