@@ -64,13 +64,13 @@ def render_certificate_pdf(record: Mapping[str, Any], images: Iterable[PdfImage]
         raise ValueError("a certificate is made from the full record")
     letter = _CertificateContext(record, {image.digest: image for image in images})
     title = f"{label('certificate', letter.main)} {letter.reference}"
-    about = PdfMetadata(
+    metadata = PdfMetadata(
         title=f"{REHEARSAL_STAMP} {title}" if letter.rehearsal else title,
         author=str(letter.one(record["association"]["names"], letter.main)),
         language=letter.main,
         made_at=datetime.combine(letter.day, time(), UTC),
     )
-    sheet = PdfCanvas(about, letter.size)
+    sheet = PdfCanvas(metadata, letter.size)
     pages = paginate_blocks(_layout_certificate(letter), letter.frame)
     draw_pages(
         sheet, pages, letter.frame, PageDecorator(letter, multilingual_label("internal", letter.languages))
@@ -277,7 +277,7 @@ def _build_answers_table(letter: LayoutContext, rows: Sequence[PdfRow]) -> Table
         )
         for head, width in zip(("number", "name", "answer_evidence"), _WIDTHS, strict=True)
     ]
-    look = PdfTableStyle(
+    table_style = PdfTableStyle(
         get_sans_family(letter.main),
         get_serif_family(letter.main, bold=True),
         _SIZE,
@@ -285,7 +285,7 @@ def _build_answers_table(letter: LayoutContext, rows: Sequence[PdfRow]) -> Table
         pad=3,
         gutter=_GUTTER,
     )
-    return TableBlock(columns, rows, look, before=2, after=8)
+    return TableBlock(columns, rows, table_style, before=2, after=8)
 
 
 def _build_digests_table(letter: LayoutContext) -> TableBlock:

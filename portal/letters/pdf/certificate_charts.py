@@ -148,10 +148,10 @@ def _build_categories_chart(letter: LayoutContext, summary: Mapping[str, Any], n
 
 
 def _build_approvals_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
-    acts = [
+    changes = [
         (datetime.fromisoformat(change["at"]), int(change["standing"])) for change in summary["approvals"]
     ]
-    needed, standing = summary["needed"], acts[-1][1]
+    needed, approved = summary["needed"], changes[-1][1]
     deadline = datetime.fromisoformat(summary["deadline"])
     languages, main = letter.languages, letter.main
 
@@ -159,29 +159,29 @@ def _build_approvals_chart(letter: LayoutContext, summary: Mapping[str, Any], na
         return format_short_date(at.astimezone(UTC).date(), main)
 
     approvals = ApprovalHistory(
-        acts=acts,
+        acts=changes,
         opened=datetime.fromisoformat(summary["opened_at"]),
         deadline=deadline,
-        until=max(acts[-1][0], deadline),
+        until=max(changes[-1][0], deadline),
         needed=needed,
         roll=int(letter.record["quorum"]["tally"]["roll"]),
     )
     words = ApprovalCaptions(
-        approvals=f"{multilingual_label('tally_approved', languages)} {standing}",
+        approvals=f"{multilingual_label('tally_approved', languages)} {approved}",
         quorum=f"{multilingual_label('picture_quorum_line', languages)} {needed}",
         deadline=f"{multilingual_label('picture_deadline', languages)} {day(deadline)}",
         day=day,
     )
-    daily_counts = "; ".join(f"{day(at)}: {count}" for at, count in _get_daily_counts(acts))
+    daily_counts = "; ".join(f"{day(at)}: {count}" for at, count in _get_daily_counts(changes))
     chart_labels = _build_chart_labels(
         letter, name, f"{daily_counts}. {words.deadline}" + (f". {words.quorum}" if needed else "")
     )
     return timelines.draw_approvals_over_time(approvals, said=chart_labels, words=words, width=_CHART_WIDTH)
 
 
-def _get_daily_counts(acts: list[tuple[datetime, int]]) -> list[tuple[datetime, int]]:
+def _get_daily_counts(changes: list[tuple[datetime, int]]) -> list[tuple[datetime, int]]:
     """Return the final count for each day (UTC) on which it changed."""
-    days = {at.astimezone(UTC).date(): (at, count) for at, count in acts}
+    days = {at.astimezone(UTC).date(): (at, count) for at, count in changes}
     return list(days.values())
 
 
@@ -223,13 +223,13 @@ def _format_day(letter: LayoutContext, at: str | None) -> str:
 
 
 def _build_stages_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
-    rungs = [
+    markers = [
         StageMarker(stage["words"][letter.main], _format_day(letter, stage["at"]), stage["here"])
         for stage in summary["stages"]
     ]
-    description = "; ".join(f"{rung.when}: {rung.label}" for rung in rungs if rung.when)
+    description = "; ".join(f"{marker.when}: {marker.label}" for marker in markers if marker.when)
     return timelines.draw_stages(
-        rungs, said=_build_chart_labels(letter, name, description), width=_CHART_WIDTH
+        markers, said=_build_chart_labels(letter, name, description), width=_CHART_WIDTH
     )
 
 

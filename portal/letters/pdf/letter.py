@@ -26,7 +26,7 @@ from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.images import JpegImage, PdfImage
 from portal.lib.pdf.metadata import PdfAttachment, PdfMetadata
 from portal.lib.pdf.page_balance import paginate_balanced
-from portal.lib.pdf.pagination import FlowBlock, PageBreak, PlacedBlock, draw_pages, paginate_blocks
+from portal.lib.pdf.pagination import FlowBlock, PageBreak, draw_pages, paginate_blocks
 from portal.lib.pdf.text.typesetter import Typesetter, use_typesetter
 
 
@@ -75,7 +75,8 @@ def _draw_letter(letter: LayoutContext, schedule_csv: bytes) -> PdfCanvas:
         read_schedule(schedule_csv, escaped=is_schedule_escaped(letter.record)) if letter.has_schedule else ()
     )
     pages = paginate(layout_letter(letter, works), letter.frame)
-    draw_pages(sheet, pages, letter.frame, _get_decorator(letter, pages))
+    decorator = RunningHeads(letter, pages) if letter.layout >= 5 else PageDecorator(letter)
+    draw_pages(sheet, pages, letter.frame, decorator)
     return sheet
 
 
@@ -87,10 +88,6 @@ def render_text_pdf(projection: Mapping[str, Any], pictures: Iterable[PdfImage] 
         sheet = PdfCanvas(_build_metadata(letter), letter.size)
         draw_pages(sheet, pages, letter.frame, RunningHeads(letter, pages))
         return sheet.finish()
-
-
-def _get_decorator(letter: LayoutContext, pages: Sequence[Sequence[PlacedBlock]]) -> PageDecorator:
-    return PageDecorator(letter) if letter.layout < 5 else RunningHeads(letter, pages)
 
 
 def _get_typesetter(letter: LayoutContext) -> Typesetter:

@@ -23,7 +23,15 @@ from portal.letters.pdf.labels import (
 from portal.letters.pdf.labels import label as word
 from portal.letters.record.dates import has_fixed_labels
 from portal.letters.record.schema import OLDEST_LAYOUT
-from portal.lib.pdf.canvas import GREY, HAIRLINE_GREY, Colour, PdfCanvas, get_sans_family, get_serif_family
+from portal.lib.pdf.canvas import (
+    GREY,
+    HAIRLINE_GREY,
+    Colour,
+    PdfCanvas,
+    format_rgb,
+    get_sans_family,
+    get_serif_family,
+)
 from portal.lib.pdf.images import PdfImage
 from portal.lib.pdf.pagination import DrawingBlock, PageFrame, TextBlock
 from portal.lib.pdf.tables import PdfColumn, PdfRow, PdfTableStyle, TableBlock
@@ -82,6 +90,11 @@ class LayoutContext:
         """The languages in printing order. From layout 5, the prevailing one comes first."""
         languages, prevails = self.record["languages"], self.record.get("prevails")
         return tuple(sorted(languages, key=lambda tag: tag != prevails) if self.layout >= 5 else languages)
+
+    @cached_property
+    def label_languages(self) -> tuple[str, ...]:
+        """The languages of an annex's fixed wording, which is in English for all but Japanese."""
+        return tuple(dict.fromkeys("ja" if tag == "ja" else "en" for tag in self.languages))
 
     @property
     def annexed(self) -> bool:
@@ -249,6 +262,11 @@ def build_small_text(text: str, language: str, **options: Any) -> TextBlock:
     return TextBlock(text, **settings)
 
 
+def measure_text_height(block: TextBlock) -> float:
+    """Return a paragraph's height in points, including the space after it."""
+    return sum(block.measure(WIDTH)) + block.after
+
+
 def fit_image_size(named: Mapping[str, Any], width: float, height: float) -> tuple[float, float]:
     """Return the largest size in points at which an image fits the box without distortion."""
     scale = min(width / named["width"], height / named["height"])
@@ -277,8 +295,9 @@ def build_letterhead(letter: LayoutContext, language: str) -> DrawingBlock:
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         if logo:
-            with sheet.marked(sheet.tags.root.add("Figure", language=language, alternative=primary_name)):
-                sheet.picture(x, top - high, wide, high, letter.picture(logo))
+            sheet.draw_figure(
+                letter.picture(logo), (x, top - high, wide, high), language=language, alternative=primary_name
+            )
         node = sheet.tags.root.add("P", language=language)
         with sheet.marked(node):
             y = top - 16
@@ -345,13 +364,13 @@ class PageDecorator:
         style = get_sans_family("ja")
         with sheet.artifact("Background"):
             for big in self._watermarks:
-                sheet.put(f"q {PALE[0]:g} {PALE[1]:g} {PALE[2]:g} rg {big} Q")
+                sheet.put(f"q {format_rgb(PALE)} rg {big} Q")
         with sheet.artifact("Pagination"):
             key = ("draft" if letter.draft else "rehearsal") + ("_banner" if letter.layout >= 5 else "")
             notice = multilingual_label(key, letter.languages, "  ")
             words = "   ".join((*letter.stamps, notice))
             size = min(8.5, 8.5 * (WIDTH - 12) / (style.width(words) * 8.5 / 1000))
-            rgb = f"{ALARM[0]:g} {ALARM[1]:g} {ALARM[2]:g}"
+            rgb = format_rgb(ALARM)
             sheet.put(f"{rgb} RG 0.8 w {letter.frame.left:.2f} {high - 36:.2f} {WIDTH:.2f} 17 re S")
             sheet.words(wide / 2, high - 31, words, size, style=style, align="centre", colour=ALARM)
 
@@ -431,11 +450,11 @@ def build_details_table(letter: LayoutContext, title: str, shown: Sequence[tuple
         pad=1.8,
         gutter=6,
     )
-    room = (_LABEL_WIDTH - look.gutter) * 1000 / look.size
+    available = (_LABEL_WIDTH - look.gutter) * 1000 / look.size
 
     def label(name: str) -> str:
         """Split a bilingual label over two lines if it does not fit on one."""
-        return name if look.style.width(name.replace("\n", " ")) <= room else name.replace(" / ", "\n")
+        return name if look.style.width(name.replace("\n", " ")) <= available else name.replace(" / ", "\n")
 
     rows: list[PdfRow] = [[label(name), value] for name, value in shown if value]
     columns = [

@@ -127,6 +127,13 @@ class PdfCanvas:
         place = f"{width:.2f} 0 0 {whole:.2f} {x:.2f} {low:.2f} cm"
         self.put(f"q {clip} {place} /P{key[:16]} Do Q")
 
+    def draw_figure(
+        self, image: PdfImage, box: tuple[float, float, float, float], *, language: str, alternative: str
+    ) -> None:
+        """Draw an image in *box* (left, bottom, width, height), tagged as a figure with alternative text."""
+        with self.marked(self.tags.root.add("Figure", language=language, alternative=alternative)):
+            self.picture(*box, image)
+
     @contextmanager
     def marked(self, node: StructureNode) -> Iterator[None]:
         """Tag everything drawn in the block as belonging to *node* in the structure tree."""

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from portal.lib.charts.shapes import ChartDot, ChartDrawing, ChartRect, ChartText, Point, Polyline, Shape
-from portal.lib.pdf.canvas import BLACK, GREY, Colour, PdfCanvas
+from portal.lib.pdf.canvas import BLACK, GREY, Colour, PdfCanvas, format_rgb
 from portal.lib.pdf.pagination import DrawingBlock
 from portal.lib.pdf.text.font_fallback import FontFamily
 from portal.lib.pdf.text.outlines import svg_path_to_pdf
@@ -139,10 +139,10 @@ class _ChartPen:
             return
         state = []
         if paint.fill:
-            state.append(f"{_rgb(paint.fill)} rg")
+            state.append(f"{format_rgb(paint.fill)} rg")
         if paint.stroke:
             dash = " ".join(f"{float(n) * self.scale:.2f}" for n in paint.dash.split())
-            state.append(f"{_rgb(paint.stroke)} RG {paint.weight * self.scale:.2f} w [{dash}] 0 d")
+            state.append(f"{format_rgb(paint.stroke)} RG {paint.weight * self.scale:.2f} w [{dash}] 0 d")
         paints = "B" if paint.fill and paint.stroke else "f" if paint.fill else "S"
         self.sheet.put(f"{' '.join(state)} {operators} {paints}")
 
@@ -164,7 +164,3 @@ class _ChartPen:
         start = " ".join(self._at((x + r, y)))
         arcs = (" ".join(" ".join(self._at(point)) for point in curve) + " c" for curve in curves)
         return f"{start} m {' '.join(arcs)} h"
-
-
-def _rgb(colour: Colour) -> str:
-    return f"{colour[0]:g} {colour[1]:g} {colour[2]:g}"

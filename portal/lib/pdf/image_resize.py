@@ -25,16 +25,12 @@ def resize_to_jpeg(data: bytes, most: tuple[int, int]) -> bytes:
 
     Raises `UnusableImageError` unless *data* is an image in one of `ACCEPTED_IMAGE_FORMATS`.
     """
-    out = io.BytesIO()
-    _load_flattened(data, most).save(out, "JPEG", quality=_JPEG_QUALITY, optimize=True)
-    return out.getvalue()
+    return _encode(_load_flattened(data, most), "JPEG", quality=_JPEG_QUALITY)
 
 
 def resize_to_png(data: bytes, most: tuple[int, int]) -> bytes:
     """Convert an image like `resize_to_jpeg`, but to PNG, which keeps logos and seals sharp."""
-    out = io.BytesIO()
-    _load_flattened(data, most).save(out, "PNG", optimize=True)
-    return out.getvalue()
+    return _encode(_load_flattened(data, most), "PNG")
 
 
 def crop_to_ink(data: bytes, most: tuple[int, int]) -> bytes | None:
@@ -50,9 +46,7 @@ def crop_to_ink(data: bytes, most: tuple[int, int]) -> bytes | None:
         return None
     cropped = ImageOps.expand(image.crop(box), 4, "white")
     cropped.thumbnail(most, Image.Resampling.LANCZOS)
-    out = io.BytesIO()
-    cropped.save(out, "PNG", optimize=True)
-    return out.getvalue()
+    return _encode(cropped, "PNG")
 
 
 def join_images(pictures: Sequence[bytes], height: int, apart: int) -> bytes:
@@ -73,14 +67,18 @@ def join_images(pictures: Sequence[bytes], height: int, apart: int) -> bytes:
     for image in images:
         row.paste(image, (left, 0))
         left += image.width + apart
-    out = io.BytesIO()
-    row.save(out, "PNG", optimize=True)
-    return out.getvalue()
+    return _encode(row, "PNG")
 
 
 def get_image_row_width(sizes: Sequence[tuple[int, int]], height: int, apart: int) -> int:
     """Return the width in pixels of a row of images with these (width, height) *sizes*."""
     return sum(max(1, round(wide * height / high)) for wide, high in sizes) + apart * (len(sizes) - 1)
+
+
+def _encode(image: Image.Image, file_format: str, **options: int) -> bytes:
+    out = io.BytesIO()
+    image.save(out, file_format, optimize=True, **options)
+    return out.getvalue()
 
 
 def _load_flattened(data: bytes, most: tuple[int, int]) -> Image.Image:

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from itertools import accumulate
 from typing import Final
 
-from portal.lib.pdf.canvas import Colour, PdfCanvas
+from portal.lib.pdf.canvas import Colour, PdfCanvas, format_rgb
 from portal.lib.pdf.metadata import PdfLink
 from portal.lib.pdf.pagination import TextBlock, count_stretchable_glyphs
 from portal.lib.pdf.text import line_breaks
@@ -182,8 +182,7 @@ class RichTextBlock(TextBlock):
         self, sheet: PdfCanvas, x: float, y: float, runs: Sequence[GlyphRun], extra: float
     ) -> None:
         """Draw a dot above each Japanese letter or digit, as a zero-length line with round caps."""
-        red, green, blue = self.colour
-        out = [f"q 1 J {self.size * _DOT_DIAMETER:.2f} w {red:g} {green:g} {blue:g} RG"]
+        out = [f"q 1 J {self.size * _DOT_DIAMETER:.2f} w {format_rgb(self.colour)} RG"]
         for glyph in (glyph for run in runs for glyph in run.glyphs):
             wide = glyph.advance
             if glyph.text and is_full_width(glyph.text[0]) and unicodedata.category(glyph.text[0])[0] in "LN":

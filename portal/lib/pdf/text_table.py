@@ -127,10 +127,10 @@ class TextTableBlock:
         """Draw the header row as an artifact, so that a screen reader does not read it again."""
         with sheet.artifact("Pagination"):
             for cell in self.rows[0]:
-                room = self._width - cell.indent - cell.narrow
-                left = x + cell.indent + (room if cell.align == "right" else 0.0)
+                available = self._width - cell.indent - cell.narrow
+                left = x + cell.indent + (available if cell.align == "right" else 0.0)
                 for number, line in enumerate(
-                    wrap_to_width(cell.text, cell.style, cell.size, room)[: self._counts[0]]
+                    wrap_to_width(cell.text, cell.style, cell.size, available)[: self._counts[0]]
                 ):
                     y = top - number * cell.leading - (cell.leading + cell.size * 0.68) / 2
                     sheet.words(left, y, line, cell.size, style=cell.style, align=cell.align)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any
@@ -24,7 +25,15 @@ from portal.letters.pdf.page_template import (
 )
 from portal.letters.record.redaction import get_localized_name
 from portal.letters.record.schedule import VALUE_SEPARATOR, ScheduleRow
-from portal.lib.pdf.canvas import BLACK, GREY, HAIRLINE_GREY, PdfCanvas, get_sans_family, get_serif_family
+from portal.lib.pdf.canvas import (
+    BLACK,
+    GREY,
+    HAIRLINE_GREY,
+    PdfCanvas,
+    format_rgb,
+    get_sans_family,
+    get_serif_family,
+)
 from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak
 from portal.lib.pdf.tables import GroupHeading, LocalizedCell, PdfColumn, PdfRow, PdfTableStyle, TableBlock
 
@@ -54,9 +63,7 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
 
 def build_totals_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> TableBlock:
     """Build the table of totals by kind, most frequent first."""
-    counts: dict[str, int] = {}
-    for work in works:
-        counts[work.kind] = counts.get(work.kind, 0) + 1
+    counts = Counter(work.kind for work in works)
     ordered = sorted(counts.items(), key=lambda item: (-item[1], item[0]))
     rows: list[PdfRow] = [[_format_kind(letter, name), format_count(count)] for name, count in ordered]
     rows.append([multilingual_label("total", letter.languages), format_count(len(works))])
@@ -70,11 +77,10 @@ def _format_kind(letter: LayoutContext, name: str) -> str:
 
 
 def _build_table_style(letter: LayoutContext, tagged: str) -> PdfTableStyle:
-    style = get_sans_family("ja" if "ja" in letter.languages else letter.main)
-    bold = get_serif_family("ja" if "ja" in letter.languages else letter.main, bold=True)
+    language = "ja" if "ja" in letter.languages else letter.main
     return PdfTableStyle(
-        style,
-        bold,
+        get_sans_family(language),
+        get_serif_family(language, bold=True),
         size=8.2,
         leading=10.6,
         pad=1.7,
@@ -111,13 +117,15 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
     ]
     rows: list[PdfRow | GroupHeading] = []
     kinds = {name: get_work_kind_label(name, letter.main) for name in {work.kind for work in works}}
-    foreign = _find_members_with_glyph_variants(letter)
+    with_variants = _find_members_with_glyph_variants(letter)
     for (english, japanese), owned in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
         group = list(owned)
-        spoken = {foreign[name]["language"] if name in foreign else "" for name in english}
-        owner_language = spoken.pop() if len(spoken) == 1 else ""
+        owner_languages = {
+            with_variants[name]["language"] if name in with_variants else "" for name in english
+        }
+        owner_language = owner_languages.pop() if len(owner_languages) == 1 else ""
         names = (
-            [get_localized_name(foreign[name]["names"], owner_language) for name in english]
+            [get_localized_name(with_variants[name]["names"], owner_language) for name in english]
             if owner_language
             else japanese
         )
@@ -218,10 +226,14 @@ def build_exhibit_image(
     alternative = f"{label('exhibit_picture', letter.main, n=exhibit['number'])}: {alternative}"
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        with sheet.marked(sheet.tags.root.add("Figure", language=letter.main, alternative=alternative)):
-            sheet.picture(x, top - high, wide, high, letter.picture(exhibit["picture"]))
+        sheet.draw_figure(
+            letter.picture(exhibit["picture"]),
+            (x, top - high, wide, high),
+            language=letter.main,
+            alternative=alternative,
+        )
         with sheet.artifact():
-            colour = " ".join(f"{part:g}" for part in HAIRLINE_GREY)
+            colour = format_rgb(HAIRLINE_GREY)
             sheet.put(f"{colour} RG 0.5 w {x:.2f} {top - high:.2f} {wide:.2f} {high:.2f} re S")
 
     return DrawingBlock(high, paint, before=3, after=5, keep=True)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import date
 from typing import Any, Final
 
@@ -17,10 +17,10 @@ from portal.letters.pdf.page_template import (
     build_reference_block,
     build_small_text,
 )
-from portal.lib.pdf.canvas import GREY, PdfCanvas, get_serif_family
-from portal.lib.pdf.metadata import StructureNode
+from portal.lib.pdf.canvas import GREY, get_serif_family
 from portal.lib.pdf.pagination import FlowBlock, PageBreak, TextBlock
 from portal.lib.pdf.rich_text import RichTextBlock, TextSpan, get_emphasis_family, to_superscript
+from portal.lib.pdf.text_table import LazyNode
 from portal.signoffs.rounds.coalition import render_coalition_paragraph
 
 _INDENT = 24.0
@@ -142,33 +142,19 @@ def _layout_section(section: Mapping[str, Any], texts: ParagraphBuilder) -> Iter
     language = texts.language
     if section.get("heading"):
         yield build_heading(section["heading"], language, level=2, bookmark=section["heading"], depth=1)
-    items = _make_list_item_factory()
+    items = LazyNode("L")
     blocks = section.get("blocks", ())
     for block, following in zip(blocks, [*blocks[1:], None], strict=True):
         if block["kind"] == "demand":
             yield from _layout_demand(block, texts, items)
         else:
-            items = _make_list_item_factory()
+            items = LazyNode("L")
             # Keep an introduction such as "We therefore ask:" on the same page as the first demand.
             leads = following is not None and following["kind"] == "demand"
             yield texts.paragraph(block["text"], keep=leads)
 
 
-def _make_list_item_factory() -> Callable[[PdfCanvas], StructureNode]:
-    """Return a factory for the structure elements of a list's items. The first call creates the list."""
-    nodes: list[StructureNode] = []
-
-    def item(sheet: PdfCanvas) -> StructureNode:
-        if not nodes:
-            nodes.append(sheet.tags.root.add("L"))
-        return nodes[0].add("LI")
-
-    return item
-
-
-def _layout_demand(
-    block: Mapping[str, Any], texts: ParagraphBuilder, item: Callable[[PdfCanvas], StructureNode]
-) -> Iterator[TextBlock]:
+def _layout_demand(block: Mapping[str, Any], texts: ParagraphBuilder, items: LazyNode) -> Iterator[TextBlock]:
     """Yield a demand with a hanging number, followed by its deadline."""
     deadline, language = block.get("deadline"), texts.language
     yield texts.paragraph(
@@ -177,7 +163,7 @@ def _layout_demand(
         label_style=get_serif_family(language, bold=True),
         indent=_INDENT,
         tag="LBody",
-        parent=item,
+        parent=LazyNode("LI", items),
         keep=bool(deadline),
         after=2.0 if deadline else 6.5,
     )
@@ -191,9 +177,8 @@ def _layout_prevailing_clause(letter: LayoutContext, language: str) -> Iterator[
         return
     prevailing = str(letter.record.get("prevails") or letter.main)
     named = letter.languages[1:] if letter.annexed else letter.languages
-    readers = (
-        letter.languages if letter.annexed else (language,)
-    )  # Readers who need the annex are told in its language.
+    # With an annex, the clause is repeated in the translation's language.
+    readers = letter.languages if letter.annexed else (language,)
     for number, reader in enumerate(readers):
         clause = word(
             "prevails_alone" if letter.annexed else "prevails",

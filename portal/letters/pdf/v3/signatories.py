@@ -164,8 +164,12 @@ def _build_stamp(letter: LayoutContext, stamp: Mapping[str, Any]) -> DrawingBloc
     alternative = label("stamp", letter.main, association=whose)
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-        with sheet.marked(sheet.tags.root.add("Figure", language=letter.main, alternative=alternative)):
-            sheet.picture(x + WIDTH - wide, top - high, wide, high, letter.picture(stamp))
+        sheet.draw_figure(
+            letter.picture(stamp),
+            (x + WIDTH - wide, top - high, wide, high),
+            language=letter.main,
+            alternative=alternative,
+        )
 
     return DrawingBlock(0.0, paint, keep=True)
 

@@ -13,9 +13,10 @@ from portal.letters.pdf.page_template import (
     build_details_table,
     build_heading,
     build_small_text,
+    measure_text_height,
 )
 from portal.lib.pdf.canvas import PdfCanvas
-from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak, TextBlock, paginate_blocks
+from portal.lib.pdf.pagination import DrawingBlock, FlowBlock, PageBreak, paginate_blocks
 from portal.lib.pdf.tables import TableBlock
 from portal.lib.qr_codes import build_qr_matrix
 
@@ -44,13 +45,13 @@ def _layout_page(letter: LayoutContext, code: DrawingBlock, size: float) -> Iter
     yield code
     is_self_made = (letter.record.get("seal") or {}).get("self_made")
     checks = ("check_1", "check_2_self_made" if is_self_made else "check_2", "check_3")
-    free = QR_SIZE + 12 - _measure_height(head)  # The remaining height of the QR code beside the text.
+    free = QR_SIZE + 12 - measure_text_height(head)  # The remaining height of the QR code beside the text.
     for language in languages:
         for text in _get_proof_statements(letter, language):
             block = build_small_text(
                 text, language, size=size, after=2.5, narrow=QR_SIZE + 16 if free > 0 else 0.0
             )
-            free -= _measure_height(block)
+            free -= measure_text_height(block)
             yield block
         for number, key in enumerate(checks, 1):
             text = label(
@@ -62,11 +63,6 @@ def _layout_page(letter: LayoutContext, code: DrawingBlock, size: float) -> Iter
             yield build_small_text(text, language, size=size, after=2.0, label=f"{number}.", indent=14)
         yield DrawingBlock(4, lambda _sheet, _x, _top: None)
     yield from _layout_facts(letter)
-
-
-def _measure_height(block: TextBlock) -> float:
-    """Return a paragraph's height in points, including the space after it."""
-    return sum(block.measure(WIDTH)) + block.after
 
 
 def layout_draft_notice(letter: LayoutContext, made_at: str) -> Iterator[FlowBlock | PageBreak]:

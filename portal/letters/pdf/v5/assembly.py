@@ -17,24 +17,21 @@ from portal.lib.pdf.pagination import FlowBlock, PageBreak
 
 def layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
     """Yield all blocks. Each part after the signed text starts its own page if it needs one."""
-    for number, language in enumerate(letter.languages[:1] if letter.annexed else letter.languages):
-        if number:
-            yield PageBreak()
-        blocks = layout_signed_text(letter, language, layout_signatories(letter, language))
-        yield from mark_language(blocks, language)
-
+    yield from _layout_signed_texts(letter, letter.languages[:1] if letter.annexed else letter.languages)
     yield from layout_exhibits(letter, works)
     yield from layout_schedule(letter, works)
     yield from layout_list_annex(letter, works)
-
     yield from layout_translations(letter)
-
     yield from layout_verification_page(letter)
 
 
 def layout_texts(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]:
     """Yield the text in each language and the place of the signatories, for a preview."""
-    for number, language in enumerate(letter.languages):
+    return _layout_signed_texts(letter, letter.languages)
+
+
+def _layout_signed_texts(letter: LayoutContext, languages: Sequence[str]) -> Iterator[FlowBlock | PageBreak]:
+    for number, language in enumerate(languages):
         if number:
             yield PageBreak()
         blocks = layout_signed_text(letter, language, layout_signatories(letter, language))

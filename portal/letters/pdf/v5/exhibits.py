@@ -57,15 +57,11 @@ def layout_exhibits(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     yield PageBreak()
     yield build_annex_heading(letter, "exhibits")
     if any("sha256" in exhibit for exhibit in exhibits):
-        for language in _get_label_languages(letter):
+        for language in letter.label_languages:
             yield build_small_text(_LABELS["intro"][language], language, size=9, after=2, keep=True)
     listed = _find_listed_works(exhibits, works)
     for exhibit in exhibits:
         yield from _layout_exhibit(letter, exhibit, listed.get(exhibit.get("work") or ""))
-
-
-def _get_label_languages(letter: LayoutContext) -> list[str]:
-    return list(dict.fromkeys("ja" if tag == "ja" else "en" for tag in letter.languages))
 
 
 def _find_listed_works(
@@ -86,7 +82,7 @@ def _layout_exhibit(
     number = multilingual_label("exhibit", letter.languages, " / ", n=exhibit["number"])
     yield build_heading(number, letter.main, level=2, before=16, bookmark=number, depth=1)
     if "sha256" not in exhibit:  # The public edition has only the number.
-        for language in _get_label_languages(letter):
+        for language in letter.label_languages:
             text = _LABELS["addressee_only"][language].format(number=exhibit["number"])
             yield build_paragraph(text, language, after=1.0)
         return
@@ -96,7 +92,7 @@ def _layout_exhibit(
         yield build_exhibit_image(letter, exhibit, _PICTURE if letter.layout < 6 else _LARGE_PICTURE)
     for language, text in letter.said(exhibit.get("note")):
         yield build_paragraph(text, language, size=9.5, after=1.0, keep=True)
-    for language in _get_label_languages(letter) if exhibit.get("addressee_only") else ():
+    for language in letter.label_languages if exhibit.get("addressee_only") else ():
         yield build_small_text(_LABELS["not_public"][language], language, size=_SIZE, after=1.0, keep=True)
     details = {
         "work": _describe_work(letter, listed) if listed else exhibit.get("work"),

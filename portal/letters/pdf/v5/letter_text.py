@@ -93,15 +93,17 @@ class LetterText(TextLayout):
     def _build_image(self, body_image: BodyImage, description: str) -> DrawingBlock:
         """Build an image, centred in the text. It stays with its description, which follows as a caption."""
         image, margin = asdict(body_image), self._margin
-        room = WIDTH - margin
+        available = WIDTH - margin
         wide, high = fit_image_size(
-            image, min(room, body_image.width * 72 / _MIN_IMAGE_DPI), _MAX_IMAGE_HEIGHT
+            image, min(available, body_image.width * 72 / _MIN_IMAGE_DPI), _MAX_IMAGE_HEIGHT
         )
 
         def paint(sheet: PdfCanvas, x: float, top: float) -> None:
-            with sheet.marked(sheet.tags.root.add("Figure", language=self.language, alternative=description)):
-                sheet.picture(
-                    x + margin + (room - wide) / 2, top - high, wide, high, self._letter.picture(image)
-                )
+            sheet.draw_figure(
+                self._letter.picture(image),
+                (x + margin + (available - wide) / 2, top - high, wide, high),
+                language=self.language,
+                alternative=description,
+            )
 
         return DrawingBlock(high, paint, before=4.0, after=4.0, keep=True)

@@ -138,8 +138,9 @@ def _build_japanese_head(letter: LayoutContext) -> DrawingBlock:
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         if logo:
             name = letter.one(association["names"], "ja")
-            with sheet.marked(sheet.tags.root.add("Figure", language="ja", alternative=name)):
-                sheet.picture(x, top - high, wide, high, letter.picture(logo))
+            sheet.draw_figure(
+                letter.picture(logo), (x, top - high, wide, high), language="ja", alternative=name
+            )
         with sheet.marked(sheet.tags.root.add("P", language="ja")):
             for number, line in enumerate(lines):
                 y = top - 11 - 16 * number
@@ -151,8 +152,7 @@ def _build_japanese_head(letter: LayoutContext) -> DrawingBlock:
 def _list_sender_lines(letter: LayoutContext) -> Sequence[tuple[str, float, bool]]:
     """Return (text, size, is_bold) for the association's address, name and representatives."""
     association = letter.record["association"]
-    details = [*(letter.one(association.get("address"), "ja") or ()), association.get("contact")]
-    lines = [(str(line), 9.0, False) for line in details if line]
+    lines = [(str(line), 9.0, False) for line in _list_address_lines(letter, "ja")]
     lines.append((str(letter.one(association["names"], "ja")), 12.0, True))
     for officer in (letter.record.get("countersignatures") or ())[:_MAX_REPRESENTATIVES]:
         title, name = (letter.one(officer.get(key), "ja") or "" for key in ("title", "names"))

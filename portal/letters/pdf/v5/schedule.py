@@ -52,7 +52,7 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
         return
     yield OptionalPageBreak() if letter.record.get("exhibits") or not works else PageBreak()
     yield build_annex_heading(letter, "schedule")
-    languages = list(dict.fromkeys("ja" if tag == "ja" else "en" for tag in letter.languages))
+    languages = letter.label_languages
     if not works:
         key = (
             "empty" if letter.record["signatories"]["total"] or count_supporters(letter.record) else "pending"
@@ -92,7 +92,7 @@ def layout_list_annex(letter: LayoutContext, works: Sequence[ScheduleRow]) -> It
     yield OptionalPageBreak()
     yield build_annex_heading(letter, "published_list")
     count = None if letter.draft and not works else sum(work.in_published_list for work in works)
-    for language in dict.fromkeys("ja" if tag == "ja" else "en" for tag in letter.languages):
+    for language in letter.label_languages:
         day = format_date(letter, date.fromisoformat(cited["date"]), language)
         texts = build_list_annex_text(cited, count, language, day)
         yield build_paragraph(texts["finding"], language, keep=True)

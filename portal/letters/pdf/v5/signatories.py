@@ -336,10 +336,10 @@ def _build_cell(
     letter: LayoutContext, signatory: _Signatory, language: str, style: str, width: float
 ) -> _Cell:
     (name, name_language), *others = get_letter_names(signatory, language)
-    room = width - _GUTTER - (0 if style == "logos" else _NUMBER_WIDTH)
+    available = width - _GUTTER - (0 if style == "logos" else _NUMBER_WIDTH)
 
     def wrap(text: str, tag: str, size: float, *, bold: bool = False, colour: Colour = BLACK) -> list[_Line]:
-        lines = wrap_to_width(text, get_serif_family(tag, bold=bold), size, room)
+        lines = wrap_to_width(text, get_serif_family(tag, bold=bold), size, available)
         return [_Line(line, tag, size, bold, colour) for line in lines]
 
     marked = add_location(letter, signatory, name, language) + (" *" if signatory.get("recorded") else "")

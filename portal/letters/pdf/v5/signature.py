@@ -50,8 +50,12 @@ def draw_seal(sheet: PdfCanvas, letter: LayoutContext, language: str, x: float, 
         wide, high = fit_image_size(seal, SEAL_SIZE, SEAL_SIZE)
         name = letter.one(letter.record["association"]["names"], language)
         alternative = label("stamp", language, association=name)
-        with sheet.marked(sheet.tags.root.add("Figure", language=language, alternative=alternative)):
-            sheet.picture(x, top - (SEAL_SIZE + high) / 2, wide, high, letter.picture(seal))
+        sheet.draw_figure(
+            letter.picture(seal),
+            (x, top - (SEAL_SIZE + high) / 2, wide, high),
+            language=language,
+            alternative=alternative,
+        )
 
 
 def layout_signature_block(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
@@ -162,8 +166,9 @@ def _draw_signature(
     if image := officer.get("signature"):
         wide, high = fit_image_size(image, _COLUMN - 8, _SPACE - 4)
         alternative = _label("signature", language, letter.one(officer["names"], language))
-        with sheet.marked(sheet.tags.root.add("Figure", language=language, alternative=alternative)):
-            sheet.picture(x + 4, y + 2, wide, high, letter.picture(image))
+        sheet.draw_figure(
+            letter.picture(image), (x + 4, y + 2, wide, high), language=language, alternative=alternative
+        )
     elif typed := officer.get("typed"):
         style = get_emphasis_family(language)
         size = round(min(_TYPED_SIZE, (_COLUMN - 8) * 1000 / max(style.width(typed), 1)), 1)

@@ -6,7 +6,13 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Final
 
-from portal.letters.pdf.page_template import WIDTH, LayoutContext, build_heading, build_paragraph
+from portal.letters.pdf.page_template import (
+    WIDTH,
+    LayoutContext,
+    build_heading,
+    build_paragraph,
+    measure_text_height,
+)
 from portal.letters.pdf.v3.verification_page import QR_SIZE, build_qr_code
 from portal.letters.pdf.v5.conventions import format_date, format_person_name, to_local_time
 from portal.letters.record.supporters import count_supporters
@@ -148,17 +154,12 @@ def _word(key: str, language: str, /, **values: object) -> str:
     return _WORDS[key][language].format(**values)
 
 
-def _get_languages(letter: LayoutContext) -> tuple[str, ...]:
-    """Return the languages of this page. English stands in for those that have no wording."""
-    return tuple(dict.fromkeys("ja" if language == "ja" else "en" for language in letter.languages))
-
-
 def _join_sentences(language: str, *keys: str | None, **values: object) -> str:
     return ("" if language == "ja" else " ").join(_word(key, language, **values) for key in keys if key)
 
 
 def _join_languages(letter: LayoutContext, key: str, between: str) -> str:
-    return between.join(_word(key, language) for language in _get_languages(letter))
+    return between.join(_word(key, language) for language in letter.label_languages)
 
 
 def _format_time(letter: LayoutContext, at: str, language: str) -> str:
@@ -177,7 +178,7 @@ def layout_verification_page(letter: LayoutContext) -> Iterator[FlowBlock | Page
         yield from _layout_draft_notice(letter, letter.draft)
         return
     frame, code = replace(letter.frame, first_top=letter.frame.top), build_qr_code(letter)
-    is_bilingual = letter.layout >= 6 and len(_get_languages(letter)) > 1
+    is_bilingual = letter.layout >= 6 and len(letter.label_languages) > 1
     for size in _SIZES[3:] if is_bilingual else _SIZES:  # Two languages need one of the smaller sizes.
         blocks = list(_layout_page(letter, code, size))
         if len(paginate_blocks(blocks, frame)) == 1:
@@ -188,14 +189,14 @@ def layout_verification_page(letter: LayoutContext) -> Iterator[FlowBlock | Page
 
 
 def _build_title(letter: LayoutContext, key: str) -> TextBlock:
-    first = _get_languages(letter)[0]
+    first = letter.label_languages[0]
     title = _join_languages(letter, key, "\n")
     return build_heading(title, first, bookmark=_word(key, first), narrow=_BESIDE_CODE)
 
 
 def _layout_draft_notice(letter: LayoutContext, made_at: str) -> Iterator[FlowBlock]:
     yield _build_title(letter, "draft_title")
-    for language in _get_languages(letter):
+    for language in letter.label_languages:
         at, works = _format_time(letter, made_at, language), "draft_works" if letter.has_schedule else None
         yield build_paragraph(_join_sentences(language, "draft_made", works, at=at), language, size=9.5)
         yield build_paragraph(
@@ -206,8 +207,8 @@ def _layout_draft_notice(letter: LayoutContext, made_at: str) -> Iterator[FlowBl
 def _layout_page(letter: LayoutContext, code: FlowBlock, size: float) -> Iterator[FlowBlock]:
     title = _build_title(letter, "statement_title" if letter.is_statement else "title")
     yield from (title, code)
-    beside = QR_SIZE + 10 - _measure(title)  # The height that remains beside the QR code.
-    for language in _get_languages(letter):
+    beside = QR_SIZE + 10 - measure_text_height(title)  # The height that remains beside the QR code.
+    for language in letter.label_languages:
         for number, (text, indent) in enumerate(_list_paragraphs(letter, language)):
             block = build_paragraph(
                 text,
@@ -219,15 +220,11 @@ def _layout_page(letter: LayoutContext, code: FlowBlock, size: float) -> Iterato
                 before=0 if number else 6,
                 after=size * 0.65,
             )
-            beside -= _measure(block)
+            beside -= measure_text_height(block)
             yield block
     yield _build_particulars(letter, before=max(beside, 4.0))
-    if len(languages := _get_languages(letter)) == 1:  # Two languages leave no room for the note.
+    if len(languages := letter.label_languages) == 1:  # Two languages leave no space for the note.
         yield build_paragraph(_word("hashes", languages[0]), languages[0], size=8.5, colour=GREY, after=0)
-
-
-def _measure(block: TextBlock) -> float:
-    return sum(block.measure(WIDTH)) + block.after
 
 
 def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str, float]]:
@@ -258,7 +255,7 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
 
 
 def _build_particulars(letter: LayoutContext, *, before: float) -> TableBlock:
-    record, first = letter.record, _get_languages(letter)[0]
+    record, first = letter.record, letter.label_languages[0]
     seal, log = record["seal"], record["log"]
     fields = [("address", record["verify_url"])]
     for signature in record["countersignatures"]:
