@@ -12,7 +12,8 @@ from PIL import Image
 
 from portal.core.i18n.messages import get_localized_text, msg, msg_plural
 from portal.letters.dto import PublicLetterPage
-from portal.lib.pdf.text.font_fallback import FontFamily, get_font_family, split_clusters
+from portal.lib.pdf.text.characters import split_clusters
+from portal.lib.pdf.text.font_fallback import FontFamily, get_font_family
 from portal.lib.pdf.text.line_breaks import wrap_to_width
 
 _WIDTH, _HEIGHT = 1200, 630

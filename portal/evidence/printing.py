@@ -6,7 +6,7 @@ import re
 
 from portal.evidence.service import ExhibitView
 from portal.evidence.validation import find_unprintable
-from portal.lib.pdf.text.font_fallback import split_clusters
+from portal.lib.pdf.text.characters import split_clusters
 
 
 def get_printed_details(exhibit: ExhibitView) -> dict[str, str]:

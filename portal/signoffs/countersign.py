@@ -20,7 +20,8 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.drafting import service as drafting
-from portal.lib.pdf.text.font_fallback import describe_unprintable_char, escape_for_message
+from portal.lib.pdf.text.characters import escape_for_message
+from portal.lib.pdf.text.font_fallback import describe_unprintable_char
 from portal.members import service as members
 from portal.signoffs import emails, tally
 from portal.signoffs.dto import CountersigningView, RoundView

@@ -26,7 +26,8 @@ from portal.lib.pdf.canvas import (
 from portal.lib.pdf.metadata import PdfMetadata, StructureNode
 from portal.lib.pdf.pagination import FlowBlock, PageBreak, PageFrame, TextBlock, draw_pages, paginate_blocks
 from portal.lib.pdf.text import line_breaks
-from portal.lib.pdf.text.font_fallback import FontFamily, find_unprintable_char, split_clusters, total_width
+from portal.lib.pdf.text.characters import split_clusters
+from portal.lib.pdf.text.font_fallback import FontFamily, find_unprintable_char, total_width
 
 SIZE: Final = 10.5
 WIDTH: Final = 43 * SIZE

@@ -40,7 +40,7 @@ def render_letter_pdf(
     Both are embedded unchanged, the record in canonical form. Of *pictures*, only those that the
     record refers to (`portal.letters.record.images`) are used.
 
-    Raise `portal.lib.pdf.text.font_fallback.MissingGlyphError` or `UnprintableTextError` for text that cannot
+    Raise `portal.lib.pdf.text.characters.MissingGlyphError` or `UnprintableTextError` for text that cannot
     be printed; both are `ValueError` subclasses that name the string. Raise `ValueError` for an unsupported
     layout version, a schedule not written by `portal.letters.record.schedule`, or a missing image.
     """

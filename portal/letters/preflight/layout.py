@@ -22,6 +22,7 @@ from portal.letters.record.schedule import is_schedule_escaped
 from portal.letters.record.supporters import Entries, list_supporters, replace_entries
 from portal.lib.pdf.pagination import BlockTooTallError
 from portal.lib.pdf.text import font_fallback as fonts
+from portal.lib.pdf.text.characters import MissingGlyphError, UnprintableTextError, escape_for_message
 
 SAMPLE_SIZE: Final = 10
 """The number of signatories, and of works, that are laid out for each measure of size."""
@@ -103,7 +104,7 @@ def _check_characters(full: Mapping[str, Any], works: Sequence[records.Scheduled
 def _format_unprintable(text: str, code: str) -> LazyMessage:
     return msg(
         "The character %(code)s in “%(text)s” cannot be printed in the letter. Replace it.",
-        text=fonts.escape_for_message(text),
+        text=escape_for_message(text),
         code=code,
     )
 
@@ -153,7 +154,7 @@ def _find_layout_error(projection: Mapping[str, Any], schedule: bytes) -> ValueE
     found: ValueError | None = None
     try:
         check_letter_layout(_shorten_body(projection) if body_key in _layout_errors else projection, schedule)
-    except (BlockTooTallError, fonts.MissingGlyphError, fonts.UnprintableTextError) as error:
+    except (BlockTooTallError, MissingGlyphError, UnprintableTextError) as error:
         found = error.with_traceback(None)  # The traceback would keep the pages in memory.
     if len(_layout_errors) >= _MAX_CACHED:
         _layout_errors.clear()
@@ -193,6 +194,6 @@ def _describe_layout_error(
         )
     message = msg(
         "The section containing “%(text)s” does not fit on one page. Shorten it.",
-        text=fonts.escape_for_message(text),
+        text=escape_for_message(text),
     )
     return Finding("too-tall", message, True, fix, target)

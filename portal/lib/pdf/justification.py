@@ -15,7 +15,8 @@ from itertools import accumulate, islice, pairwise, starmap
 from typing import Final
 
 from portal.lib.pdf.rich_text import RichTextBlock
-from portal.lib.pdf.text.font_fallback import GlyphRun, is_full_width
+from portal.lib.pdf.text.characters import is_full_width
+from portal.lib.pdf.text.font_fallback import GlyphRun
 from portal.lib.pdf.text.font_files import Glyph
 from portal.lib.pdf.text.line_breaks import fill_lines
 

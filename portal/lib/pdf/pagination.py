@@ -17,13 +17,8 @@ from portal.lib.pdf.canvas import BLACK, GREY, Colour, PdfCanvas
 from portal.lib.pdf.footnotes import FOOTNOTE_GAP, FootnoteArea
 from portal.lib.pdf.metadata import StructureNode
 from portal.lib.pdf.text import line_breaks
-from portal.lib.pdf.text.font_fallback import (
-    FontFamily,
-    GlyphRun,
-    escape_for_message,
-    is_full_width,
-    total_width,
-)
+from portal.lib.pdf.text.characters import escape_for_message, is_full_width
+from portal.lib.pdf.text.font_fallback import FontFamily, GlyphRun, total_width
 
 # Poppler and similar readers treat a gap of a tenth of the font size as a space. Stay below that, so that a
 # justified line is extracted as it was written.

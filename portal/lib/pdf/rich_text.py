@@ -18,13 +18,8 @@ from portal.lib.pdf.metadata import PdfLink
 from portal.lib.pdf.pagination import TextBlock, count_stretchable_glyphs
 from portal.lib.pdf.text import line_breaks
 from portal.lib.pdf.text.bidi import find_visual_spans, has_right_to_left
-from portal.lib.pdf.text.font_fallback import (
-    FontFamily,
-    GlyphRun,
-    get_font_family,
-    is_full_width,
-    total_width,
-)
+from portal.lib.pdf.text.characters import is_full_width
+from portal.lib.pdf.text.font_fallback import FontFamily, GlyphRun, get_font_family, total_width
 
 _DOT_DIAMETER: Final = 0.17
 """The diameter of an emphasis dot, in ems."""

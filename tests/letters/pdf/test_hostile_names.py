@@ -20,7 +20,7 @@ from portal.letters.seal.signer import seal_pdf
 from portal.letters.verification.verifier import verify_bytes
 from portal.lib.pdf.pagination import BlockTooTallError
 from portal.lib.pdf.text.bidi import has_right_to_left
-from portal.lib.pdf.text.font_fallback import MissingGlyphError, UnprintableTextError
+from portal.lib.pdf.text.characters import MissingGlyphError, UnprintableTextError
 from tests.letters.hostile_names import PDF, PLAIN, list_hostile_names
 from tests.letters.seal_examples import (
     AT,

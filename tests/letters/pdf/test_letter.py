@@ -13,7 +13,7 @@ from pyhanko.pdf_utils.reader import PdfFileReader
 from portal.config import ROOT
 from portal.core.digest import canonical_json
 from portal.letters.pdf.letter import render_letter_pdf
-from portal.lib.pdf.text.font_fallback import MissingGlyphError, UnprintableTextError
+from portal.lib.pdf.text.characters import MissingGlyphError, UnprintableTextError
 from tests.lib.pdf.examples import (
     MEMBERS,
     make_projection,

@@ -9,7 +9,7 @@ from portal.lib.pdf.canvas import PdfCanvas, get_sans_family, get_serif_family
 from portal.lib.pdf.metadata import PdfMetadata
 from portal.lib.pdf.pagination import PageFrame, draw_pages, paginate_blocks
 from portal.lib.pdf.tables import GroupHeading, LocalizedCell, PdfColumn, PdfTableStyle, TableBlock
-from portal.lib.pdf.text.font_fallback import MissingGlyphError
+from portal.lib.pdf.text.characters import MissingGlyphError
 from tests.lib.pdf.poppler import check_with_qpdf, extract_pdf_pages, strip_whitespace
 
 FRAME = PageFrame(left=70, right=520, bottom=80, top=760, first_top=700)

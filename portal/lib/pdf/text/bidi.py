@@ -1,7 +1,7 @@
 """Reorder right-to-left text for display (the Unicode bidirectional algorithm, UAX 9).
 
 Arabic and Hebrew names can appear in Latin or Japanese lines, where visual order differs from logical order.
-Explicit bidi controls never reach this module, because `font_fallback.check_printable` rejects them.
+Explicit bidi controls never reach this module, because `characters.check_printable` rejects them.
 """
 
 from __future__ import annotations

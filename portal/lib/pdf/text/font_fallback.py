@@ -21,6 +21,16 @@ from typing import Literal, TypeVar
 
 from portal.lib.pdf.text import sequences
 from portal.lib.pdf.text.bidi import has_right_to_left, split_visual_runs
+from portal.lib.pdf.text.characters import (
+    SELECTORS,
+    MissingGlyphError,
+    UnprintableTextError,
+    check_printable,
+    describe_cluster,
+    format_code_points,
+    needs_shaping,
+    split_clusters,
+)
 from portal.lib.pdf.text.font_files import FontFace, Glyph, load_face
 from portal.lib.pdf.text.ideographs import choose_ideograph_faces, is_ideograph
 from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter
@@ -68,61 +78,12 @@ _KANJI_VARIANTS: dict[FontStyle, str] = {
     "sans": "RenshoVariantsSans-Regular",
 }
 
-_SELECTORS = frozenset([*range(0xFE00, 0xFE10), *range(0xE0100, 0xE01F0)])
-_INVISIBLE = frozenset({"Cc", "Cf", "Cs", "Zl", "Zp"})
-_UNPRINTABLE = _INVISIBLE | {"Co", "Cn"}
 _TOKEN = re.compile(r" +|[^ ]+")
-
-
-class MissingGlyphError(ValueError):
-    """No face has a character. `text` is the string, and `missing` the character with its selector."""
-
-    def __init__(self, text: str, missing: str) -> None:
-        self.text, self.missing = text, missing
-        shown = _describe_cluster(missing)
-        super().__init__(f"No typeface here has the character {shown} of “{escape_for_message(text)}”.")
-
-
-class UnprintableTextError(ValueError):
-    """The text contains a forbidden character, such as a control, bidi override or unassigned one."""
-
-    def __init__(self, text: str, char: str) -> None:
-        self.text, self.char = text, char
-        name = unicodedata.name(char, "a control or unassigned character")
-        super().__init__(
-            f"“{escape_for_message(text)}” holds U+{ord(char):04X} ({name}), which cannot be printed."
-        )
 
 
 _DASHES = frozenset("―—")
 _get_advance: Callable[[Glyph], int] = attrgetter("advance")
 _get_width: Callable[[GlyphRun], int] = attrgetter("width")
-
-
-def escape_for_message(text: str, limit: int = 80) -> str:
-    """Prepare *text* for an error message: escape unprintable characters and truncate to *limit*."""
-    safe = "".join(c if unicodedata.category(c) not in _UNPRINTABLE else f"<U+{ord(c):04X}>" for c in text)
-    return safe if len(safe) <= limit else safe[: limit - 1] + "…"
-
-
-def check_printable(text: str) -> None:
-    """Raise `UnprintableTextError` if *text* has a forbidden character. Split it into lines first.
-
-    Control, format and bidi characters, surrogates, private-use and unassigned code points, and line
-    separators (including line feeds) are forbidden. Bidi controls could disguise one name as another (Unicode
-    UAX 9, UTR 36), and NUL ends strings early in some readers. Variation selectors pass this check but must
-    have a glyph. From typesetter 2, joiners pass where they are part of an emoji or of a word's spelling.
-    """
-    if text.isprintable():  # The fast path, for nearly every string.
-        return
-    for char in sequences.remove_joiners(text) if get_typesetter() >= Typesetter.V2 else text:
-        if unicodedata.category(char) in _UNPRINTABLE:
-            raise UnprintableTextError(text, char)
-
-
-def is_full_width(char: str) -> bool:
-    """Return whether a character is full-width: an ideograph, kana or a full-width form."""
-    return unicodedata.east_asian_width(char) in "WF"
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -175,7 +136,7 @@ class FontFamily:
         self._plain: dict[str, tuple[FontFace, Glyph]] = {}
         self._advance = CharacterCache(lambda char: self.plain(char)[1].advance).__getitem__
         # Cached because each line is checked, measured and drawn, and headers repeat on every page.
-        self._line = lru_cache(1024)(self._set)
+        self._line = lru_cache(1024)(self._shape_line)
         self._line_width = lru_cache(4096)(lambda text: total_width(self._line(text)))
         self._tokens: dict[str, tuple[GlyphRun, ...]] = {}
         # For speed, schedules (sans) are measured per character, without kerning.
@@ -187,7 +148,7 @@ class FontFamily:
         """Yield the faces to try for *char*, best first. *latin* means it is next to a Latin word."""
         names = self._names
         wide = unicodedata.east_asian_width(char)
-        if self._ambiguous(char) and not latin:
+        if self._has_ambiguous_width(char) and not latin:
             names = [names[1], names[0], *names[2:]]
         elif self.language in {"zh", "ko"} and wide in "WF" and unicodedata.category(char) == "Lo":
             # Prefer the Chinese or Korean form of a character that is shared with Japanese.
@@ -196,7 +157,7 @@ class FontFamily:
         for name in names:
             yield load_face(name)
 
-    def _ambiguous(self, char: str) -> bool:
+    def _has_ambiguous_width(self, char: str) -> bool:
         """Return whether *char* (a quote, dash or dot) is full-width in Japanese but narrow by Latin."""
         return (
             self.language == "ja"
@@ -208,7 +169,7 @@ class FontFamily:
         """Return the face and glyph of a character that needs no context. Raises `MissingGlyphError`."""
         entry = self._plain.get(char)
         if entry is None:
-            if needs_shaping(char) or self._ambiguous(char):
+            if needs_shaping(char) or self._has_ambiguous_width(char):
                 raise NeedsShapingError
             check_printable(char)  # Some forbidden characters, such as the soft hyphen, do have a glyph.
             entry = self._plain[char] = self._look_up(char)
@@ -246,7 +207,7 @@ class FontFamily:
         """
         return self._line(text)
 
-    def _set(self, text: str) -> tuple[GlyphRun, ...]:
+    def _shape_line(self, text: str) -> tuple[GlyphRun, ...]:
         try:
             check_printable(text)
             if has_right_to_left(text):
@@ -272,7 +233,7 @@ class FontFamily:
         pieces = list(self._pieces(text))
         for piece, used in pieces if rightward else reversed(pieces):
             if self._kerns(used) or self._has_shaped_char(piece):
-                selected = self._selected(piece, used)
+                selected = self._find_variant_glyph(piece, used)
                 glyphs = selected if selected is not None else used.shape(piece, rightward=rightward)
                 if any(glyph.gid == 0 for glyph in glyphs):
                     raise MissingGlyphError(text, piece)
@@ -286,9 +247,9 @@ class FontFamily:
     def _kerns(self, used: FontFace) -> bool:
         return self._kerned and used is self._latin
 
-    def _selected(self, piece: str, used: FontFace) -> list[Glyph] | None:
+    def _find_variant_glyph(self, piece: str, used: FontFace) -> list[Glyph] | None:
         """Return the glyph for a character with a variation selector (辻 U+E0100), otherwise None."""
-        if len(piece) != 2 or ord(piece[1]) not in _SELECTORS:
+        if len(piece) != 2 or ord(piece[1]) not in SELECTORS:
             return None
         gid = used.sequences[ord(piece[0]), ord(piece[1])]
         return [Glyph(gid, piece, used.advances[gid])]
@@ -308,9 +269,9 @@ class FontFamily:
             if cluster in self._plain:
                 chosen = self._plain[cluster][0]
             else:
-                chosen = self._face_of(cluster, latin=_is_latin(before[-1:]) or _is_latin(after[:1]))
-            alone = len(cluster) == 2 and ord(cluster[1]) in _SELECTORS
-            if joined and (chosen is not used or alone or ord(joined[-1]) in _SELECTORS):
+                chosen = self._choose_face(cluster, latin=_is_latin(before[-1:]) or _is_latin(after[:1]))
+            alone = len(cluster) == 2 and ord(cluster[1]) in SELECTORS
+            if joined and (chosen is not used or alone or ord(joined[-1]) in SELECTORS):
                 assert used is not None
                 yield joined, used
                 joined = ""
@@ -318,16 +279,16 @@ class FontFamily:
         if joined and used is not None:
             yield joined, used
 
-    def _face_of(self, cluster: str, *, latin: bool) -> FontFace:
+    def _choose_face(self, cluster: str, *, latin: bool) -> FontFace:
         """Return the first face that covers the whole cluster, so a letter and its marks share a face."""
         if len(cluster) == 1 and not needs_shaping(cluster):
-            if not self._ambiguous(cluster):
+            if not self._has_ambiguous_width(cluster):
                 return self.plain(cluster)[0]
             for candidate in self._faces(cluster, latin=latin):
                 if ord(cluster) in candidate.gids:
                     return candidate
             raise MissingGlyphError(cluster, cluster)
-        if len(cluster) == 2 and ord(cluster[1]) in _SELECTORS:
+        if len(cluster) == 2 and ord(cluster[1]) in SELECTORS:
             for candidate in self._faces(cluster[0]):
                 if (ord(cluster[0]), ord(cluster[1])) in candidate.sequences:
                     return candidate
@@ -366,15 +327,15 @@ class FontFamilyV2(FontFamily):
         """Return whether *char* is an ideograph that makes its whole name change to another face."""
         return is_ideograph(char) and ord(char) not in load_face(self._ideograph_names[0]).gids
 
-    def _set(self, text: str) -> tuple[GlyphRun, ...]:
+    def _shape_line(self, text: str) -> tuple[GlyphRun, ...]:
         if has_right_to_left(text):
             # Reordering can split a mark from a base that it cannot be printed on. The line would then pass
             # validation, and fail once it is wrapped.
             check_printable(text)
             self.shaped(text, rightward=True)
-            return super()._set(text)
+            return super()._shape_line(text)
         if not any(map(self._is_rare, text)):
-            return super()._set(text)
+            return super()._shape_line(text)
         check_printable(text)
         return tuple(self.shaped(text, rightward=True))  # Not word by word, as a name may contain spaces.
 
@@ -410,13 +371,13 @@ class FontFamilyV2(FontFamily):
             elif cluster in self._plain:
                 face = self._plain[cluster][0]
             else:
-                face = self._face_of(cluster, latin=_is_latin(before[-1:]) or _is_latin(after[:1]))
+                face = self._choose_face(cluster, latin=_is_latin(before[-1:]) or _is_latin(after[:1]))
             chosen.append((face, at if _is_variation_sequence(cluster) else None, cluster))
             at += len(cluster)
         for (face, _), group in groupby(chosen, key=lambda entry: entry[:2]):
             yield "".join(cluster for *_, cluster in group), face
 
-    def _face_of(self, cluster: str, *, latin: bool) -> FontFace:
+    def _choose_face(self, cluster: str, *, latin: bool) -> FontFace:
         if len(cluster) == 1:
             with suppress(NeedsShapingError):
                 return self.plain(cluster)[0]
@@ -425,7 +386,7 @@ class FontFamilyV2(FontFamily):
             for face in map(load_face, (_JAPANESE[self.style], _KANJI_VARIANTS[self.style])):
                 if (ord(cluster[0]), ord(cluster[1])) in face.sequences:
                     return face
-            return super()._face_of(cluster, latin=latin)
+            return super()._choose_face(cluster, latin=latin)
         if visible and not _has_stray_selector(cluster, visible):
             is_emoji = sequences.is_emoji_sequence(cluster)
             composed = unicodedata.normalize("NFC", visible) if len(visible) > 1 else visible
@@ -437,9 +398,9 @@ class FontFamilyV2(FontFamily):
 
 def _has_stray_selector(cluster: str, visible: str) -> bool:
     """Return whether *cluster* has a selector that HarfBuzz would skip, making two texts look the same."""
-    if not _SELECTORS.isdisjoint(map(ord, visible)):
+    if not SELECTORS.isdisjoint(map(ord, visible)):
         return True
-    if _SELECTORS.isdisjoint(map(ord, cluster)):
+    if SELECTORS.isdisjoint(map(ord, cluster)):
         return False
     if visible[0].isascii():
         return not visible.endswith("\u20e3")  # A digit is an emoji only as a keycap.
@@ -448,56 +409,12 @@ def _has_stray_selector(cluster: str, visible: str) -> bool:
 
 def _is_variation_sequence(text: str) -> bool:
     """Return whether *text* is one character and a selector other than those for text or emoji style."""
-    return len(text) == 2 and ord(text[1]) in _SELECTORS and text[1] not in "\ufe0e\ufe0f"
+    return len(text) == 2 and ord(text[1]) in SELECTORS and text[1] not in "\ufe0e\ufe0f"
 
 
 def _is_latin(char: str) -> bool:
     """Return whether *char* can be part of a Latin word: a letter or digit that is not full-width."""
     return char.isalnum() and unicodedata.east_asian_width(char) not in "WFA"
-
-
-def needs_shaping(char: str) -> bool:
-    """Return whether a character's form or position depends on adjacent characters.
-
-    This is the case for combining marks, Arabic, Hebrew, Thai and conjoining hangul.
-    """
-    code = ord(char)
-    if code < 0x300:
-        return False
-    return (
-        0x300 <= code < 0x370
-        or 0x590 <= code < 0x8FF
-        or 0xE00 <= code < 0xE80
-        or 0x1100 <= code < 0x1200
-        or 0xFB1D <= code < 0xFE00
-        or 0xFE70 <= code < 0xFEFF
-        or unicodedata.category(char) in {"Mn", "Mc", "Me"}
-    )
-
-
-def continues_cluster(before: str, char: str) -> bool:
-    """Return whether *char*, such as a mark or selector, combines with the end of *before*."""
-    if char < "\u0300":
-        return False
-    # The vowels and finals of decomposed hangul join their initial consonant.
-    if "\u1160" <= char < "\u1200":
-        return "\u1100" <= before[-1] < "\u1200"
-    return unicodedata.category(char) in {"Mn", "Mc", "Me"} or (
-        not "\u3000" <= char <= "\uffff"  # The fast path, for Japanese.
-        and get_typesetter() >= Typesetter.V2
-        and sequences.continues_sequence(before, char)
-    )
-
-
-def split_clusters(text: str) -> list[str]:
-    """Split *text* into clusters, each a base character with its marks and selectors."""
-    parts: list[str] = []
-    for char in text:
-        if parts and continues_cluster(parts[-1], char):
-            parts[-1] += char
-        else:
-            parts.append(char)
-    return parts
 
 
 def get_font_family(style: FontStyle, language: str) -> FontFamily:
@@ -524,7 +441,7 @@ def find_unprintable_char(text: str, style: FontStyle = "serif", language: str =
 
     Use it to validate input: the text is easy to fix when it is entered, but not when the letter is issued.
     """
-    return _format_code_points(_find_unprintable_cluster(text, style, language))
+    return format_code_points(_find_unprintable_cluster(text, style, language))
 
 
 def are_chars_printable(characters: str, style: FontStyle) -> bool:
@@ -542,7 +459,7 @@ def are_chars_printable(characters: str, style: FontStyle) -> bool:
 
 def describe_unprintable_char(text: str, style: FontStyle = "serif", language: str = "ja") -> str:
     """Like `find_unprintable_char`, but for an error message: ``𠀀 (U+20000)``."""
-    return _describe_cluster(_find_unprintable_cluster(text, style, language))
+    return describe_cluster(_find_unprintable_cluster(text, style, language))
 
 
 def _find_unprintable_cluster(text: str, style: FontStyle, language: str) -> str:
@@ -553,18 +470,6 @@ def _find_unprintable_cluster(text: str, style: FontStyle, language: str) -> str
     except UnprintableTextError as error:
         return error.char
     return ""
-
-
-def _describe_cluster(cluster: str) -> str:
-    """Return the character and its code points, or only these if it has nothing to show."""
-    codes = _format_code_points(cluster)
-    if not cluster or ord(cluster[0]) in _SELECTORS or unicodedata.category(cluster[0]) in _INVISIBLE:
-        return codes
-    return f"{cluster} ({codes})"
-
-
-def _format_code_points(text: str) -> str:
-    return " ".join(f"U+{ord(char):04X}" for char in text)
 
 
 def total_width(runs: Sequence[GlyphRun]) -> int:

@@ -12,7 +12,8 @@ import unicodedata
 from collections.abc import Callable, Iterable
 from functools import lru_cache
 
-from portal.lib.pdf.text.font_fallback import FontFamily, continues_cluster, is_full_width, split_clusters
+from portal.lib.pdf.text.characters import continues_cluster, is_full_width, split_clusters
+from portal.lib.pdf.text.font_fallback import FontFamily
 
 # 行頭禁則 (must not start a line): closing marks, full stops, small kana, sound marks,
 # iteration marks and units.

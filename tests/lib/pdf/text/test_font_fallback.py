@@ -10,15 +10,13 @@ from hypothesis import strategies as st
 from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.metadata import PdfMetadata
 from portal.lib.pdf.text.bidi import has_right_to_left
-from portal.lib.pdf.text.font_fallback import (
+from portal.lib.pdf.text.characters import (
     MissingGlyphError,
     UnprintableTextError,
     escape_for_message,
-    get_font_family,
-    require_renderable,
     split_clusters,
-    total_width,
 )
+from portal.lib.pdf.text.font_fallback import get_font_family, require_renderable, total_width
 from tests.lib.pdf.poppler import extract_pdf_text
 
 METADATA = PdfMetadata("Test", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC))

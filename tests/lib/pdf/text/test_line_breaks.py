@@ -7,7 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from portal.lib.pdf.text.font_fallback import get_font_family, is_full_width, split_clusters
+from portal.lib.pdf.text.characters import is_full_width, split_clusters
+from portal.lib.pdf.text.font_fallback import get_font_family
 from portal.lib.pdf.text.line_breaks import (
     NO_LINE_END,
     NO_LINE_START,

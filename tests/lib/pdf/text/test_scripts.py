@@ -7,12 +7,8 @@ import pytest
 
 from portal.lib.pdf.canvas import PdfCanvas
 from portal.lib.pdf.metadata import PdfMetadata
-from portal.lib.pdf.text.font_fallback import (
-    are_chars_printable,
-    describe_unprintable_char,
-    get_font_family,
-    split_clusters,
-)
+from portal.lib.pdf.text.characters import split_clusters
+from portal.lib.pdf.text.font_fallback import are_chars_printable, describe_unprintable_char, get_font_family
 from portal.lib.pdf.text.font_subsets import DocumentFonts
 from portal.lib.pdf.text.line_breaks import break_lines
 from portal.lib.pdf.text.typesetter import Typesetter, get_typesetter, use_typesetter
