@@ -15,8 +15,8 @@ from typing import Final
 from portal.core.errors import FieldError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.encodings import ENCODING_LABELS
-from portal.lib.spreadsheets.stacking import SHEET_SEPARATOR
 from portal.lib.spreadsheets.table import ReadOptions
+from portal.lib.spreadsheets.workbook_reader import SHEET_SEPARATOR
 from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.report import ImportReport, SkippedRow
 from portal.lib.tables.schema import TableSchema

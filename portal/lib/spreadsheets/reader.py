@@ -6,8 +6,8 @@ from typing import Final
 
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.lib.spreadsheets.csv_reader import parse_text, read_csv
-from portal.lib.spreadsheets.stacking import read_sheets
 from portal.lib.spreadsheets.table import MAX_BYTES, Grid, ReadError, ReadOptions, Table, TooManyRowsError
+from portal.lib.spreadsheets.workbook_reader import read_sheets
 
 __all__ = ["MAX_BYTES", "Grid", "ReadError", "ReadOptions", "Table", "is_workbook", "open_table", "open_text"]
 

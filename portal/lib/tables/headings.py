@@ -11,6 +11,7 @@ from functools import lru_cache
 from typing import Final
 
 from portal.lib.tables.schema import TableSchema
+from portal.lib.tables.values.text import fold_text
 
 MAX_HEADING_LENGTH: Final = 60
 
@@ -25,8 +26,7 @@ def normalize_header(text: str) -> str:
 
     Text that consists only of punctuation keeps it.
     """
-    normal = unicodedata.normalize("NFKC", text).casefold()
-    return re.sub(r"[\W_]", "", normal) or normal.strip()
+    return fold_text(text)
 
 
 class Exactness(IntEnum):

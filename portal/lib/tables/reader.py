@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from itertools import pairwise
 from typing import Final, TypeVar
 
@@ -12,10 +12,9 @@ from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.reader import open_table, open_text
 from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, Table, TooManyRowsError
 from portal.lib.tables.blocks import Block, find_later_headers, find_sheet_starts, get_row, split_blocks
-from portal.lib.tables.choices import ImportChoices
+from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.header import HEADER_SEARCH_ROWS, find_header, join_header_rows, weigh_row
 from portal.lib.tables.headings import HeadingMatcher
-from portal.lib.tables.mapped_table import MappedTable
 from portal.lib.tables.mapping import ColumnMap, map_by_position, map_columns, sample_values
 from portal.lib.tables.report import CellIssue, ImportReport
 from portal.lib.tables.row_selection import RowSelection
@@ -38,6 +37,52 @@ TOO_MANY_CELLS: Final = msg(
 _MAX_HEADER_CELLS: Final = 256
 
 T = TypeVar("T")
+
+
+@dataclass(frozen=True)
+class MappedTable:
+    """The data rows of a table, ready to be parsed.
+
+    ``cells`` holds the texts by field key, column-wise, and ``lines`` each row's line in the file.
+    ``row_errors`` is keyed by row index, and ``links`` by row index and field key. ``missing`` lists the
+    required groups that have no column. ``layout`` is the report before any value has been parsed.
+    """
+
+    schema: TableSchema
+    cells: Mapping[str, Sequence[str]]
+    lines: Sequence[int]
+    row_errors: Mapping[int, CellIssue]
+    links: Mapping[tuple[int, str], str]
+    missing: tuple[Sequence[str], ...]
+    layout: ImportReport
+
+    def heading(self, key: str) -> str:
+        """Return the heading of a field's column as written in the file, or "" if it has none."""
+        fields = self.layout.fields
+        return self.layout.headings[fields.index(key)] if key in fields else ""
+
+    def iter_rows(self) -> Iterator[tuple[int, dict[str, str]]]:
+        """Yield each data row as (line, texts by field key). Fields without a column are absent."""
+        for index, line in enumerate(self.lines):
+            yield line, {key: column[index] for key, column in self.cells.items()}
+
+    def build_report(
+        self,
+        *,
+        failed: int,
+        warnings: Iterable[CellIssue] = (),
+        notices: Iterable[Notice] = (),
+        questions: Iterable[Question] = (),
+    ) -> ImportReport:
+        """Complete the report. *failed* counts the data rows with errors, including ``row_errors``."""
+        return replace(
+            self.layout,
+            imported=len(self.lines) - failed,
+            failed=failed,
+            warnings=tuple(warnings),
+            notices=(*self.layout.notices, *notices),
+            questions=(*self.layout.questions, *questions),
+        )
 
 
 def read_table(source: bytes | str, schema: TableSchema, choices: ImportChoices | None = None) -> MappedTable:

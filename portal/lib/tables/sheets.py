@@ -8,8 +8,8 @@ from typing import Final
 
 from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.notices import Notice
-from portal.lib.spreadsheets.stacking import SHEET_SEPARATOR
 from portal.lib.spreadsheets.table import SheetSummary, Table
+from portal.lib.spreadsheets.workbook_reader import SHEET_SEPARATOR
 from portal.lib.tables.header import count_texts, find_header
 from portal.lib.tables.headings import HeadingMatcher, normalize_header
 

@@ -139,40 +139,42 @@ class _ContentHandler:
         self._row_struck: set[int] = set()
         self._row_links: dict[int, str] = {}
 
-    def start(self, name: str, about: Attributes) -> None:
+    def start(self, name: str, attributes: Attributes) -> None:
         """Handle a start tag."""
         if self._skipped or name in _NOT_SHOWN:
             self._skipped += 1
         elif self._cell is not None:
-            self._start_in_cell(name, about)
+            self._start_in_cell(name, attributes)
         elif name in _CELLS:
-            self._cell, self._text, self._has_paragraph = about, [], False
+            self._cell, self._text, self._has_paragraph = attributes, [], False
         elif name == _TABLE + "table-row":
-            self._row, self._blank, self._rows = [], 0, _get_count(about, "number-rows-repeated")
-            self._row_attributes, self._row_struck, self._row_links = about, set(), {}
+            self._row, self._blank, self._rows = [], 0, _get_count(attributes, "number-rows-repeated")
+            self._row_attributes, self._row_struck, self._row_links = attributes, set(), {}
         elif name == _TABLE + "table-column":
-            count = min(_get_count(about, "number-columns-repeated"), MAX_COLUMNS - len(self._column_styles))
-            if self.sheets and about.get(_TABLE + "visibility") == "collapse":
+            count = min(
+                _get_count(attributes, "number-columns-repeated"), MAX_COLUMNS - len(self._column_styles)
+            )
+            if self.sheets and attributes.get(_TABLE + "visibility") == "collapse":
                 start = len(self._column_styles)
                 self.sheets[-1].layout.hide_columns(start, start + count)
-            self._column_styles += [about.get(_TABLE + "default-cell-style-name", "")] * count
+            self._column_styles += [attributes.get(_TABLE + "default-cell-style-name", "")] * count
         elif name == _TABLE + "table":
-            is_visible = about.get(_TABLE + "style-name") not in self._hidden
-            self.sheets.append(_Sheet(about.get(_TABLE + "name", ""), is_visible))
+            is_visible = attributes.get(_TABLE + "style-name") not in self._hidden
+            self.sheets.append(_Sheet(attributes.get(_TABLE + "name", ""), is_visible))
             self._merged, self._column_styles = {}, []
         elif name in _DDE_LINKS:
             raise WorkbookRejectedError("links")
         else:
-            self._start_setting(name, about)
+            self._start_setting(name, attributes)
 
-    def _start_setting(self, name: str, about: Attributes) -> None:
+    def _start_setting(self, name: str, attributes: Attributes) -> None:
         if name == _STYLE + "style":
-            self._style = about.get(_STYLE + "name", "")
-        elif name == _STYLE + "table-properties" and about.get(_TABLE + "display") == "false":
+            self._style = attributes.get(_STYLE + "name", "")
+        elif name == _STYLE + "table-properties" and attributes.get(_TABLE + "display") == "false":
             self._hidden.add(self._style)
-        elif name == _TABLE + "null-date" and about.get(_TABLE + "date-value", "").startswith("1904"):
+        elif name == _TABLE + "null-date" and attributes.get(_TABLE + "date-value", "").startswith("1904"):
             self._epoch = EPOCH_1904
-        elif about.get(_STYLE + "text-line-through-style", "none") != "none":
+        elif attributes.get(_STYLE + "text-line-through-style", "none") != "none":
             self._struck_styles.add(self._style)
 
     def _start_in_cell(self, name: str, attributes: Attributes) -> None:

@@ -71,12 +71,12 @@ class TableOutput:
                 columns = [list(compress(column, filled)) for column in columns]
         if not numbers:
             return
-        texts = [self._joined(column) for column in columns]
+        texts = [self._encode_column(column) for column in columns]
         self._layout.add_block(numbers, columns)
         if not self.begun:
-            self._line(self.about)
+            self._write_json_line(self.about)
             self.begun = True
-        self._line([list(numbers), [len(text) for text in texts]])
+        self._write_json_line([list(numbers), [len(text) for text in texts]])
         for text in texts:
             sys.stdout.buffer.write(text)
 
@@ -88,9 +88,9 @@ class TableOutput:
         if sum(len(target) for _, _, target in layout["links"]) > self.room:
             raise WorkbookRejectedError("memory")
         findings = {code: sorted(set(lines)) for code, lines in self._findings.items() if lines}
-        self._line({**layout, "findings": findings, "summaries": self._summaries})
+        self._write_json_line({**layout, "findings": findings, "summaries": self._summaries})
 
-    def _joined(self, column: Sequence[str]) -> bytes:
+    def _encode_column(self, column: Sequence[str]) -> bytes:
         text = SEPARATOR.join(column)
         self.room -= len(text) + 1
         if self.room < 0:
@@ -101,7 +101,7 @@ class TableOutput:
         return text.encode("utf-8", "replace")
 
     @staticmethod
-    def _line(value: object) -> None:
+    def _write_json_line(value: object) -> None:
         sys.stdout.buffer.write(json.dumps(value).encode() + b"\n")
 
 

@@ -11,7 +11,7 @@ from .safe_zip import MAX_PARTS, WorkbookRejectedError
 Attributes = dict[str, str]
 
 
-def _reject_doctype(*_about: Any) -> None:
+def _reject_doctype(*_declaration: Any) -> None:
     raise WorkbookRejectedError("damaged")
 
 

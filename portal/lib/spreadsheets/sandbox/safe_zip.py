@@ -66,9 +66,8 @@ class ZipPart:
         rest = b""
         for number, piece in enumerate(self.pieces()):
             if not number and (b"\0" in piece[:200] or _ENCODING.search(piece[:200])):
-                raise WorkbookRejectedError(
-                    "damaged"
-                )  # Any encoding but UTF-8 would evade the byte patterns.
+                # Any encoding but UTF-8 would evade the byte patterns.
+                raise WorkbookRejectedError("damaged")
             text = rest + piece
             cut = max(text.rfind(b"<"), 0)
             rest = text[cut:]

@@ -45,10 +45,10 @@ class SheetExtent:
         cells = _CELL.findall(text)
         # Tags may have a prefix (<x:c …>), and the fast pattern must account for every <c.
         if self.closely or b":c" in text or len(cells) != text.count(b"<c"):
-            self._look_closely(text)
+            self._scan_strictly(text)
         elif cells:
             letters, digits = zip(*cells, strict=True)
-            self._reach(max(map(int, set(digits))), max(map(get_column_number, set(letters))))
+            self._extend_to(max(map(int, set(digits))), max(map(get_column_number, set(letters))))
             self.cells += len(cells)
         if self.cells > MAX_CELLS:
             raise WorkbookRejectedError("memory")
@@ -57,7 +57,7 @@ class SheetExtent:
         """Reject the finished sheet if it is too sparse."""
         check_area(self.rows, self.columns, self.cells)
 
-    def _look_closely(self, text: bytes) -> None:
+    def _scan_strictly(self, text: bytes) -> None:
         tags = list(_TAG.finditer(text))
         if len(tags) != len(_ANY.findall(text)):
             raise WorkbookRejectedError("damaged")
@@ -73,9 +73,9 @@ class SheetExtent:
             self.cells += 1
             self.counted = self.counted or not reference
             self._column = get_column_number(reference[1]) if reference else self._column + 1
-            self._reach(int(reference[2]) if reference else self._row, self._column)
+            self._extend_to(int(reference[2]) if reference else self._row, self._column)
 
-    def _reach(self, row: int, column: int) -> None:
+    def _extend_to(self, row: int, column: int) -> None:
         self.rows, self.columns = max(self.rows, row), max(self.columns, column)
         if self.rows > MAX_ROWS:
             raise WorkbookRejectedError("rows", most=MAX_ROWS - 100)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import unicodedata
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import date, timedelta
@@ -13,6 +12,7 @@ from typing import Final
 
 from babel.core import Locale
 
+from portal.core.normalization import fold_text
 from portal.lib.tables.values.numbers import replace_kanji_numbers
 
 FIRST_YEAR: Final = 1400
@@ -198,7 +198,7 @@ def _holds_serials(normals: Iterable[str]) -> bool | None:
 
 def _normalize(text: str) -> str:
     """Fold width and case, and remove what accompanies a date: a time, a note or a periodical's title."""
-    normal = " ".join(unicodedata.normalize("NFKC", text).casefold().split())
+    normal = fold_text(text)
     if not normal.isascii():
         normal = replace_kanji_numbers(_CITED_TITLE.sub("", normal)).translate(_DASHES)
     if "(" in normal:
