@@ -16,14 +16,9 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import commitment, merkle
+from portal.audit.commitment import hash_person
 from portal.audit.keys import LogKey
-from portal.audit.log import (
-    LogInconsistentError,
-    get_log_size,
-    hash_person,
-    is_extension_of,
-    require_consistent,
-)
+from portal.audit.log import LogInconsistentError, get_log_size, is_extension_of, require_consistent
 from portal.audit.models import LogCheckpoint, LogEntry, LogNode
 from portal.audit.recovery import FormerLog, list_recoveries
 from portal.audit.signed_note import Checkpoint, NoteError, verify_checkpoint

@@ -23,8 +23,8 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import commitment, merkle
-from portal.audit.commitment import KEY_CHANGED, LOG_RECOVERED, hash_person
-from portal.audit.keys import LogKey, load_or_make_signer
+from portal.audit.commitment import LOG_RECOVERED, hash_person
+from portal.audit.keys import LogKey
 from portal.audit.models import LogCheckpoint, LogEntry, LogHead, LogNode
 from portal.audit.signed_note import (
     Checkpoint,
@@ -40,37 +40,6 @@ from portal.core.digest import canonical_json
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
-
-__all__ = [
-    "KEY_CHANGED",
-    "MAX_ENTRY_BYTES",
-    "AuditEntry",
-    "LogInconsistentError",
-    "LogKey",
-    "PublicAuditEntry",
-    "SignedCheckpoint",
-    "append",
-    "build_consistency_proof",
-    "build_inclusion_proof",
-    "find_entry_position",
-    "find_inclusion_proof",
-    "find_opening",
-    "get_latest_checkpoint",
-    "get_log_entry",
-    "get_log_size",
-    "get_opening_at",
-    "get_public_entry",
-    "get_root_hash",
-    "hash_person",
-    "is_extension_of",
-    "list_log_entries",
-    "list_public_entries",
-    "load_or_make_signer",
-    "require_consistent",
-    "sign_checkpoint",
-    "sign_first_checkpoint",
-    "store_checkpoint",
-]
 
 T = TypeVar("T")
 
@@ -104,18 +73,6 @@ class AuditEntry:
     data: bytes
     leaf: bytes
     is_public: bool
-
-
-@dataclass(frozen=True)
-class PublicAuditEntry:
-    """A log entry as the public sees it. ``kind`` and ``subject`` are None for a commitment."""
-
-    position: int
-    kind: str | None
-    subject: str | None
-    at: datetime
-    data: bytes
-    leaf: bytes
 
 
 @dataclass(frozen=True)
@@ -339,9 +296,8 @@ def require_consistent(session: Session, key: LogKey) -> None:
                 reason=error.sentence,
             )
         ) from error
-    current_size = get_log_size(
-        session
-    )  # Read the size last, so that everything signed so far has been committed.
+    # Read the size last, so that everything signed so far has been committed.
+    current_size = get_log_size(session)
     for old in signed:
         if current_size < old.size:
             raise LogInconsistentError(
@@ -518,30 +474,6 @@ def _to_opening(row: LogEntry) -> dict[str, Any] | None:
     if row.salt is None or row.content is None:
         return None
     return {"salt": row.salt.hex(), "content": row.content}
-
-
-def list_public_entries(
-    session: Session, _act: Actor, *, before: int | None = None, limit: int = 50
-) -> tuple[PublicAuditEntry, ...]:
-    """Return a page of entries in their public form, newest first."""
-    query = sa.select(LogEntry).order_by(LogEntry.position.desc()).limit(max(1, min(limit, 500)))
-    if before is not None:
-        query = query.where(LogEntry.position < before)
-    return tuple(_to_public_entry(row) for row in session.scalars(query))
-
-
-def get_public_entry(session: Session, _act: Actor, *, position: int) -> PublicAuditEntry | None:
-    """Return the public form of the entry at *position*, or None."""
-    row = session.get(LogEntry, position)
-    return None if row is None else _to_public_entry(row)
-
-
-def _to_public_entry(row: LogEntry) -> PublicAuditEntry:
-    # Use only the hashed bytes, so that nothing private can leak from the other columns.
-    fields = json.loads(row.entry)
-    return PublicAuditEntry(
-        row.position, fields.get("kind"), fields.get("subject"), row.at, row.entry, row.leaf
-    )
 
 
 def _to_audit_entry(row: LogEntry) -> AuditEntry:

@@ -21,9 +21,10 @@ from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.audit import attestation, log, recovery, tiles
+from portal.audit import attestation, log, public_log, recovery
 from portal.audit.keys import LogKey
-from portal.audit.log import AuditEntry, PublicAuditEntry, SignedCheckpoint
+from portal.audit.log import AuditEntry, SignedCheckpoint
+from portal.audit.public_log import PublicAuditEntry
 from portal.core.actor import Actor, system_actor
 from portal.core.digest import canonical_json
 from portal.core.errors import NotFound
@@ -86,7 +87,7 @@ def _load_page(
     if act.may(Permission.log_read):
         entries = log.list_log_entries(session, act, before=before, limit=PAGE_SIZE)
     else:
-        entries = log.list_public_entries(session, act, before=before, limit=PAGE_SIZE)
+        entries = public_log.list_public_entries(session, act, before=before, limit=PAGE_SIZE)
     return entries, log.get_log_size(session), log.get_latest_checkpoint(session)
 
 
@@ -109,7 +110,9 @@ def opening(position: int) -> ResponseReturnValue:
 @public(bp, "/log/entry/<int:position>")
 def entry(position: int) -> ResponseReturnValue:
     """Download the exact bytes of an entry that are hashed."""
-    public_entry = db.read(log.get_public_entry, _public_reader(), position=_validate_position(position))
+    public_entry = db.read(
+        public_log.get_public_entry, _public_reader(), position=_validate_position(position)
+    )
     if public_entry is None:
         raise NotFound
     response = Response(public_entry.data, mimetype="application/json")
@@ -136,20 +139,10 @@ def vkey() -> ResponseReturnValue:
 @public(bp, "/log/proof/<int:position>")
 def proof(position: int) -> ResponseReturnValue:
     """Download an entry's inclusion proof (C2SP tlog-proof), with the entry as extra data."""
-    text = db.read(_load_proof, _public_reader(), position=_validate_position(position))
+    text = db.read(public_log.load_proof_text, _public_reader(), position=_validate_position(position))
     response = Response(text, content_type=_TEXT)
     response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.tlog-proof")
     return response
-
-
-def _load_proof(session: Session, act: Actor, *, position: int) -> str:
-    signed = log.get_latest_checkpoint(session)
-    public_entry = log.get_public_entry(session, act, position=position)
-    if public_entry is None:
-        raise NotFound
-    if signed is None or position >= signed.size:
-        raise NotFound(msg("This entry is not yet covered by a checkpoint. Try again in an hour."))
-    return log.build_inclusion_proof(session, position, signed).text()
 
 
 @public(bp, "/log/attested/<int:position>")
@@ -192,14 +185,14 @@ def tile(level: int, tile: str) -> ResponseReturnValue:
     first, width = parse_tile(tile)
     if level > 63 or str(level) != request.path.split("/")[3]:
         raise NotFound
-    return _immutable_response(db.fetch(tiles.load_hashes, level=level, first=first, width=width))
+    return _immutable_response(db.fetch(public_log.load_hashes, level=level, first=first, width=width))
 
 
 @public(bp, "/log/tile/entries/<path:tile>")
 def bundle(tile: str) -> ResponseReturnValue:
     """Serve an entry bundle: up to 256 consecutive entries, each with a two-byte length prefix."""
     first, width = parse_tile(tile)
-    entries = db.fetch(tiles.load_entries, first=first, width=width)
+    entries = db.fetch(public_log.load_entries, first=first, width=width)
     return _immutable_response([len(data).to_bytes(2, "big") + data for data in entries])
 
 

@@ -18,6 +18,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import attestation, keys, log
+from portal.audit.commitment import KEY_CHANGED
 from portal.audit.signed_note import NoteError
 from portal.cli.base import get_settings, group, print_error, print_message, require_database
 from portal.config import PREVIOUS_SECRET_FILE
@@ -143,9 +144,7 @@ def change_log_key() -> None:
         print_error(error.sentence)
         sys.exit(1)
     details = {"vkey": new_key.vkey, "before": new_key.earlier[-1].vkey}
-    db.run(
-        log.append, system_actor(datetime.now(UTC)), log.KEY_CHANGED, new_key.verifier.key_id.hex(), details
-    )
+    db.run(log.append, system_actor(datetime.now(UTC)), KEY_CHANGED, new_key.verifier.key_id.hex(), details)
     print_message(msg("The log verification key is now %(key)s. Restart all processes.", key=new_key.vkey))
     print_message(
         msg(

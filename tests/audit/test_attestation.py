@@ -6,6 +6,7 @@ import pytest
 
 from portal import db
 from portal.audit import attestation, log, merkle
+from portal.audit.keys import load_or_make_signer
 from portal.audit.signed_note import NoteError, Signer, TlogProof, Verifier
 from portal.audit.witness import Cosigner
 from portal.core.actor import system_actor
@@ -19,7 +20,7 @@ ACT = system_actor(MORNING)
 
 @pytest.fixture
 def key(tmp_path):
-    return log.load_or_make_signer(tmp_path / "log.seed", "portal.example/log")
+    return load_or_make_signer(tmp_path / "log.seed", "portal.example/log")
 
 
 def grow(key, count):

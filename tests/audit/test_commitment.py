@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from portal import db
 from portal.audit import commitment, integrity, log, merkle
 from portal.audit.keys import load_or_make_signer
+from portal.audit.public_log import get_public_entry, list_public_entries
 from portal.core.actor import system_actor
 from portal.core.errors import Forbidden
 from portal.core.permissions import Role
@@ -93,13 +94,13 @@ def test_public_entry_is_readable_and_has_no_opening(database, kind):
     leaf_data = json.loads(entry.data)
     assert (leaf_data["kind"], leaf_data["subject"], leaf_data["payload"]["works"]) == (kind, "subject-1", 41)
     assert find_opening(kind) is None
-    (public_entry,) = db.read(log.list_public_entries, ACT)
+    (public_entry,) = db.read(list_public_entries, ACT)
     assert (public_entry.kind, public_entry.subject) == (kind, "subject-1")
 
 
 def test_public_view_of_private_entry_has_only_position_time_and_hash(database):
     db.run(write, ACT)
-    (public_entry,) = db.read(log.list_public_entries, ACT)
+    (public_entry,) = db.read(list_public_entries, ACT)
     assert (public_entry.position, public_entry.kind, public_entry.subject, public_entry.at) == (
         0,
         None,
@@ -107,8 +108,8 @@ def test_public_view_of_private_entry_has_only_position_time_and_hash(database):
         AT,
     )
     assert public_entry.leaf == merkle.leaf_hash(public_entry.data)
-    assert db.read(log.get_public_entry, ACT, position=0) == public_entry
-    assert db.read(log.get_public_entry, ACT, position=1) is None
+    assert db.read(get_public_entry, ACT, position=0) == public_entry
+    assert db.read(get_public_entry, ACT, position=1) is None
     assert "subject-1" not in repr(public_entry)
 
 

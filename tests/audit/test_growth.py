@@ -2,6 +2,7 @@
 
 from portal import db
 from portal.audit import log
+from portal.audit.keys import load_or_make_signer
 from tests.audit.test_views import write
 from tests.conftest import make_actor
 
@@ -20,7 +21,7 @@ def count_vm_steps(key):
 
 
 def test_append_and_proof_cost_at_most_triples_for_100_times_the_entries(sqlite_database, tmp_path):
-    key = log.load_or_make_signer(tmp_path / "log.seed", "portal.example/log")
+    key = load_or_make_signer(tmp_path / "log.seed", "portal.example/log")
     db.run(write, make_actor(), count=30)
     baseline = count_vm_steps(key)
     db.run(write, make_actor(), count=2_969)

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from portal import db
 from portal.audit import keys, log, merkle, views
+from portal.audit.keys import load_or_make_signer
 from portal.audit.signed_note import Checkpoint, TlogProof, verify_checkpoint
 from portal.core.actor import Actor, system_actor
 from portal.core.errors import NotFound
@@ -41,7 +42,7 @@ def write(session, act: Actor, *, count: int) -> None:
 
 @pytest.fixture
 def key(tmp_path: Path) -> keys.LogKey:
-    return log.load_or_make_signer(tmp_path / "log.seed", "portal.example/log")
+    return load_or_make_signer(tmp_path / "log.seed", "portal.example/log")
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ import zipfile
 import pytest
 
 from portal import db
-from portal.audit import log
+from portal.audit.keys import load_or_make_signer
 from tests.application.small_app import small_app
 from tests.audit.test_views import write
 from tests.audit.witness import FakeWitness
@@ -19,7 +19,7 @@ from tests.letters.authorities import FakeAuthorities
 def attested(tmp_path, sqlite_template, monkeypatch):
     monkeypatch.setattr("portal.cli.keys.require_database", lambda: None)  # The schema is not migrated.
     (tmp_path / "keys").mkdir()
-    key = log.load_or_make_signer(tmp_path / "keys" / "log.seed", "localhost:8000/log")
+    key = load_or_make_signer(tmp_path / "keys" / "log.seed", "localhost:8000/log")
     with FakeWitness(key.vkey) as witness, FakeAuthorities() as authorities:
         (tmp_path / "authority.pem").write_text(authorities.pem())
         parties = {"witnesses": ((witness.vkey, witness.url),), "anchor_urls": (authorities.url + "tsa",)}

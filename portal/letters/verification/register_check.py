@@ -9,6 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.audit import log
+from portal.audit.public_log import get_public_entry
 from portal.core.actor import Actor
 from portal.core.digest import digest_of
 from portal.core.i18n.messages import LazyMessage, msg
@@ -21,7 +22,7 @@ def find_register_mismatches(session: Session, act: Actor) -> Iterator[LazyMessa
     query = sa.select(Edition, Issue.reference).join(Issue, Issue.id == Edition.issue_id)
     for edition, reference in session.execute(query.execution_options(yield_per=20)):
         position = log.find_entry_position(session, ISSUED_ENTRY_KIND, edition.issue_id)
-        entry = None if position is None else log.get_public_entry(session, act, position=position)
+        entry = None if position is None else get_public_entry(session, act, position=position)
         logged = json.loads(entry.data)["payload"]["editions"].get(edition.edition) if entry else None
         registered = {
             "file": edition.file_digest,

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import integrity, log
+from portal.audit.public_log import list_public_entries
 from portal.core.actor import Actor
 from portal.core.extras import READINGS
 from portal.core.i18n.messages import msg, msg_plural
@@ -126,7 +127,7 @@ def _has_overdue_work(session: Session, act: Actor, *, is_mail_held: bool) -> bo
     long_ago = replace(act, at=act.at - 4 * MAX_WORKER_DELAY)
     if not is_mail_held and delivery.has_due_message(session, long_ago):
         return True
-    checkpoint, newest = log.get_latest_checkpoint(session), log.list_public_entries(session, act, limit=1)
+    checkpoint, newest = log.get_latest_checkpoint(session), list_public_entries(session, act, limit=1)
     is_signed = checkpoint is not None and checkpoint.size >= log.get_log_size(session)
     return bool(newest) and not is_signed and newest[0].at < earlier.at
 

@@ -17,6 +17,7 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.audit.public_log import list_public_entries
 from portal.core.actor import Actor, system_actor
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage, msg
@@ -107,7 +108,7 @@ def _check_clock(_house: Installation, act: Actor) -> LazyMessage | None:
     """Compare this machine's clock with the database server's, if any, and with the latest log entry."""
 
     def times(session: Session, act: Actor) -> tuple[datetime | None, datetime | None]:
-        last = log.list_public_entries(session, act, limit=1)
+        last = list_public_entries(session, act, limit=1)
         return db.get_server_time(session), last[0].at if last else None
 
     database_time, last = db.read(times, act)

@@ -10,11 +10,12 @@ from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.audit.keys import LogKey
 from portal.core.actor import Actor, system_actor
 from portal.signoffs.receipts.document import SIGNOFF_LOG_KIND
 
 
-def build_checkpoint_context(key: log.LogKey, receipt: Mapping[str, Any]) -> dict[str, str]:
+def build_checkpoint_context(key: LogKey, receipt: Mapping[str, Any]) -> dict[str, str]:
     """Return the ``checkpoint`` for a receipt email, signing a new one if none covers the sign-off.
 
     Returns an empty context if the log is inconsistent, because the member must be notified regardless.
