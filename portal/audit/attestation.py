@@ -73,7 +73,7 @@ def create_timestamp_attester(name: str, stamp: Callable[[bytes], tuple[bytes, d
 
 
 def _request_cosignature(
-    key: Cosigner, url: str, act: Actor, checkpoint: SignedCheckpoint
+    key: Cosigner, url: str, _act: Actor, checkpoint: SignedCheckpoint
 ) -> tuple[bytes, datetime]:
     # Let the witness report the size it last saw. A local record of it would be wrong after a lost response.
     response = _submit(url, build_submission(0, (), checkpoint.text))
@@ -88,7 +88,7 @@ def _request_cosignature(
                     now=checkpoint.size,
                 )
             )
-        proof = db.read(lambda session, _act: log.build_consistency_proof(session, old, checkpoint.size), act)
+        proof = db.fetch(log.build_consistency_proof, old, checkpoint.size)
         response = _submit(url, build_submission(old, proof, checkpoint.text))
     if response.status != 200:
         raise PortalError(_describe_status(response.status))

@@ -173,10 +173,10 @@ def _node_problems(session: Session, nodes: list[tuple[int, int, bytes]]) -> Ite
 
 
 def _count_problems(session: Session, entries: int, nodes: int) -> Iterator[LazyMessage]:
-    if get_log_size(session) != entries:
+    if (size := get_log_size(session)) != entries:
         yield msg(
             "The recorded log size is %(head)s, but there are %(entries)s entries.",
-            head=get_log_size(session),
+            head=size,
             entries=entries,
         )
     stored = session.scalar(sa.select(sa.func.count()).select_from(LogNode)) or 0
@@ -201,11 +201,11 @@ def _signature_problems(session: Session, verify: Callable[[str], Checkpoint]) -
     for row in session.scalars(sa.select(LogCheckpoint)):
         former = next((recovery.former[0] for recovery in recoveries if row.size <= recovery.position), None)
         try:
-            sizes = (former.verify if former else verify)(row.text).size, row.size
+            checkpoint = (former.verify if former else verify)(row.text)
         except NoteError as error:
             yield msg("Checkpoint for log size %(size)s: %(reason)s", size=row.size, reason=error.sentence)
             continue
-        if sizes[0] != sizes[1]:
+        if checkpoint.size != row.size:
             yield msg(
                 "The checkpoint stored for log size %(size)s specifies a different size.", size=row.size
             )

@@ -33,6 +33,7 @@ from portal.core.permissions import Permission
 from portal.web.access import public, route
 from portal.web.context import current_actor
 from portal.web.parameters import get_int_parameter
+from portal.web.responses import make_download_response
 
 bp = Blueprint("audit", __name__)
 
@@ -57,7 +58,7 @@ def _get_log_key() -> LogKey:
 @bp.app_template_global()
 def get_recoveries() -> tuple[recovery.Recovery, ...]:
     """Return the recoveries, oldest first. An installation that never had one needs no query."""
-    return db.read(recovery.list_recoveries, _public_reader()) if _get_log_key().series else ()
+    return db.fetch(recovery.list_recoveries) if _get_log_key().series else ()
 
 
 # --- Page ---
@@ -102,9 +103,9 @@ def opening(position: int) -> ResponseReturnValue:
                 "been erased."
             )
         )
-    response = Response(canonical_json(entry_opening), mimetype="application/json")
-    response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.opening.json")
-    return response
+    return make_download_response(
+        canonical_json(entry_opening), f"entry-{position}.opening.json", "application/json"
+    )
 
 
 @public(bp, "/log/entry/<int:position>")
@@ -115,8 +116,7 @@ def entry(position: int) -> ResponseReturnValue:
     )
     if public_entry is None:
         raise NotFound
-    response = Response(public_entry.data, mimetype="application/json")
-    response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.json")
+    response = make_download_response(public_entry.data, f"entry-{position}.json", "application/json")
     response.headers["Cache-Control"] = _CACHE_FOREVER
     return response
 
@@ -140,9 +140,7 @@ def vkey() -> ResponseReturnValue:
 def proof(position: int) -> ResponseReturnValue:
     """Download an entry's inclusion proof (C2SP tlog-proof), with the entry as extra data."""
     text = db.read(public_log.load_proof_text, _public_reader(), position=_validate_position(position))
-    response = Response(text, content_type=_TEXT)
-    response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.tlog-proof")
-    return response
+    return make_download_response(text, f"entry-{position}.tlog-proof", "text/plain")
 
 
 @public(bp, "/log/attested/<int:position>")
@@ -157,9 +155,7 @@ def attested(position: int) -> ResponseReturnValue:
             entry = zipfile.ZipInfo(name)
             entry.create_system, entry.external_attr = 3, 0o100644 << 16  # Unix; the default mode is 0600.
             archive.writestr(entry, data)
-    response = Response(packed.getvalue(), mimetype="application/zip")
-    response.headers.set("Content-Disposition", "attachment", filename=f"entry-{position}.attested.zip")
-    return response
+    return make_download_response(packed.getvalue(), f"entry-{position}.attested.zip", "application/zip")
 
 
 def _get_checkpoint_or_404() -> SignedCheckpoint:
