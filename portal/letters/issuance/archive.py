@@ -2,23 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor
 from portal.jobs import queue
+from portal.letters.dto import EditionView
 from portal.letters.installation import Installation
-from portal.letters.models import ArchivalCopy, Edition, Issue
+from portal.letters.models import ArchivalCopy, Issue
 from portal.letters.record.schema import compute_commitment
 from portal.letters.seal.long_term import ArchivalPdf, create_archival_pdf
-from portal.letters.service import format_archive_subject, get_latest_copies
+from portal.letters.service import build_issue_view, format_archive_subject
 from portal.letters.verification.steps import ARCHIVED_ENTRY_KIND
 
 if TYPE_CHECKING:
@@ -32,18 +31,6 @@ BUSY_RETRY_DELAY: Final = timedelta(minutes=10)
 """The minimum delay before another attempt if the authority is limiting requests."""
 RENEWAL_MARGIN: Final = timedelta(days=90)
 """How long before a copy's latest timestamp expires the next copy is created."""
-
-
-@dataclass(frozen=True)
-class _ArchiveSource:
-    """The input for a copy: an edition's original, and the latest file, which the copy extends."""
-
-    edition: str
-    original: str
-    size: int
-    projection_digest: str
-    schedule_digest: str
-    latest: str
 
 
 def schedule_archival(session: Session, *, issue_id: str, number: int, at: datetime) -> None:
@@ -66,18 +53,18 @@ def archive_issue(act: Actor, *, issue_id: str, number: int, house: Installation
     """
     from portal.letters.seal.timestamps import AuthorityBusyError, TimestampError, call_with_failover
 
-    sources = db.read(_list_archive_sources, act, issue_id=issue_id, number=number)
+    sources = db.fetch(_list_editions_to_archive, issue_id, number)
     house = house.current()
     if sources and (problem := house.unreadable_settings.get("timestamps")):
         raise TimestampError(str(problem))
     if not sources or not house.settings.tsa_urls:
         return
 
-    def create_copies(authority: TimestampAuthority) -> list[tuple[_ArchiveSource, ArchivalPdf, str]]:
+    def create_copies(authority: TimestampAuthority) -> list[tuple[EditionView, ArchivalPdf, str]]:
         copies = []
         for source in sources:
             copy = create_archival_pdf(
-                house.files.get(source.latest),
+                house.files.get((source.copy or source).file_digest),  # Extend the latest file.
                 authority=authority,
                 known=house.sealer.known_issuers,
                 reach=house.sealer.reach,
@@ -92,25 +79,11 @@ def archive_issue(act: Actor, *, issue_id: str, number: int, house: Installation
     db.run(_register_copies, act, issue_id=issue_id, number=number, copies=copies)
 
 
-def _list_archive_sources(
-    session: Session, _act: Actor, *, issue_id: str, number: int
-) -> list[_ArchiveSource]:
-    """Return the inputs for the copies with this number, or an empty list if they already exist."""
-    latest = get_latest_copies(session, issue_id)
-    if any(copy.number >= number for copy in latest.values()):
-        return []
-    rows = session.scalars(sa.select(Edition).where(Edition.issue_id == issue_id).order_by(Edition.edition))
-    return [
-        _ArchiveSource(
-            row.edition,
-            row.file_digest,
-            row.size,
-            row.projection_digest,
-            row.schedule_digest,
-            latest[row.edition].file_digest if row.edition in latest else row.file_digest,
-        )
-        for row in rows
-    ]
+def _list_editions_to_archive(session: Session, issue_id: str, number: int) -> Sequence[EditionView]:
+    """Return the issue's editions, or none if their copies with this number already exist."""
+    editions = build_issue_view(session, session.get_one(Issue, issue_id)).editions
+    is_done = any(edition.copy and edition.copy.number >= number for edition in editions)
+    return () if is_done else editions
 
 
 def _register_copies(
@@ -119,10 +92,10 @@ def _register_copies(
     *,
     issue_id: str,
     number: int,
-    copies: list[tuple[_ArchiveSource, ArchivalPdf, str]],
+    copies: list[tuple[EditionView, ArchivalPdf, str]],
 ) -> None:
     issue = db.lock_row(session, Issue, issue_id)
-    if not _list_archive_sources(session, act, issue_id=issue_id, number=number):
+    if not _list_editions_to_archive(session, issue_id, number):
         return  # Another worker won the race. The files stored by this one are harmless orphans.
     editions: dict[str, Mapping[str, Any]] = {}
     for source, copy, digest in copies:
@@ -140,7 +113,7 @@ def _register_copies(
         )
         editions[source.edition] = {
             "file": digest,
-            "original": source.original,
+            "original": source.file_digest,
             "size": source.size,
             "projection": source.projection_digest,
             "schedule": source.schedule_digest,

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from typing import Final
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import log
+from portal.audit.recovery import CHECKING_PERIOD
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, FieldError, ValidationError
 from portal.core.i18n.messages import msg
@@ -19,10 +21,12 @@ from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.drafting.text.document import check_text
 from portal.jobs import queue
+from portal.letters import embargo
 from portal.letters.dto import IssueView
 from portal.letters.issuance.service import SEAL_JOB, get_seal_job_key
-from portal.letters.models import TRANSITIONS, Issue, IssueState
+from portal.letters.models import TRANSITIONS, Embargo, Issue, IssueState
 from portal.letters.service import build_issue_view
+from portal.members import service as members
 from portal.signoffs.rounds import closing
 from portal.tasks import service as tasks
 
@@ -66,3 +70,35 @@ def find_sealing_error(session: Session, act: Actor, *, issue_id: str) -> str | 
     """Return the error of the last failed attempt to seal. For staff, because it may quote the record."""
     require_permission(act, Permission.record_read)
     return queue.find_job_error(session, get_seal_job_key(issue_id))
+
+
+# --- After a recovery, when a scheduled step may already have been taken or cancelled ---
+
+
+def list_unsealed_issues(session: Session) -> dict[str, str]:
+    """Return the reference numbers, by issue id, of the letters that are numbered but not sealed."""
+    query = sa.select(Issue.id, Issue.reference).where(Issue.state == IssueState.reserved)
+    return dict(session.execute(query.order_by(Issue.reference)).all())
+
+
+def cancel_unsealed_issues(session: Session, act: Actor) -> None:
+    """Cancel the unsealed letters. Sealing one now could create a second original with the same number."""
+    for issue_id in list_unsealed_issues(session):
+        reason = msg(
+            "The system was restored from a backup. This letter may already have been issued, so its "
+            "reference number cannot be used again."
+        ).render(members.get_association(session).language)
+        cancel_issue(session, act, issue_id=issue_id, reason=reason)
+
+
+def cancel_imminent_publications(session: Session, act: Actor) -> list[str]:
+    """Cancel the embargoes that end before staff can review them, and return their reference numbers."""
+    query = (
+        sa.select(Issue.id, Issue.reference)
+        .join(Embargo, Embargo.issue_id == Issue.id)
+        .where(Issue.state == IssueState.sealed, Embargo.until < act.at + CHECKING_PERIOD)
+    )
+    rows = session.execute(query.order_by(Issue.reference)).all()
+    for row in rows:
+        embargo.cancel_embargo(session, act, issue_id=row.id)
+    return [row.reference for row in rows]

@@ -1,4 +1,4 @@
-"""Render a draft PDF of the letter as it would be issued now, for officers and staff.
+"""Render unsealed PDFs of a letter: a draft for officers and staff, and the text that a signer previews.
 
 A draft is built from the current state by the same functions as the letter, even while the vote is open. It
 has no reference, seal or register entry, is marked 草案 / DRAFT on every page, and is not retained.
@@ -6,9 +6,11 @@ has no reference, seal or register entry, is marked 草案 / DRAFT on every page
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, Final
+from zoneinfo import ZoneInfo
 
 from sqlalchemy.orm import Session
 
@@ -17,14 +19,18 @@ from portal.core.actor import Actor, require_permission
 from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
+from portal.drafting.text.document import Document
 from portal.letters.installation import Installation
-from portal.letters.pdf.letter import render_letter_pdf
+from portal.letters.issuance.snapshot import build_expected_issuers, complete_delivery
+from portal.letters.pdf.letter import render_letter_pdf, render_text_pdf
 from portal.letters.preflight import service as preflight
 from portal.letters.preflight.deadlines import OVERDUE
 from portal.letters.preflight.findings import reject_blocking
 from portal.letters.record import editions, images
 from portal.letters.record import schema as records
+from portal.letters.record.presentation import describe_presentation
 from portal.signoffs import tally
+from portal.signoffs.dto import RollLine, RoundView
 from portal.signoffs.rounds import closing
 from portal.tasks import service as tasks
 from portal.tasks.service import NextLink, TaskFile, TaskHandler, TaskProgress, TaskResult, TaskStep
@@ -118,3 +124,52 @@ def make_draft_handler(house: Installation) -> TaskHandler:
         return TaskResult(lambda _session, _act: msg("The draft PDF is ready."), file)
 
     return make
+
+
+# --- The signer's preview ---
+
+
+def render_signer_preview(
+    view: RoundView,
+    document: Document,
+    at: datetime,
+    house: Installation,
+    time_zone: str | None = None,
+    roll: Iterable[RollLine] = (),
+) -> bytes:
+    """Render a round's text as a draft. It shows the joint issuers on the *roll*, but never an answer."""
+    zone = time_zone or house.settings.timezone
+    frame, languages = view.frame, tuple(document.languages)
+    issuers = build_expected_issuers(roll, frame, languages)
+    letter = records.LetterContent(
+        reference="",
+        draft=f"{at:%Y-%m-%dT%H:%M:%SZ}",
+        date=at.astimezone(ZoneInfo(zone)).date().isoformat(),
+        languages=languages,
+        prevails=document.prevails,
+        rehearsal=house.settings.rehearsal,
+        association=frame["association"],
+        addressee=frame["addressee"],
+        delivery=complete_delivery(frame["delivery"], languages),
+        subject=dict(document.subject),
+        revision={"number": view.revision_number, "digest": view.revision_digest},
+        sections=document.as_json()["sections"],
+        quorum={
+            "rule": {},
+            "sentence": dict.fromkeys(languages, "-"),
+            "verdict": "not_reached",
+            "tally": {"approved": len(issuers)},
+        },
+        order={"rule": frame["order"], "sentence": dict.fromkeys(languages, "-")},
+        mandate={"text": view.consent_texts["texts"]["mandate"]},
+        log=house.log_facts(),
+        seal=house.seal_facts(),
+        verify_url="",
+        paper=frame.get("paper") or "a4",
+        annexed=frame.get("translation") == "annex",
+        has_schedule=False,
+        options=describe_presentation(frame, zone),
+    )
+    full = records.build_full_record(letter, issuers, (), salt="0" * 64)
+    projection, _schedule = editions.project_record(full, records.EditionKind.addressee, ())
+    return render_text_pdf(projection, images.load_record_images(projection, house.files.get))

@@ -22,7 +22,7 @@ from portal.audit import log, recovery
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission, step_up_binding, system_actor
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, NotFound
+from portal.core.errors import Conflict
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
@@ -52,7 +52,7 @@ from portal.letters.preflight.publication import find_publication_choice
 from portal.letters.record import images
 from portal.letters.record import schema as records
 from portal.letters.record.editions import list_editions, project_record
-from portal.letters.register.queries import find_live_issue, get_issue_by_reference
+from portal.letters.register.queries import find_live_issue, get_issue_by_reference, get_issue_row
 from portal.letters.seal.long_term import collect_letter_statuses
 from portal.letters.seal.revocation import has_revocation_source
 from portal.letters.seal.signer import SealKeyError, seal_pdf
@@ -131,8 +131,8 @@ def countersign_and_issue(
     issues the letter: an officer gains no general permission to issue. A repeated call changes nothing.
     Raise the errors of `countersign_letter` and `reserve_issue`; the signature is then not recorded either.
     """
-    about = step_up_binding(round_id, revision_digest, frame_digest)
-    require_permission(act, Permission.countersignature_place, about=about)
+    binding = step_up_binding(round_id, revision_digest, frame_digest)
+    require_permission(act, Permission.countersignature_place, about=binding)
     campaigns.lock_campaign(session, signoffs.get_round_unchecked(session, round_id).campaign_id)
     closing.close_if_finished(session, act, round_id=round_id)
     before = signoffs.get_round_unchecked(session, round_id)
@@ -244,7 +244,7 @@ def preview_issue(session: Session, act: Actor, *, letter_id: str) -> IssuePrevi
     signoffs = tally.current_signoffs(session, round_.id, act.at)
     counted = tally.filter_approvals(round_.rule, signoffs)
     consents = [get_naming_consent(signoff) for signoff in counted]
-    part = round_.countersigning
+    countersigning = round_.countersigning
     sections = drafting.load_revision(session, round_.revision_id).document.as_json()["sections"]
     is_anonymous = find_publication_choice(session, letter_id, sections) is Publication.letter
     return IssuePreview(
@@ -254,7 +254,7 @@ def preview_issue(session: Session, act: Actor, *, letter_id: str) -> IssuePrevi
             consent in records.VISIBLE_CONSENTS[list_editions(round_.frame)[0]] for consent in consents
         ),
         public=0 if is_anonymous else consents.count(records.Consent.public),
-        countersignatures=len(part.signatures) if part else 0,
+        countersignatures=len(countersigning.signatures) if countersigning else 0,
         round=round_,
     )
 
@@ -290,7 +290,7 @@ def seal_issue(act: Actor, *, issue_id: str, house: Installation, grace: timedel
     retried. Raise `SealKeyError` if the key is unusable or revoked. If no authority provides a timestamp,
     raise `portal.jobs.queue.RetryLaterError` until *grace* has passed since reserving, then seal without one.
     """
-    full, listed, state, reserved_at = db.read(_load_issue_data, act, issue_id=issue_id)
+    full, listed, state, reserved_at = db.fetch(_load_issue_data, issue_id)
     if state != IssueState.reserved:
         return
     house = house.current()  # One certificate seals both editions, even if another is uploaded meanwhile.
@@ -312,7 +312,7 @@ def seal_if_quick(act: Actor, *, issue_id: str, house: Installation) -> None:
     try:
         house = house.current()
         is_online = house.settings.tsa_urls or has_revocation_source(house.sealer.certificate_der)
-        if is_online or db.read(_count_works, system, issue_id=issue_id) > MAX_INLINE_WORKS:
+        if is_online or db.fetch(_count_works, issue_id) > MAX_INLINE_WORKS:
             return
         seal_issue(system, issue_id=issue_id, house=house)
         if task := db.fetch(tasks.find_task_by_key, get_seal_job_key(issue_id)):
@@ -321,7 +321,7 @@ def seal_if_quick(act: Actor, *, issue_id: str, house: Installation) -> None:
         logger.exception("Sealing issue %s within the request failed; the worker will retry.", issue_id)
 
 
-def _count_works(session: Session, _act: Actor, *, issue_id: str) -> int:
+def _count_works(session: Session, issue_id: str) -> int:
     return len(session.get_one(Issue, issue_id).works)
 
 
@@ -330,9 +330,9 @@ def _seal_with_timestamp_failover(
     full: Mapping[str, Any],
     listed: list[records.ScheduledWork],
     house: Installation,
-    progress: Any,
+    progress: tasks.JobProgress,
     retry_until: datetime,
-) -> list[tuple[EditionView, Mapping[str, Any]]]:
+) -> list[EditionView]:
     """Seal both editions with the first authority that timestamps both, or without after *retry_until*.
 
     The letter prints whether it is timestamped, so both editions are rendered again if an authority fails
@@ -360,11 +360,11 @@ def _seal_editions(
     full: Mapping[str, Any],
     listed: list[records.ScheduledWork],
     house: Installation,
-    progress: Any,
+    progress: tasks.JobProgress,
     authority: TimestampAuthority | None,
-) -> list[tuple[EditionView, Mapping[str, Any]]]:
-    """Render, seal and store the editions, and return each with its projection."""
-    sealed: list[tuple[EditionView, Mapping[str, Any]]] = []
+) -> list[EditionView]:
+    """Render, seal and store the editions."""
+    sealed: list[EditionView] = []
     statuses = collect_letter_statuses(house.sealer, authority)
     for number, edition in enumerate(list_editions(full)):
         progress.step(2 * number)
@@ -392,16 +392,14 @@ def _seal_editions(
             schedule_digest=house.files.put(schedule),
             projection=projection,
         )
-        sealed.append((view, projection))
+        sealed.append(view)
     return sealed
 
 
 def _load_issue_data(
-    session: Session, _act: Actor, *, issue_id: str
+    session: Session, issue_id: str
 ) -> tuple[Mapping[str, Any], list[records.ScheduledWork], IssueState, datetime]:
-    issue = session.get(Issue, issue_id)
-    if issue is None:
-        raise NotFound
+    issue = get_issue_row(session, issue_id)
     rows = issue.works if issue.state == IssueState.reserved else ()  # Only sealing needs them.
     return issue.record, [deserialize_scheduled_work(row) for row in rows], issue.state, issue.reserved_at
 
@@ -420,7 +418,7 @@ def _register_editions(
     act: Actor,
     *,
     issue_id: str,
-    sealed: list[tuple[EditionView, Mapping[str, Any]]],
+    sealed: list[EditionView],
     archived: bool = False,
 ) -> None:
     issue = db.lock_row(session, Issue, issue_id)
@@ -429,14 +427,14 @@ def _register_editions(
     description = msg("Letter %(reference)s", reference=issue.reference)
     issue.state = transition(TRANSITIONS, issue.state, IssueState.sealed, description)
     issue.sealed_at = act.at
-    for view, projection in sealed:
+    for view in sealed:
         session.add(
             Edition(
                 issue_id=issue_id,
                 edition=view.edition,
                 file_digest=view.file_digest,
                 size=view.size,
-                projection=projection,
+                projection=view.projection,
                 projection_digest=view.projection_digest,
                 schedule_digest=view.schedule_digest,
                 registered_at=act.at,
@@ -454,7 +452,7 @@ def _register_editions(
                 "projection": view.projection_digest,
                 "schedule": view.schedule_digest,
             }
-            for view, _ in sealed
+            for view in sealed
         },
     }
     if "supplements" in full:
@@ -463,11 +461,11 @@ def _register_editions(
     if archived:
         archive.schedule_archival(session, issue_id=issue_id, number=1, at=act.at + archive.ARCHIVE_DELAY)
     outcome = msg("%(reference)s has been issued.", reference=issue.reference)
-    if archived and not all(projection["seal"]["timestamped"] for _, projection in sealed):
+    if archived and not all(view.projection["seal"]["timestamped"] for view in sealed):
         outcome = msg(
             "%(reference)s has been issued without a time stamp because none could be obtained.",
             reference=issue.reference,
         )
     tasks.finish_tracking(session, act, key=get_seal_job_key(issue_id), said=outcome)
     supplements.complete_addition(session, act, issue)
-    notify_issued(session, act, issue, [view for view, _ in sealed])
+    notify_issued(session, act, issue, sealed)

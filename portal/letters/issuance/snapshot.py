@@ -13,21 +13,24 @@ from portal.core.actor import Actor
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import get_localized_text
 from portal.letters.installation import Installation
-from portal.letters.issuance.exhibit_redaction import find_redacted_fields
 from portal.letters.issuance.vote_summary import build_vote_summary
+from portal.letters.record import editions
 from portal.letters.record import schema as records
 from portal.letters.record.disclosure import Effect, find_disclosures
 from portal.letters.record.editions import omit_hidden_creators
 from portal.letters.record.presentation import describe_presentation
+from portal.letters.record.redaction import find_disclosing_fields
 from portal.letters.register import queries
 from portal.members import names
 from portal.members import service as members
 from portal.signoffs.answers.entry import describe_location, describe_names, describe_signer
+from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.dto import IssuanceSnapshot, RollLine, SignoffView
 from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
 from portal.signoffs.schedule.marks import load_marks
 from portal.signoffs.schedule.snapshots import build_round_schedule, list_removed_titles
 from portal.signoffs.supporters import Supporter, list_supporters
+from portal.works.service import load_submitted_titles
 
 
 def build_round_record(
@@ -50,10 +53,10 @@ def build_round_record(
     for record, _works in earlier:  # A supplement must not name a company that its letter hides.
         listed = omit_hidden_creators(record, records.EditionKind.public, listed)
     letter = _build_letter_content(act, frozen, reference, house, zone)
+    absent = [line for line in frozen.roll if line.member_id not in by_member]
     others = {
         line.member_id: {**line.names, **({"legal": line.legal_name} if line.legal_name else {})}
-        for line in frozen.roll
-        if line.member_id not in by_member
+        for line in absent
     }
     full = records.build_full_record(
         letter,
@@ -66,7 +69,6 @@ def build_round_record(
     )
     if "supplements" in frozen.frame:
         full["supplements"] = queries.describe_supplemented_letter(session, frozen.frame["supplements"])
-    absent = [line for line in frozen.roll if line.member_id not in by_member]
     removed = list_removed_titles(session, frozen.round_id, frozen.signoffs)
     if redacted := find_redacted_fields(session, full, listed, absent, earlier, removed):
         full["redacted"] = redacted
@@ -334,3 +336,40 @@ def deserialize_scheduled_work(value: Mapping[str, Any]) -> records.ScheduledWor
         creators=tuple(value.get("creators", ())),
         in_published_list=value.get("in_published_list", False),
     )
+
+
+def find_redacted_fields(
+    session: Session,
+    full: Mapping[str, Any],
+    works: Sequence[records.ScheduledWork],
+    absent: Iterable[RollLine],
+    earlier: Iterable[tuple[Mapping[str, Any], Sequence[records.ScheduledWork]]],
+    removed_titles: Iterable[str] = (),
+) -> dict[str, list[list[Any]]]:
+    """Return ``[exhibit number, field]`` pairs by edition, for the full record's ``redacted``.
+
+    The works of *absent* members, which did not sign, are treated like withheld ones. Otherwise a gap in an
+    exhibit would tell the members, who have all seen it, that the work's owner signed. A supplement repeats
+    the exhibits of the *earlier* letters (full record and works), so it also hides what they hide.
+    *removed_titles* are those that signatories took off their lists after signing.
+    """
+    if not full["exhibits"]:
+        return {}
+    submission_ids = [line.submission_id for line in absent if line.submission_id]
+    titles = [title for _id, title, _consent in load_submitted_titles(session, submission_ids)]
+    titles += removed_titles
+    earlier = list(earlier)
+    redacted = {}
+    for edition in editions.list_editions(full):
+        fields: set[tuple[int, str]] = set()
+        for record, listed in earlier:
+            fields |= editions.find_omitted_fields(record, edition, listed)
+        if titles:
+            visible = editions.get_hidden_content(full, edition, works).visible_works
+            matcher = Matcher(
+                titles=titles, visible_titles=(title for work in visible for title in work.all_titles)
+            )
+            fields |= find_disclosing_fields(matcher, full["exhibits"])
+        if fields:
+            redacted[edition.value] = [list(pair) for pair in sorted(fields)]
+    return redacted

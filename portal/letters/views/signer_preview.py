@@ -11,7 +11,7 @@ from portal import db
 from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
-from portal.letters.issuance.signer_preview import render_signer_preview
+from portal.letters.issuance.preview import render_signer_preview
 from portal.letters.signer_summary import (
     LetterWithdrawal,
     SignerSummary,

@@ -23,7 +23,7 @@ from portal.core.errors import PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.identity import cleanup
 from portal.letters.installation import Installation
-from portal.letters.issuance import recovery as letters
+from portal.letters.issuance import cancellation as letters
 from portal.members import service as members
 from portal.notifications import delivery, mailer, outbox
 from portal.ops.backup import restore

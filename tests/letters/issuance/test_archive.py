@@ -176,9 +176,9 @@ def test_letter_page_and_bundle_offer_the_archival_copy(site):  # noqa: F811
     assert "Archival copy" not in site.get(scenario.staff, page)
     site.get(scenario.staff, f"{page}/public/archival.pdf", 404)
     copies = []
-    for source in db.read(archive._list_archive_sources, scenario.staff, issue_id=issue.id, number=1):
+    for source in db.fetch(archive._list_editions_to_archive, issue.id, 1):
         archival = ArchivalPdf(
-            installation.files.get(source.original) + b"%",
+            installation.files.get(source.file_digest) + b"%",
             scenario.staff.at,
             scenario.staff.at + timedelta(days=900),
             False,
