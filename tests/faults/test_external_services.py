@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from portal import db
+from portal._deprecated.letters import iter_available_authorities
 from portal.api.webhooks import delivery
 from portal.core.actor import system_actor
 from portal.core.digest import digest_bytes
@@ -126,10 +127,10 @@ class TimeStamp(ExternalService):
         self.url = f"https://localhost:{port}/tsa"
 
     def assert_fails(self, _at):
-        assert list(timestamps.iter_available_authorities([self.url], self.limit)) == []
+        assert list(iter_available_authorities([self.url], self.limit)) == []
 
     def assert_recovers(self):
-        assert len(list(timestamps.iter_available_authorities([self.url], 10))) == 1
+        assert len(list(iter_available_authorities([self.url], 10))) == 1
 
 
 class SignIn(ExternalService):

@@ -27,7 +27,7 @@ from portal.letters.dto import EditionView, IssueView
 from portal.letters.installation import Installation
 from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record import images
-from portal.letters.record.exhibits import select_exhibits
+from portal.letters.record.redaction import select_exhibits
 from portal.letters.record.schedule import build_schedule_workbook, is_schedule_escaped
 from portal.letters.verification import service as verification
 from portal.members import service as members

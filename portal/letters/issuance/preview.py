@@ -24,8 +24,7 @@ from portal.letters.installation import Installation
 from portal.letters.issuance.snapshot import build_expected_issuers, complete_delivery
 from portal.letters.pdf.letter import render_letter_pdf, render_text_pdf
 from portal.letters.preflight import service as preflight
-from portal.letters.preflight.deadlines import OVERDUE
-from portal.letters.preflight.findings import reject_blocking
+from portal.letters.preflight.findings import OVERDUE, reject_blocking
 from portal.letters.record import editions, images
 from portal.letters.record import schema as records
 from portal.letters.record.presentation import describe_presentation

@@ -46,8 +46,7 @@ from portal.letters.issuance.snapshot import (
 from portal.letters.models import TRANSITIONS, Edition, Issue, IssueState, LetterNumber
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.preflight import service as preflight
-from portal.letters.preflight.deadlines import OVERDUE
-from portal.letters.preflight.findings import reject_blocking
+from portal.letters.preflight.findings import OVERDUE, reject_blocking
 from portal.letters.preflight.publication import find_publication_choice
 from portal.letters.record import images
 from portal.letters.record import schema as records

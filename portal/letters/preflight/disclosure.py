@@ -8,7 +8,7 @@ from typing import Any, Final
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.preflight.findings import Finding
 from portal.letters.record.disclosure import Disclosure, Effect, find_disclosures
-from portal.letters.record.schema import ScheduledWork
+from portal.letters.record.schema import ScheduledWork, iter_blocks
 from portal.signoffs.disclosure.matcher import TermKind
 
 _FIXES: Final = {
@@ -36,8 +36,7 @@ def check_disclosure(
 
 def check_images(full: Mapping[str, Any]) -> Iterator[Finding]:
     """Remind staff that `check_disclosure` cannot read an image in the body."""
-    blocks = (block for parts in full["sections"].values() for part in parts for block in part["blocks"])
-    if any("image" in block for block in blocks):
+    if any("image" in block for block in iter_blocks(full)):
         message = msg(
             "Images are not searched for withheld names. Check that no image in the text shows a company "
             "or a work that may need to be withheld."

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import Final
 
 from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage
+
+OVERDUE: Final = "overdue"
+"""The code of the only blocking finding that the issuer may accept."""
 
 
 @dataclass(frozen=True)

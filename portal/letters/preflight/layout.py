@@ -9,11 +9,12 @@ from __future__ import annotations
 
 import heapq
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final
+from contextlib import suppress
+from functools import lru_cache
+from typing import Any, Final, Literal
 
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.letters.pdf.glyph_check import describe_unprintable_text, iter_strings
 from portal.letters.pdf.letter import check_letter_layout
 from portal.letters.preflight.findings import Finding
 from portal.letters.record import editions
@@ -48,6 +49,7 @@ _BODY_KEYS: Final = ("sections", "languages", "prevails", "annexed", "paper", "p
 
 _layout_errors: dict[str, ValueError | None] = {}
 """The result of each layout, by the digest of its content. A body that fits also has an entry of its own."""
+_STYLES: Final[tuple[Literal["serif", "serif-bold", "sans"], ...]] = ("serif", "serif-bold", "sans")
 
 
 def check_printing(full: Mapping[str, Any], works: Sequence[records.ScheduledWork]) -> list[Finding]:
@@ -146,22 +148,20 @@ def _sample_signatories(projection: Mapping[str, Any]) -> Mapping[str, Any]:
 def _find_layout_error(projection: Mapping[str, Any], schedule: bytes) -> ValueError | None:
     """Lay out an edition, unless one with the same content was laid out before."""
     key = digest_of([_drop_fixed_size_values(projection), digest_bytes(schedule)])
-    try:
+    with suppress(KeyError):  # Another thread may clear the cache at any time.
         return _layout_errors[key]
-    except KeyError:
-        pass
     body_key = digest_of([projection.get(part) for part in _BODY_KEYS])
-    found: ValueError | None = None
+    layout_error: ValueError | None = None
     try:
         check_letter_layout(_shorten_body(projection) if body_key in _layout_errors else projection, schedule)
     except (BlockTooTallError, MissingGlyphError, UnprintableTextError) as error:
-        found = error.with_traceback(None)  # The traceback would keep the pages in memory.
+        layout_error = error.with_traceback(None)  # The traceback would keep the pages in memory.
     if len(_layout_errors) >= _MAX_CACHED:
         _layout_errors.clear()
-    _layout_errors[key] = found
-    if found is None:
+    _layout_errors[key] = layout_error
+    if layout_error is None:
         _layout_errors[body_key] = None
-    return found
+    return layout_error
 
 
 def _shorten_body(projection: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -197,3 +197,22 @@ def _describe_layout_error(
         text=escape_for_message(text),
     )
     return Finding("too-tall", message, True, fix, target)
+
+
+def describe_unprintable_text(text: str) -> str:
+    """Return the first character of *text* that one of the letter's fonts lacks, or "" if there is none."""
+    return "" if text.isascii() and text.isprintable() else _find_missing_character(text)
+
+
+@lru_cache(maxsize=8_192)
+def _find_missing_character(text: str) -> str:
+    return next(filter(None, (fonts.describe_unprintable_char(text, style) for style in _STYLES)), "")
+
+
+def iter_strings(value: Any) -> Iterator[str]:
+    """Yield every string in a JSON value."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, Mapping | list | tuple):
+        for inner in value.values() if isinstance(value, Mapping) else value:
+            yield from iter_strings(inner)

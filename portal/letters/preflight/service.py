@@ -16,6 +16,7 @@ from sqlalchemy.orm import Session
 from portal.audit import recovery
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict
+from portal.core.i18n.dates import lazy_date
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.core.statements import is_statement
@@ -27,9 +28,9 @@ from portal.drafting.readiness.signatory_checks import check_typed_signatories
 from portal.drafting.text.document import Document
 from portal.letters.installation import Installation
 from portal.letters.issuance import snapshot
-from portal.letters.preflight import deadlines, disclosure, layout, publication
+from portal.letters.preflight import disclosure, layout, publication
 from portal.letters.preflight.contents import LetterContents, count_contents
-from portal.letters.preflight.findings import Finding
+from portal.letters.preflight.findings import OVERDUE, Finding
 from portal.letters.preflight.planned import build_planned_record
 from portal.letters.record import schema as records
 from portal.letters.record.supporters import list_supporters
@@ -85,7 +86,7 @@ def run_preflight(
         *check_statement(full, works),
         *_check_supporters(full),
         *layout.check_printing(publication.apply_publication_choice(full, choice), works),
-        *(deadlines.check_deadlines(full, opened_on) if opened_on else ()),
+        *(check_deadlines(full, opened_on) if opened_on else ()),
     ]
     return tuple(sorted(findings, key=lambda finding: not finding.blocking))
 
@@ -94,8 +95,9 @@ def check_statement(full: Mapping[str, Any], works: Sequence[records.ScheduledWo
     """Warn of a salutation, and of the exhibits and works that the statement's one edition leaves out."""
     if not is_statement(full["addressee"]):
         return
-    blocks = (block for parts in full["sections"].values() for part in parts for block in part["blocks"])
-    if "supplements" not in full and any(block["kind"] == "salutation" for block in blocks):
+    if "supplements" not in full and any(
+        block["kind"] == "salutation" for block in records.iter_blocks(full)
+    ):
         message = msg("This statement has a salutation but no recipient. Remove it, or add a recipient.")
         yield Finding("statement", message, fix="text")
     for exhibit in full["exhibits"]:
@@ -108,6 +110,25 @@ def check_statement(full: Mapping[str, Any], works: Sequence[records.ScheduledWo
     if any(work.consent is records.Consent.addressee for work in works):
         message = msg("Some works are for the recipient only, so this statement will not list them.")
         yield Finding("statement", message, fix="works")
+
+
+def check_deadlines(full: Mapping[str, Any], opened_on: date) -> Iterator[Finding]:
+    """Report each deadline before the record's date. A supplement's text cannot change, so it is exempt.
+
+    A deadline that passed after the vote opened blocks, because nobody has agreed to send it overdue. An
+    earlier one only warns: staff were told when they opened the vote, and members signed it as it is.
+    """
+    if "supplements" in full:
+        return
+    for due in sorted({block["deadline"] for block in records.iter_blocks(full) if block.get("deadline")}):
+        if due < full["date"]:
+            day = date.fromisoformat(due)
+            message = msg(
+                "One of the letter’s demands has a deadline (%(day)s) before the date of the letter. "
+                "Change the deadline and send the letter for signature again, or issue it anyway.",
+                day=lazy_date(day),
+            )
+            yield Finding(OVERDUE, message, day >= opened_on, "text")
 
 
 def _check_supporters(full: Mapping[str, Any]) -> Iterator[Finding]:

@@ -14,12 +14,12 @@ from typing import Any, Final
 
 from portal.core.digest import digest_bytes
 from portal.core.statements import is_statement
-from portal.letters.record.exhibits import select_exhibits
 from portal.letters.record.redaction import (
     find_disclosing_fields,
     list_member_names,
     redact_exhibits,
     redact_hidden_members,
+    select_exhibits,
 )
 from portal.letters.record.schedule import is_schedule_escaped
 from portal.letters.record.schema import (
@@ -34,7 +34,7 @@ from portal.letters.record.schema import (
 )
 from portal.letters.record.supporters import list_supporters
 from portal.signoffs.disclosure.matcher import Matcher
-from portal.signoffs.disclosure.passages import iter_exhibit_mentions, iter_letter_mentions, list_party_names
+from portal.signoffs.disclosure.passages import list_party_names
 from portal.signoffs.rounds import coalition
 
 _PRIVATE_KEYS: Final = frozenset({"salt", "others", "counted", "redacted"})
@@ -226,20 +226,6 @@ def _is_named(signatory: Mapping[str, Any], edition: EditionKind) -> bool:
 
 def _iter_titles(works: Iterable[ScheduledWork]) -> Iterable[str]:
     return (title for work in works for title in work.all_titles)
-
-
-def find_hidden_mentions(full: Mapping[str, Any], edition: EditionKind) -> tuple[tuple[str, str], ...]:
-    """Return ``(part, name)`` for each name in the text that *edition* must not show.
-
-    `portal.letters.record.disclosure.find_disclosures` also finds titles, and reports passages and effects.
-    """
-    matcher = get_hidden_content(full, edition, ()).build_matcher()
-    mentions = [(place.part, mention) for place, mention in iter_letter_mentions(matcher, full)]
-    exhibits = get_edition_exhibits(full, edition)
-    mentions += [
-        ("exhibits", mention) for _number, _field, mention in iter_exhibit_mentions(matcher, exhibits)
-    ]
-    return tuple(dict.fromkeys((part, mention.term) for part, mention in mentions if mention.is_certain))
 
 
 def _split_by_visibility(

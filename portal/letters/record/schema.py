@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date
 from enum import StrEnum
@@ -17,9 +17,7 @@ from portal.core import layouts
 from portal.core.digest import digest_bytes, digest_of
 from portal.core.i18n.categories import get_category_label
 from portal.letters.record.dates import format_local_dates
-from portal.letters.record.redaction import (
-    get_localized_name,
-)
+from portal.letters.record.redaction import get_localized_name
 from portal.letters.record.schedule import ScheduleRow, is_schedule_escaped, write_schedule
 from portal.signoffs.rounds import coalition
 
@@ -233,15 +231,7 @@ def build_full_record(
         "sections": {language: list(parts) for language, parts in letter.sections.items()},
         "quorum": dict(letter.quorum),
         "order": dict(letter.order),
-        "signatories": {
-            "total": len(signatories),
-            "named": _serialize_signatories(signatories),
-            **(
-                {"supporters_total": len(supporters), "supporters": _serialize_signatories(supporters)}
-                if supporters
-                else {}
-            ),
-        },
+        "signatories": _summarize_signatories(signatories, supporters),
         "others": {member: dict(names) for member, names in (others or {}).items()},
         "schedule": summarize_schedule(works, build_schedule_csv(works, signatories, escaped=escaped))
         if letter.has_schedule
@@ -298,11 +288,23 @@ def _serialize_countersignature(signature: CountersignatureRecord) -> dict[str, 
     }
 
 
+def iter_blocks(record: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+    """Yield the blocks of the letter's text in every language."""
+    return (block for parts in record["sections"].values() for part in parts for block in part["blocks"])
+
+
 def compute_commitment(full: Mapping[str, Any]) -> str:
     """Return the commitment in both editions: the digest of ``{"salt": …, "record": the rest}``."""
     return digest_of(
         {"salt": full["salt"], "record": {key: value for key, value in full.items() if key != "salt"}}
     )
+
+
+def _summarize_signatories(members: Sequence[Signatory], supporters: Sequence[Signatory]) -> dict[str, Any]:
+    summary = {"total": len(members), "named": _serialize_signatories(members)}
+    if supporters:
+        summary |= {"supporters_total": len(supporters), "supporters": _serialize_signatories(supporters)}
+    return summary
 
 
 def _serialize_signatories(signatories: Iterable[Signatory]) -> list[dict[str, Any]]:

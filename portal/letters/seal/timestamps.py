@@ -14,7 +14,7 @@ import asyncio
 import base64
 import hashlib
 import logging
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable
 from datetime import datetime, timedelta
 from time import sleep
 from typing import Any, Final, TypeVar
@@ -227,25 +227,6 @@ def call_with_failover(settings: Settings, action: Callable[[TimestampAuthority]
     if delays := [error.retry_after for error in errors if isinstance(error, AuthorityBusyError)]:
         raise AuthorityBusyError(causes, min(delays))
     raise TimestampError(causes)
-
-
-def iter_available_authorities(
-    urls: Sequence[str] | Settings, seconds: float = TSA_TIMEOUT_SECONDS
-) -> Iterator[TimestampAuthority]:
-    """Yield the authorities that respond to a trial request, lazily and in order.
-
-    Pass the settings rather than their URLs to apply the account and the restriction to public addresses.
-    """
-    for authority in (
-        list_authorities(urls) if isinstance(urls, Settings) else [TimestampAuthority(url) for url in urls]
-    ):
-        authority.seconds = seconds
-        try:
-            asyncio.run(authority.async_dummy_response("sha256"))
-        except TimestampError as error:
-            log.warning("Skipped a time-stamp authority: %s", error)
-            continue
-        yield authority
 
 
 def check_authority(settings: Settings) -> None:

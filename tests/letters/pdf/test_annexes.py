@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from portal._deprecated.letters import find_hidden_mentions
 from portal.core.annexes import assign_annex_letters
 from portal.letters.pdf.page_template import LayoutContext
 from portal.letters.pdf.v5.exhibits import layout_exhibits
@@ -68,7 +69,7 @@ def test_public_edition_has_only_the_number_of_an_addressee_only_exhibit():
     addressee, _ = editions.project_record(full, schema.EditionKind.addressee, WORKS)
     assert public["exhibits"] == [{"number": 2, "addressee_only": True}]
     assert addressee["exhibits"] == full["exhibits"]
-    assert not editions.find_hidden_mentions(full, schema.EditionKind.public)
+    assert not find_hidden_mentions(full, schema.EditionKind.public)
     assert lay_out(layout_exhibits, full)[-1].text == "Exhibit 2 is provided to the addressee only."
     assert "addressee_only" not in build_record()["exhibits"][0]
 
@@ -81,7 +82,7 @@ def test_record_omits_details_that_an_exhibit_lacks():
 def test_hidden_member_name_is_detected_in_an_exhibit(field):
     name = SECOND.names["en"]
     full = build_record((FIRST, replace(SECOND, consent=schema.Consent.unnamed)), **{field: f"by {name}"})
-    assert ("exhibits", name) in editions.find_hidden_mentions(full, schema.EditionKind.public)
+    assert ("exhibits", name) in find_hidden_mentions(full, schema.EditionKind.public)
 
 
 @pytest.mark.parametrize("work", ["Secret Garden", "secret garden, episode 3"])

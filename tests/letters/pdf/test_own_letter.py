@@ -5,6 +5,7 @@ from datetime import date
 
 import pytest
 
+from portal._deprecated.letters import find_hidden_mentions
 from portal.letters.issuance.snapshot import complete_delivery
 from portal.letters.pdf.letter import render_letter_pdf
 from portal.letters.pdf.page_template import LayoutContext
@@ -61,7 +62,7 @@ def test_cc_is_printed_from_layout_5():
 @pytest.mark.parametrize("part", ["recipients", "cc"])
 def test_hidden_names_are_found_among_recipients(part):
     full = build_record(**{part: ["Legal, Kissho Kobo"]})
-    assert editions.find_hidden_mentions(full, schema.EditionKind.public) == ((part, "Kissho Kobo"),)
+    assert find_hidden_mentions(full, schema.EditionKind.public) == ((part, "Kissho Kobo"),)
 
 
 def test_works_are_rejected_for_a_letter_without_a_schedule():

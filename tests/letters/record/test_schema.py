@@ -9,8 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from portal._deprecated.letters import find_hidden_mentions
 from portal.core.digest import canonical_json, digest_bytes, digest_of
-from portal.letters.record.editions import find_hidden_mentions, project_record
+from portal.letters.record.editions import project_record
 from portal.letters.record.schedule import COLUMNS, ScheduleRow, read_schedule, write_schedule
 from portal.letters.record.schema import (
     Consent,

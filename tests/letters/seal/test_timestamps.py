@@ -7,10 +7,11 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal._deprecated.letters import iter_available_authorities
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Edition
 from portal.letters.seal.signer import seal_pdf
-from portal.letters.seal.timestamps import TimestampAuthority, TimestampError, iter_available_authorities
+from portal.letters.seal.timestamps import TimestampAuthority, TimestampError
 from portal.letters.verification.verifier import verify_bytes
 from portal.notifications import delivery, mailer
 from tests.letters.authorities import INVALID, SLOW, FakeAuthorities, measure_seconds

@@ -1,0 +1,71 @@
+"""Functions for letters that the portal no longer calls."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from portal.config import Settings
+from portal.letters.preflight.layout import describe_unprintable_text, iter_strings
+from portal.letters.record.editions import get_edition_exhibits, get_hidden_content
+from portal.letters.record.schema import (
+    EditionKind,
+)
+from portal.letters.seal.timestamps import (
+    TSA_TIMEOUT_SECONDS,
+    TimestampAuthority,
+    TimestampError,
+    list_authorities,
+)
+from portal.signoffs.disclosure.passages import iter_exhibit_mentions, iter_letter_mentions
+
+_CHECKED_PARTS: Final = (
+    "association",
+    "addressee",
+    "delivery",
+    "subject",
+    "signatories",
+    "contact",
+    "exhibits",
+    "countersignatures",
+)
+
+
+def find_unprintable_name(record: Mapping[str, Any]) -> tuple[str, str] | None:
+    """Return the record's first unprintable name or title and the character (``𠀀 (U+20000)``), or None."""
+    texts = iter_strings([record[part] for part in _CHECKED_PARTS if part in record])
+    return next(((text, code) for text in texts if (code := describe_unprintable_text(text))), None)
+
+
+def find_hidden_mentions(full: Mapping[str, Any], edition: EditionKind) -> tuple[tuple[str, str], ...]:
+    """Return ``(part, name)`` for each name in the text that *edition* must not show.
+
+    `portal.letters.record.disclosure.find_disclosures` also finds titles, and reports passages and effects.
+    """
+    matcher = get_hidden_content(full, edition, ()).build_matcher()
+    mentions = [(place.part, mention) for place, mention in iter_letter_mentions(matcher, full)]
+    exhibits = get_edition_exhibits(full, edition)
+    mentions += [
+        ("exhibits", mention) for _number, _field, mention in iter_exhibit_mentions(matcher, exhibits)
+    ]
+    return tuple(dict.fromkeys((part, mention.term) for part, mention in mentions if mention.is_certain))
+
+
+def iter_available_authorities(
+    urls: Sequence[str] | Settings, seconds: float = TSA_TIMEOUT_SECONDS
+) -> Iterator[TimestampAuthority]:
+    """Yield the authorities that respond to a trial request, lazily and in order.
+
+    Pass the settings rather than their URLs to apply the account and the restriction to public addresses.
+    """
+    for authority in (
+        list_authorities(urls) if isinstance(urls, Settings) else [TimestampAuthority(url) for url in urls]
+    ):
+        authority.seconds = seconds
+        try:
+            asyncio.run(authority.async_dummy_response("sha256"))
+        except TimestampError as error:
+            logging.getLogger(__name__).warning("Skipped a time-stamp authority: %s", error)
+            continue
+        yield authority
