@@ -43,6 +43,7 @@ from portal.letters.preflight.publication import require_publication_confirmed
 from portal.letters.register import emails, queries
 from portal.letters.register.addenda import LetterAddenda
 from portal.letters.register.public_text import check_public_text
+from portal.letters.register.queries import get_latest_copies
 from portal.letters.register.withdrawals import WithdrawalSummary, get_edition_withdrawals
 from portal.members import service as members
 from portal.signoffs import service as signoffs
@@ -89,8 +90,8 @@ def publish_additions(session: Session, act: Actor, original: Issue) -> None:
 
 def get_embargo_end(session: Session, issue_id: str) -> datetime | None:
     """Return the scheduled publication time (UTC) of an unpublished letter. The caller checks access."""
-    waits = sa.select(Embargo.until).join(Issue).where(Issue.id == issue_id, Issue.state == IssueState.sealed)
-    return session.scalar(waits)
+    query = sa.select(Embargo.until).join(Issue).where(Issue.id == issue_id, Issue.state == IssueState.sealed)
+    return session.scalar(query)
 
 
 def require_predecessors_published(session: Session, row: Issue) -> None:
@@ -267,16 +268,12 @@ def get_edition(
     Staff may read both editions. Members on the roll may read the public edition, and signatories may also
     read the addressee edition if the association allows it.
     """
-    row = queries.get_issue_row(session, issue_id)
-    _require_reader(session, act, row)
-    if not may_read_edition(session, act, issue_id, name):
-        raise NotFound
+    _require_reader(session, act, queries.get_issue_row(session, issue_id))
     edition_row = session.get(Edition, (issue_id, name))
-    if edition_row is None:
+    if edition_row is None or not may_read_edition(session, act, issue_id, name):
         raise NotFound
-    return _build_edition_view(
-        edition_row, get_latest_copies(session, issue_id).get(name)
-    ), edition_row.projection
+    view = _build_edition_view(edition_row, get_latest_copies(session, issue_id).get(name))
+    return view, view.projection
 
 
 def may_read_edition(session: Session, act: Actor, issue_id: str, name: str) -> bool:
@@ -314,25 +311,6 @@ def find_by_digest(session: Session, digest: str) -> RegisterEntry | None:
     return replace(entry, copy=_build_copy_view(copy, edition_row)) if copy else entry
 
 
-def get_issue_log_key(session: Session, issue_id: str) -> str | None:
-    """Return the log verifier key named in the letter's record, or None before it is sealed."""
-    projection = session.scalar(sa.select(Edition.projection).where(Edition.issue_id == issue_id).limit(1))
-    return None if projection is None else str(projection["log"]["vkey"])
-
-
-def get_latest_copies(session: Session, issue_id: str) -> dict[str, ArchivalCopy]:
-    """Return the latest archival copy of each edition that has one. Internal to this package."""
-    rows = session.scalars(
-        sa.select(ArchivalCopy).where(ArchivalCopy.issue_id == issue_id).order_by(ArchivalCopy.number)
-    )
-    return {row.edition: row for row in rows}
-
-
-def format_archive_subject(issue_id: str, number: int) -> str:
-    """Return the subject of the log entry for an issue's archival copies with this *number*."""
-    return f"{issue_id}.{number}"
-
-
 def _build_register_entry(session: Session, row: Issue, edition_row: Edition) -> RegisterEntry:
     addenda = queries.build_addenda(session, row, edition_row.edition)
     withdrawn = (
@@ -362,7 +340,7 @@ def find_by_reference(session: Session, reference: str) -> RegisterEntry | None:
     that it was issued, its date and its state: ``projection`` is empty and there is no reason. For a void
     number it reveals only the state.
     """
-    row = session.scalars(sa.select(Issue).where(Issue.reference == reference)).one_or_none()
+    row = queries.find_issue_by_reference(session, reference)
     if row is not None and row.state is IssueState.void:
         return RegisterEntry(row.id, reference, "", row.state.value, None, {}, "", False, WithdrawalSummary())
     edition_row = session.get(Edition, (row.id, "public")) if row else None
@@ -401,7 +379,7 @@ def list_current_letters(session: Session, limit: int | None = None) -> tuple[Pu
 
 def get_public_letter(session: Session, reference: str) -> PublicLetterPage:
     """Return a published letter by its reference. Raise `NotFound` if there is none."""
-    row = session.scalars(sa.select(Issue).where(Issue.reference == reference)).one_or_none()
+    row = queries.find_issue_by_reference(session, reference)
     # A number that a recovery cancelled may have been issued in the gap.
     if row is not None and row.state is IssueState.void and not _was_unsealed_at_recovery(session, reference):
         _require_not_void(row)
@@ -439,11 +417,12 @@ def get_addenda(session: Session, act: Actor, *, issue_id: str, name: str) -> Le
 
 
 def _build_public_page(session: Session, row: Issue, projection: Mapping[str, Any]) -> PublicLetterPage:
-    withdrawn, after = (
+    return PublicLetterPage(
+        projection,
+        build_issue_view(session, row),
         get_edition_withdrawals(session, row, "public"),
         queries.build_addenda(session, row, "public"),
     )
-    return PublicLetterPage(projection, build_issue_view(session, row), withdrawn, after)
 
 
 def list_registered_digests(session: Session) -> tuple[str, ...]:

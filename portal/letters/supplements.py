@@ -195,7 +195,7 @@ def _require_original_in_force(session: Session, row: Issue) -> None:
 
 
 def _describe_original(session: Session, row: Issue) -> SupplementedLetter:
-    signed = members.include_merge_targets(session, _get_signatory_ids(session, row))
+    signed = _get_signatory_ids(session, row)
     return SupplementedLetter(row.reference, row.record["date"], row.round_id, sorted(signed))
 
 
@@ -205,20 +205,16 @@ def _find_pending_supplement(session: Session, row: Issue) -> str | None:
     return next((letter_id for letter_id in letter_ids if letter_id not in sealed), None)
 
 
-def _get_signatory_ids(session: Session, row: Issue) -> set[str]:
-    letters = [
-        row,
-        *(
-            supplement
-            for supplement in queries.list_sealed_supplements(session, row)
-            if supplement.state in IN_FORCE_STATES
-        ),
-    ]
-    return {signatory["member"] for letter in letters for signatory in letter.record["signatories"]["named"]}
+def _get_signatory_ids(session: Session, row: Issue) -> Collection[str]:
+    """Return the members that signed the letter or a supplement in force, and those they were merged into."""
+    supplements = queries.list_sealed_supplements(session, row)
+    letters = [row, *(supplement for supplement in supplements if supplement.state in IN_FORCE_STATES)]
+    signed = {entry["member"] for letter in letters for entry in letter.record["signatories"]["named"]}
+    return members.include_merge_targets(session, signed)
 
 
 def _list_unsigned_ids(session: Session, row: Issue) -> list[str]:
-    signed = members.include_merge_targets(session, _get_signatory_ids(session, row))
+    signed = _get_signatory_ids(session, row)
     participants = campaigns.list_participants(session, row.campaign_id)
     return [
         participant.member_id
@@ -321,7 +317,12 @@ def withdraw_name(session: Session, act: Actor, *, issue_id: str) -> None:
 
 
 def _append_notice(
-    session: Session, act: Actor, row: Issue, kind: NoticeKind, text: Mapping[str, str], about: Sequence[str]
+    session: Session,
+    act: Actor,
+    row: Issue,
+    kind: NoticeKind,
+    text: Mapping[str, str],
+    member_ids: Sequence[str],
 ) -> None:
     """Append the next notice. The caller must hold the lock on the issue."""
     number = len(queries.list_notices(session, row.id)) + 1
@@ -331,10 +332,15 @@ def _append_notice(
             number=number,
             kind=kind,
             text=dict(text),
-            members=list(about),
+            members=list(member_ids),
             at=act.at,
             entered_by=act.person_id,
         )
     )
-    payload = {"reference": row.reference, "number": number, "members": list(about), "text": digest_of(text)}
+    payload = {
+        "reference": row.reference,
+        "number": number,
+        "members": list(member_ids),
+        "text": digest_of(text),
+    }
     log.append(session, act, f"letters:{kind.value}:entered", row.id, payload)

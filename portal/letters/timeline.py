@@ -78,10 +78,10 @@ def _iter_round_events(
     if round_.closed_at:
         closed = labels[round_.state.value]
         yield CampaignEvent(round_.closed_at, msg(closed.msgid, n=round_.number))
-    part = round_.countersigning
-    if part and part.signatures:
-        last = max(signature.at for signature in part.signatures)
-        n = len(part.signatures)
+    countersigning = round_.countersigning
+    if countersigning and countersigning.signatures:
+        last = max(signature.at for signature in countersigning.signatures)
+        n = len(countersigning.signatures)
         yield CampaignEvent(
             last, msg_plural("Countersigned by %(n)s officer", "Countersigned by %(n)s officers", n)
         )

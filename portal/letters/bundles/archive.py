@@ -92,27 +92,28 @@ def build_readme(reference: str, digests: Mapping[str, str], *, rehearsal: bool)
 def _render_readme_section(
     reference: str, digests: Mapping[str, str], language: str, *, rehearsal: bool
 ) -> str:
-    def said(sentence: LazyMessage) -> str:
+    def translate(sentence: LazyMessage) -> str:
         return sentence.render(language)
 
-    lines = [said(msg("Document bundle for letter %(reference)s", reference=reference)), ""]
+    lines = [translate(msg("Document bundle for letter %(reference)s", reference=reference)), ""]
     if rehearsal:
         lines += ["予行 / REHEARSAL", ""]
     for folder, description in FOLDERS.items():
         paths = [path for path in digests if path.startswith(f"{folder}/")]
         if paths:
-            lines += [f"{folder}/", f"  {said(description)}"]
+            lines += [f"{folder}/", f"  {translate(description)}"]
             lines += [
-                f"    {path}\n      {said(_describe_file(path))}\n      {digests[path]}" for path in paths
+                f"    {path}\n      {translate(_describe_file(path))}\n      {digests[path]}"
+                for path in paths
             ]
             lines.append("")
-    lines += [said(msg("How to verify a letter")), ""]
-    lines += [f"  {number}. {said(step)}" for number, step in enumerate(_STEPS, start=1)]
+    lines += [translate(msg("How to verify a letter")), ""]
+    lines += [f"  {number}. {translate(step)}" for number, step in enumerate(_STEPS, start=1)]
     return "\n".join(lines) + "\n"
 
 
 def _describe_file(path: str) -> LazyMessage:
-    return next(words for pattern, words in FILES if re.fullmatch(pattern, path))
+    return next(description for pattern, description in FILES if re.fullmatch(pattern, path))
 
 
 _STEPS: Final = (

@@ -114,12 +114,11 @@ def collect_bundle_files(
     rehearsal = False
     for view in issue.editions:
         if service.may_read_edition(session, act, issue_id, view.edition):
-            _found, projection = service.get_edition(session, act, issue_id=issue_id, name=view.edition)
-            rehearsal = bool(projection["rehearsal"])
-            paths |= _collect_edition_files(house, view, projection, issue)
+            rehearsal = bool(view.projection["rehearsal"])
+            paths |= _collect_edition_files(house, view, issue)
     paths |= _collect_verification_files(session, issue, house)
-    more = _collect_staff_files if act.is_staff else _collect_member_files
-    paths |= more(session, act, issue, house)
+    collect = _collect_staff_files if act.is_staff else _collect_member_files
+    paths |= collect(session, act, issue, house)
     return issue, rehearsal, paths
 
 
@@ -158,18 +157,16 @@ def _collect_own_receipt(
     if proof is None:
         document = signoffs.get_receipt(session, act, signoff_id=signoff_id).document
         return {f"{stem}.json": partial(_dump_json, document)}
-    paper = partial(render_receipt_pdf, proof, act.language)
-    return {f"{stem}.proof.json": partial(_dump_json, proof), f"{stem}.pdf": paper}
+    pdf = partial(render_receipt_pdf, proof, act.language)
+    return {f"{stem}.proof.json": partial(_dump_json, proof), f"{stem}.pdf": pdf}
 
 
 def _render_certificate(house: Installation, record: Mapping[str, Any]) -> bytes:
     return render_certificate_pdf(record, images.load_record_images(record, house.files.get))
 
 
-def _collect_edition_files(
-    house: Installation, view: EditionView, projection: Mapping[str, Any], issue: IssueView
-) -> dict[str, Fetch]:
-    name = view.edition
+def _collect_edition_files(house: Installation, view: EditionView, issue: IssueView) -> dict[str, Fetch]:
+    name, projection = view.edition, view.projection
 
     def workbook() -> bytes:
         schedule = house.files.get(view.schedule_digest)

@@ -17,8 +17,8 @@ from portal.letters.installation import Installation
 from portal.letters.models import ArchivalCopy, Issue
 from portal.letters.record.schema import compute_commitment
 from portal.letters.seal.long_term import ArchivalPdf, create_archival_pdf
-from portal.letters.service import build_issue_view, format_archive_subject
-from portal.letters.verification.steps import ARCHIVED_ENTRY_KIND
+from portal.letters.service import build_issue_view
+from portal.letters.verification.steps import ARCHIVED_ENTRY_KIND, format_archive_subject
 
 if TYPE_CHECKING:
     from portal.letters.seal.timestamps import TimestampAuthority

@@ -87,15 +87,15 @@ def redact_exhibits(
     redacted: list[Mapping[str, Any]] = []
     for exhibit in exhibits:
         omitted = {field for number, field in fields if number == exhibit["number"] and field in exhibit}
-        kept = {
+        remaining = {
             key: value for key, value in exhibit.items() if not omitted or key not in {*omitted, "picture"}
         }
-        kept |= dict.fromkeys(omitted & {"url", "note"})
+        remaining |= dict.fromkeys(omitted & {"url", "note"})
         if "title" in omitted:
-            kept["title"] = {
+            remaining["title"] = {
                 language: _NO_TITLE.get(language, _NO_TITLE["en"]) for language in exhibit["title"]
             }
-        redacted.append(kept)
+        redacted.append(remaining)
     return redacted
 
 

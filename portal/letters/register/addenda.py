@@ -150,7 +150,11 @@ class LetterAddenda:
 
     def sentences(self, *, withdrawals: bool = False) -> list[LazyMessage]:
         """Describe the addenda as messages. Set *withdrawals* if they are not reported elsewhere."""
-        messages = [*self._of_first(), *self.own(withdrawals=withdrawals), *self._of_supplements()]
+        messages = [
+            *self._describe_original(),
+            *self.own(withdrawals=withdrawals),
+            *self._describe_supplements(),
+        ]
         if self.stands and self.supporter_total and (self.gone or self.supporters.gone or self.joined):
             messages.append(
                 msg_plural(
@@ -185,7 +189,7 @@ class LetterAddenda:
             "entries": [{**vars(notice), "at": f"{notice.at:%Y-%m-%dT%H:%M:%SZ}"} for notice in self.notices],
         }
 
-    def _of_first(self) -> Iterator[LazyMessage]:
+    def _describe_original(self) -> Iterator[LazyMessage]:
         if self.first:
             params = {"reference": self.first.reference}
             yield (
@@ -202,7 +206,7 @@ class LetterAddenda:
             yield describe_withdrawals(self.gone)
         yield from (notice.sentence for notice in self.notices)
 
-    def _of_supplements(self) -> Iterator[LazyMessage]:
+    def _describe_supplements(self) -> Iterator[LazyMessage]:
         for supplement in self.supplements:
             params = {"reference": supplement.reference}
             if not supplement.stands:

@@ -12,7 +12,15 @@ from sqlalchemy.orm import Session
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
 from portal.drafting import follow_ups
-from portal.letters.models import IN_FORCE_STATES, Edition, Issue, IssueState, Notice, NoticeKind
+from portal.letters.models import (
+    IN_FORCE_STATES,
+    ArchivalCopy,
+    Edition,
+    Issue,
+    IssueState,
+    Notice,
+    NoticeKind,
+)
 from portal.letters.record.supporters import count_supporters, list_all_named, list_supporters
 from portal.letters.register.addenda import (
     LetterAddenda,
@@ -74,6 +82,11 @@ def build_addenda(session: Session, row: Issue, edition: str) -> LetterAddenda:
 def get_issue_by_reference(session: Session, reference: str) -> Issue:
     """Return the issue with a reference taken from a record. It must exist."""
     return session.scalars(sa.select(Issue).where(Issue.reference == reference)).one()
+
+
+def find_issue_by_reference(session: Session, reference: str) -> Issue | None:
+    """Return the issue with a reference that a user entered, or None."""
+    return session.scalars(sa.select(Issue).where(Issue.reference == reference)).one_or_none()
 
 
 def get_issue_row(session: Session, issue_id: str) -> Issue:
@@ -183,3 +196,17 @@ def _iter_signatory_statuses(
                 location=signatory.get("location"),
                 is_issuer=signatory.get("issuer", False),
             )
+
+
+def get_issue_log_key(session: Session, issue_id: str) -> str | None:
+    """Return the log verifier key named in the letter's record, or None before it is sealed."""
+    projection = session.scalar(sa.select(Edition.projection).where(Edition.issue_id == issue_id).limit(1))
+    return None if projection is None else str(projection["log"]["vkey"])
+
+
+def get_latest_copies(session: Session, issue_id: str) -> dict[str, ArchivalCopy]:
+    """Return the latest archival copy of each edition that has one. Internal to this package."""
+    rows = session.scalars(
+        sa.select(ArchivalCopy).where(ArchivalCopy.issue_id == issue_id).order_by(ArchivalCopy.number)
+    )
+    return {row.edition: row for row in rows}

@@ -27,6 +27,7 @@ from portal.jobs import queue
 from portal.letters import service
 from portal.letters.dto import RegisterEntry
 from portal.letters.installation import Installation
+from portal.letters.register.queries import get_issue_log_key
 from portal.letters.register.withdrawals import WithdrawalSummary
 from portal.letters.seal.long_term import contains_seal_status
 from portal.letters.seal.signer import REVOKED, SELF_MADE_NOTICE
@@ -38,6 +39,7 @@ from portal.letters.verification.steps import (
     ARCHIVED_ENTRY_KIND,
     ISSUED_ENTRY_KIND,
     extract_logged_certificates,
+    format_archive_subject,
 )
 from portal.letters.verification.verifier import (
     Verdict,
@@ -350,12 +352,10 @@ def get_log_proof(session: Session, issue_id: str, *, copy: int = 0) -> str:
     Raise `NotFound` until a checkpoint covers the entry, which takes a few seconds.
     """
     if copy:
-        proof = log.find_inclusion_proof(
-            session, ARCHIVED_ENTRY_KIND, service.format_archive_subject(issue_id, copy)
-        )
+        proof = log.find_inclusion_proof(session, ARCHIVED_ENTRY_KIND, format_archive_subject(issue_id, copy))
     else:
         proof = log.find_inclusion_proof(
-            session, ISSUED_ENTRY_KIND, issue_id, vkey=service.get_issue_log_key(session, issue_id)
+            session, ISSUED_ENTRY_KIND, issue_id, vkey=get_issue_log_key(session, issue_id)
         )
     if proof is None:
         raise NotFound(msg("The transparency log is still being updated. Try again in a few seconds."))

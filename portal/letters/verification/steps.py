@@ -448,3 +448,8 @@ def _failed_step(name: StepName, sentence: LazyMessage) -> VerificationStep:
 
 def _impossible_step(name: StepName, sentence: LazyMessage) -> VerificationStep:
     return VerificationStep(name, StepOutcome.not_possible, sentence)
+
+
+def format_archive_subject(issue_id: str, number: int) -> str:
+    """Return the subject of the log entry for an issue's archival copies with this *number*."""
+    return f"{issue_id}.{number}"
