@@ -3,21 +3,33 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Iterator, Mapping, Sequence
+from datetime import UTC, datetime
 from typing import Any, Final
 
+from sqlalchemy.orm import Session
+
+from portal.audit import integrity, log
 from portal.config import Settings
+from portal.core.actor import Actor, system_actor
+from portal.core.i18n.messages import LazyMessage, msg
+from portal.jobs import queue
+from portal.letters.installation import Installation
 from portal.letters.preflight.layout import describe_unprintable_text, iter_strings
 from portal.letters.record.editions import get_edition_exhibits, get_hidden_content
 from portal.letters.record.schema import (
     EditionKind,
 )
+from portal.letters.seal.signer import REVOKED
 from portal.letters.seal.timestamps import (
     TSA_TIMEOUT_SECONDS,
     TimestampAuthority,
     TimestampError,
     list_authorities,
 )
+from portal.letters.seal.trial import is_revoked
+from portal.letters.verification.service import check_seal_health
 from portal.signoffs.disclosure.passages import iter_exhibit_mentions, iter_letter_mentions
 
 _CHECKED_PARTS: Final = (
@@ -69,3 +81,26 @@ def iter_available_authorities(
             logging.getLogger(__name__).warning("Skipped a time-stamp authority: %s", error)
             continue
         yield authority
+
+
+def system_actor_now() -> Actor:
+    """Return the system actor for the current time."""
+    return system_actor(datetime.now(UTC))
+
+
+def check_installation_health(
+    session: Session, act: Actor, *, house: Installation
+) -> list[tuple[bool, LazyMessage]]:
+    """Return (ok, message) pairs for the log, the seal and the failing jobs."""
+    findings: list[tuple[bool, LazyMessage]] = []
+    checked = integrity.verify_log(session, house.log_key)
+    if checked.is_sound:
+        findings.append((True, msg("The log is intact (%(n)s entries).", n=log.get_log_size(session))))
+    findings += [(False, problem) for problem in checked.problems]
+    house = house.current()
+    findings += [(False, REVOKED)] if is_revoked(house.sealer) else check_seal_health(house, act.at)
+    findings += [
+        (False, msg("A background task is failing: %(job)s", job=job))
+        for job in queue.list_failing_jobs(session, act)
+    ]
+    return findings

@@ -18,6 +18,7 @@ from pyhanko.pdf_utils.incremental_writer import IncrementalPdfFileWriter
 from pyhanko.sign.signers import PdfSignatureMetadata, SimpleSigner, sign_pdf
 
 from portal import db
+from portal._deprecated.letters import system_actor_now
 from portal.app import create_app
 from portal.config import Settings
 from portal.core.digest import digest_bytes
@@ -109,7 +110,7 @@ def _measure_registered_letter(
     def verify() -> None:
         assert verification.check_upload(path.read_bytes(), house=installation).genuine
 
-    db.run(register, verification.system_actor_now())
+    db.run(register, system_actor_now())
     summing = partial(subprocess.check_output, ["sha256sum", path])
     ours, summed = time_interleaved(verify, summing, times=1 if trial else 15)
     return Row(f"verify a registered letter, {pages_in(sealed):,} pages", ours, 2, "sha256sum", summed)

@@ -10,8 +10,9 @@ from __future__ import annotations
 import io
 import logging
 import re
-from collections.abc import Callable, Iterator
-from typing import Any, Final, TypeVar
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Any, Final
 
 from pyhanko.pdf_utils import generic
 from pyhanko.pdf_utils.reader import PdfFileReader
@@ -20,8 +21,6 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.letters.verification.limits import is_environment_error
 from portal.letters.verification.security_store import adds_only_validation_streams
 from portal.lib.pdf.images import GREY, PALETTE, RGB, JpegImage, PdfImage, PngImage
-
-T = TypeVar("T")
 
 MAX_TREE: Final = 1_000
 """Maximum number of nodes visited in a name tree."""
@@ -48,9 +47,10 @@ class UnreadablePdfError(Exception):
     """The file is not a PDF, or is too damaged to parse."""
 
 
-def _wrap_parse_errors(read: Callable[[], T]) -> T:
+@contextmanager
+def _wrap_parse_errors() -> Iterator[None]:
     try:
-        return read()
+        yield
     except Exception as error:
         if is_environment_error(error):
             raise
@@ -62,20 +62,21 @@ class SealedPdf:
 
     def __init__(self, data: bytes) -> None:
         self.data = data
-        self._reader: Any = _wrap_parse_errors(lambda: PdfFileReader(io.BytesIO(data), strict=True))
-        if _wrap_parse_errors(lambda: self._reader.encrypted):
+        with _wrap_parse_errors():
+            self._reader: Any = PdfFileReader(io.BytesIO(data), strict=True)
+            is_encrypted = self._reader.encrypted
+        if is_encrypted:
             raise UnreadablePdfError("encrypted")
 
     @property
     def revisions(self) -> int:
         """The number of PDF revisions: one for the letter and one more for the seal."""
-        return _wrap_parse_errors(lambda: int(self._reader.total_revisions))
+        with _wrap_parse_errors():
+            return int(self._reader.total_revisions)
 
+    @_wrap_parse_errors()
     def seal_problem(self, byte_range: tuple[int, int, int, int]) -> LazyMessage | None:
         """Return an error unless the file declares that its only signature forbids all changes (DocMDP)."""
-        return _wrap_parse_errors(lambda: self._seal_problem(byte_range))
-
-    def _seal_problem(self, byte_range: tuple[int, int, int, int]) -> LazyMessage | None:
         from pyhanko.sign.fields import MDPPerm  # Slow to import, and most files are unsigned.
 
         signatures = self._reader.embedded_signatures
@@ -93,23 +94,14 @@ class SealedPdf:
 
     def claimed_time(self) -> str | None:
         """Return the signing time from the signature dictionary (RFC 3339), or None if there is none."""
+        with suppress(UnreadablePdfError), _wrap_parse_errors():
+            signature = self._reader.embedded_signatures[0].sig_object
+            return str(generic.parse_pdf_date(str(signature["/M"]), strict=True).isoformat())
+        return None
 
-        def read() -> str | None:
-            moment = generic.parse_pdf_date(
-                str(self._reader.embedded_signatures[0].sig_object["/M"]), strict=True
-            )
-            return None if moment is None else str(moment.isoformat())
-
-        try:
-            return _wrap_parse_errors(read)
-        except UnreadablePdfError:
-            return None
-
+    @_wrap_parse_errors()
     def embedded_files(self) -> dict[str, bytes]:
         """Return the embedded files by name. Raise `UnreadablePdfError` if a name is duplicated."""
-        return _wrap_parse_errors(self._embedded_files)
-
-    def _embedded_files(self) -> dict[str, bytes]:
         tree = _get_resolved(_get_resolved(self._reader.root, "/Names", {}), "/EmbeddedFiles", None)
         files: dict[str, bytes] = {}
         for specification in _iter_name_tree(tree) if tree is not None else ():
@@ -119,13 +111,12 @@ class SealedPdf:
             files[name] = bytes(specification["/EF"]["/F"].data)
         return files
 
+    @_wrap_parse_errors()
     def pictures(self, drawn: frozenset[str]) -> tuple[PdfImage, ...]:
         """Return the images in the unsealed revision that have these digests (`portal.lib.pdf.images`)."""
-        if not drawn:
-            return ()
-        return _wrap_parse_errors(lambda: tuple(self._pictures(drawn)))
+        return tuple(self._iter_images(drawn)) if drawn else ()
 
-    def _pictures(self, drawn: frozenset[str]) -> Iterator[PdfImage]:
+    def _iter_images(self, drawn: frozenset[str]) -> Iterator[PdfImage]:
         """Stop at the last image that is needed. `differs_from` covers the remaining objects."""
         first, missing = self._reader.get_historical_resolver(0), set(drawn)
         for ref in sorted(first.explicit_refs_in_revision(), key=lambda ref: ref.idnum):
@@ -140,15 +131,13 @@ class SealedPdf:
 
     # --- Comparison with the re-rendered letter ---
 
+    @_wrap_parse_errors()
     def differs_from(self, rendered: bytes) -> LazyMessage | None:
         """Return how the document differs from *rendered* plus a seal, or None if it does not.
 
         The file usually starts with exactly *rendered*. If it does not, for example because another zlib
         version compressed it, the objects are compared with their streams decoded.
         """
-        return _wrap_parse_errors(lambda: self._differs_from(rendered))
-
-    def _differs_from(self, rendered: bytes) -> LazyMessage | None:
         if self._reader.total_revisions != 2:
             return msg(
                 "The file was updated %(n)s times after it was created.", n=self._reader.total_revisions - 1
@@ -176,14 +165,9 @@ class SealedPdf:
         for ref in new_here & original_refs:
             old, new = first.get_object(ref), reader.get_object(ref)
             if (ref.idnum, ref.generation) == (reader.root_ref.idnum, reader.root_ref.generation):
-                same = _serialize_without(old, _MAY_CHANGE["root"]) == _serialize_without(
-                    new, _MAY_CHANGE["root"]
-                )
+                same = _is_equal_without(old, new, _MAY_CHANGE["root"])
             elif isinstance(new, generic.DictionaryObject) and _get_resolved(new, "/Type", None) == "/Page":
-                same = _serialize_without(old, _MAY_CHANGE["page"]) == _serialize_without(
-                    new, _MAY_CHANGE["page"]
-                )
-                same = same and _appends_only_signature(
+                same = _is_equal_without(old, new, _MAY_CHANGE["page"]) and _appends_only_signature(
                     _get_resolved(old, "/Annots", []), _get_resolved(new, "/Annots", [])
                 )
             else:
@@ -202,15 +186,13 @@ class SealedPdf:
 
     # --- Data appended in an archival copy ---
 
+    @_wrap_parse_errors()
     def behind_problem(self, size: int) -> LazyMessage | None:
         """Return an error if anything but validation data follows the letter in the first *size* bytes.
 
         Only validation data, which no page shows, and invisible timestamps are allowed (ETSI EN 319 142-1,
         §5.4).
         """
-        return _wrap_parse_errors(lambda: self._behind_problem(size))
-
-    def _behind_problem(self, size: int) -> LazyMessage | None:
         reader, tables = self._reader, self._reader.xrefs
         revisions = range(tables.total_revisions)
         letter_revisions = [
@@ -329,13 +311,17 @@ def _serialize_without(value: Any, without: set[str]) -> bytes:
     return _serialize_object(_dictionary(dict(sorted(left.items()))))
 
 
+def _is_equal_without(old: Any, new: Any, ignored: set[str]) -> bool:
+    return _serialize_without(old, ignored) == _serialize_without(new, ignored)
+
+
 def _is_only_timestamped(old: Any, new: Any) -> bool:
     """Return True if an object is unchanged except for timestamps and references to validation data."""
     if isinstance(old, generic.ArrayObject):
         return isinstance(new, generic.ArrayObject) and _appends_only_timestamps(old, new)
     if isinstance(old, generic.StreamObject) or not isinstance(old, generic.DictionaryObject):
         return _serialize_object(old) == _serialize_object(new)
-    return _serialize_without(old, _MAY_GROW) == _serialize_without(new, _MAY_GROW) and all(
+    return _is_equal_without(old, new, _MAY_GROW) and all(
         _appends_only_timestamps(_get_resolved(old, key, []), _get_resolved(new, key, []))
         for key in ("/Annots", "/Fields")
     )

@@ -17,21 +17,20 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.audit import integrity, log, recovery
+from portal.audit import log, recovery
 from portal.core import errors
-from portal.core.actor import Actor, system_actor
+from portal.core.actor import Actor
+from portal.core.digest import digest_bytes
 from portal.core.errors import NotFound, PortalError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.identity.rate_limits import count_attempt, get_rate_limits
-from portal.jobs import queue
 from portal.letters import service
 from portal.letters.dto import RegisterEntry
 from portal.letters.installation import Installation
 from portal.letters.register.queries import get_issue_log_key
 from portal.letters.register.withdrawals import WithdrawalSummary
 from portal.letters.seal.long_term import contains_seal_status
-from portal.letters.seal.signer import REVOKED, SELF_MADE_NOTICE
-from portal.letters.seal.trial import is_revoked
+from portal.letters.seal.signer import SELF_MADE_NOTICE
 from portal.letters.verification import lost_letters
 from portal.letters.verification.limits import GENEROUS_LIMITS, VERIFY_CPU_SECONDS, VerificationLimits
 from portal.letters.verification.signature import extract_certificates
@@ -152,13 +151,6 @@ def _find_register_entry(digest: str) -> RegisterEntry | None:
     return db.fetch(service.find_by_digest, digest)
 
 
-def system_actor_now() -> Actor:
-    """Return the system actor for the current time."""
-    from datetime import UTC, datetime
-
-    return system_actor(datetime.now(UTC))
-
-
 def throttle_verification(session: Session, act: Actor, limit: str = "verify") -> None:
     """Count one verification against the subnet's rate limit. Raise `RateLimitExceeded` if it is exceeded."""
     count_attempt(session, act, limits=get_rate_limits(limit, act))
@@ -194,8 +186,6 @@ def check_upload(data: bytes, *, house: Installation) -> VerificationResult:
     Any other file is parsed in a sandboxed subprocess and then deleted. Only one runs at a time, because each
     may take hundreds of megabytes and many seconds. Raise `VerifierBusyError` if the wait times out.
     """
-    from portal.core.digest import digest_bytes
-
     digest = digest_bytes(data)
     entry = _find_register_entry(digest)
     verdict = check_register(digest, lambda _digest: entry)
@@ -233,8 +223,6 @@ def check_file(
     """
     if offline:
         return check_file_offline(path, certificate=certificate, vkey=vkey, proof=proof, limits=limits)
-    from portal.core.digest import digest_bytes
-
     house = house.current()
     data = path.read_bytes()
     entry = _find_register_entry(digest_bytes(data))
@@ -243,7 +231,7 @@ def check_file(
             path, _confirm_copy_status(entry, data), entry.copy.within, house=house, limits=limits
         )
     has_gaps = entry is None and house.log_key.series is not None
-    recoveries = db.read(recovery.list_recoveries, system_actor_now()) if has_gaps else ()
+    recoveries = db.fetch(recovery.list_recoveries) if has_gaps else ()
     former_key = lost_letters.find_former_key(recoveries, proof)
     vkey = vkey or former_key
     verify = partial(
@@ -257,9 +245,8 @@ def check_file(
     )
     default = VerificationLimits(VERIFY_CPU_SECONDS if entry else UNREGISTERED_CPU_SECONDS)
     verdict = verify(**asdict(limits or default))
-    if (
-        entry and not limits and verdict.was_interrupted
-    ):  # A registered file is our own, so it is safe to read.
+    # A registered file is our own, so it is safe to read.
+    if entry and not limits and verdict.was_interrupted:
         verdict = verify(**asdict(GENEROUS_LIMITS))
     verdict = lost_letters.reassess_unregistered(
         verdict,
@@ -368,47 +355,21 @@ def check_seal_health(house: Installation, at: datetime) -> list[tuple[bool, Laz
     problem, left = house.sealer.problem(at), house.sealer.not_after - at
     if problem is not None:
         return [(False, problem)]
-    findings = [
-        (
-            True,
-            msg_plural(
-                "The seal certificate is valid for %(n)s more day.",
-                "The seal certificate is valid for %(n)s more days.",
-                left.days,
-            ),
-        )
-    ]
     if left < EXPIRY_WARNING:
-        findings = [
-            (
-                False,
-                msg_plural(
-                    "The seal certificate expires in %(n)s day.",
-                    "The seal certificate expires in %(n)s days.",
-                    left.days,
-                ),
-            )
-        ]
+        validity = msg_plural(
+            "The seal certificate expires in %(n)s day.",
+            "The seal certificate expires in %(n)s days.",
+            left.days,
+        )
+    else:
+        validity = msg_plural(
+            "The seal certificate is valid for %(n)s more day.",
+            "The seal certificate is valid for %(n)s more days.",
+            left.days,
+        )
+    findings = [(left >= EXPIRY_WARNING, validity)]
     if house.sealer.limitation is not None:
         findings.append((False, house.sealer.limitation))
     if house.sealer.self_made:
         findings.append((True, SELF_MADE_NOTICE))
-    return findings
-
-
-def check_installation_health(
-    session: Session, act: Actor, *, house: Installation
-) -> list[tuple[bool, LazyMessage]]:
-    """Return the (ok, message) pairs that ``rensho doctor`` reports."""
-    findings: list[tuple[bool, LazyMessage]] = []
-    checked = integrity.verify_log(session, house.log_key)
-    if checked.is_sound:
-        findings.append((True, msg("The log is intact (%(n)s entries).", n=log.get_log_size(session))))
-    findings += [(False, problem) for problem in checked.problems]
-    house = house.current()
-    findings += [(False, REVOKED)] if is_revoked(house.sealer) else check_seal_health(house, act.at)
-    findings += [
-        (False, msg("A background task is failing: %(job)s", job=job))
-        for job in queue.list_failing_jobs(session, act)
-    ]
     return findings

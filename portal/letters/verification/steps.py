@@ -160,12 +160,12 @@ def _load_default_renderer() -> LetterRenderer:
     return render_letter_pdf
 
 
-def _load_embedded_files(case: _VerificationContext) -> None:
+def _load_embedded_files(context: _VerificationContext) -> None:
     from portal.letters.verification.pdf_reader import SealedPdf, UnreadablePdfError
 
     try:
-        case.pdf = SealedPdf(case.data)
-        files = case.pdf.embedded_files()
+        context.pdf = SealedPdf(context.data)
+        files = context.pdf.embedded_files()
     except UnreadablePdfError:
         return
     records = [
@@ -187,8 +187,12 @@ def _load_embedded_files(case: _VerificationContext) -> None:
         and bool(schedules) == (projection["schedule"] is not None)
         and len(json.dumps(facts)) <= MAX_FACTS
     ):
-        case.projection, case.projection_bytes, case.schedule = projection, records[0], b"".join(schedules)
-        case.facts |= facts
+        context.projection, context.projection_bytes, context.schedule = (
+            projection,
+            records[0],
+            b"".join(schedules),
+        )
+        context.facts |= facts
 
 
 def get_record_facts(projection: Mapping[str, Any]) -> dict[str, Any]:
@@ -209,21 +213,21 @@ def get_record_facts(projection: Mapping[str, Any]) -> dict[str, Any]:
     return {**facts, "draft": True} if projection.get("draft") else facts
 
 
-def _check_signature(case: _VerificationContext) -> VerificationStep:
+def _check_signature(context: _VerificationContext) -> VerificationStep:
     name = StepName.signature
-    if len(case.places) != 1:
-        return _failed_step(name, _describe_signature_count(len(case.places)))
-    if case.pinned is None:
+    if len(context.places) != 1:
+        return _failed_step(name, _describe_signature_count(len(context.places)))
+    if context.pinned is None:
         return _impossible_step(name, msg("The association’s certificate is missing or unreadable."))
     try:
-        stamp = verify_signature(case.data, case.places[0], case.pinned)
+        stamp = verify_signature(context.data, context.places[0], context.pinned)
     except SignatureError as error:
         return _failed_step(name, error.sentence)
-    certificate = case.pinned.x509
-    claimed = case.pdf.claimed_time() if case.pdf else None
-    case.facts |= {
+    certificate = context.pinned.x509
+    claimed = context.pdf.claimed_time() if context.pdf else None
+    context.facts |= {
         "signer": certificate.subject.rfc4514_string(),
-        "fingerprint": case.pinned.fingerprint,
+        "fingerprint": context.pinned.fingerprint,
         "signed_at": claimed,
         "timestamp": stamp,
     }
@@ -242,18 +246,18 @@ def _describe_signature_count(number: int) -> LazyMessage:
     return msg("The file has %(n)s signatures instead of one.", n=number)
 
 
-def _check_coverage(case: _VerificationContext) -> VerificationStep:
+def _check_coverage(context: _VerificationContext) -> VerificationStep:
     from portal.letters.verification.pdf_reader import SealedPdf, UnreadablePdfError
 
     name = StepName.coverage
-    if len(case.places) != 1:
-        return _impossible_step(name, _describe_signature_count(len(case.places)))
-    problem = check_coverage(case.data, case.places[0])
+    if len(context.places) != 1:
+        return _impossible_step(name, _describe_signature_count(len(context.places)))
+    problem = check_coverage(context.data, context.places[0])
     if problem is not None:
         return _failed_step(name, problem)
-    if case.copy:
+    if context.copy:
         try:
-            problem = SealedPdf(case.copy).behind_problem(len(case.data))
+            problem = SealedPdf(context.copy).behind_problem(len(context.data))
         except UnreadablePdfError:
             problem = msg("The file’s structure cannot be read.")
         if problem is not None:
@@ -263,23 +267,23 @@ def _check_coverage(case: _VerificationContext) -> VerificationStep:
             msg(
                 "The signature covers the entire letter. The %(bytes)s appended bytes are long-term "
                 "validation data recorded in the log.",
-                bytes=len(case.copy) - len(case.data),
+                bytes=len(context.copy) - len(context.data),
             ),
         )
     return _passed_step(name, msg("The signature covers the entire file."))
 
 
-def _check_docmdp(case: _VerificationContext) -> VerificationStep:
+def _check_docmdp(context: _VerificationContext) -> VerificationStep:
     from portal.letters.verification.pdf_reader import UnreadablePdfError
 
     name = StepName.docmdp
-    if len(case.places) != 1:
-        return _impossible_step(name, _describe_signature_count(len(case.places)))
-    if case.pdf is None:
+    if len(context.places) != 1:
+        return _impossible_step(name, _describe_signature_count(len(context.places)))
+    if context.pdf is None:
         return _failed_step(name, msg("The file’s structure cannot be read."))
-    place = case.places[0]
+    place = context.places[0]
     try:
-        problem = case.pdf.seal_problem((0, place.start, place.end, place.rest))
+        problem = context.pdf.seal_problem((0, place.start, place.end, place.rest))
     except UnreadablePdfError:
         problem = msg("The file’s structure cannot be read.")
     if problem is not None:
@@ -287,7 +291,7 @@ def _check_docmdp(case: _VerificationContext) -> VerificationStep:
     return _passed_step(name, msg("The seal prohibits any change to the document."))
 
 
-def _check_record(case: _VerificationContext, *, seal: set[StepOutcome]) -> VerificationStep:
+def _check_record(context: _VerificationContext, *, seal: set[StepOutcome]) -> VerificationStep:
     """Compare the file with a new rendering of its record.
 
     If they differ, a specimen shows whether the file or this installation is at fault. It is not rendered
@@ -297,26 +301,26 @@ def _check_record(case: _VerificationContext, *, seal: set[StepOutcome]) -> Veri
     from portal.letters.verification.specimens import SPECIMENS
 
     name = StepName.record
-    if case.pdf is None:
+    if context.pdf is None:
         return _failed_step(name, msg("The file’s structure cannot be read."))
-    if case.projection is None:
+    if context.projection is None:
         return _failed_step(
             name, msg("The embedded record or schedule of works is missing, or other files are embedded.")
         )
-    layout = case.projection.get("layout")
+    layout = context.projection.get("layout")
     if seal == {StepOutcome.passed} and isinstance(layout, int) and layout > layouts.CURRENT:
-        case.facts["obstacle"] = Obstacle.rendering
+        context.facts["obstacle"] = Obstacle.rendering
         return _impossible_step(
             name, msg("The pages were not compared, because they need a newer version of Rensho.")
         )
-    problem = _check_embedded_files(case, case.projection)
+    problem = _check_embedded_files(context, context.projection)
     if problem is not None:
         return _failed_step(name, problem)
     try:
         # A forged record can break the layout in any way, so all its errors give the same result.
-        drawn = frozenset(str(image["drawn"]) for image in images.iter_image_refs(case.projection))
-        rendered = case.render(case.projection, case.schedule, case.pdf.pictures(drawn))
-        problem = case.pdf.differs_from(rendered)
+        drawn = frozenset(str(image["drawn"]) for image in images.iter_image_refs(context.projection))
+        rendered = context.render(context.projection, context.schedule, context.pdf.pictures(drawn))
+        problem = context.pdf.differs_from(rendered)
     except UnreadablePdfError:
         problem = msg("The file’s structure cannot be read.")
     except Exception as error:
@@ -328,7 +332,7 @@ def _check_record(case: _VerificationContext, *, seal: set[StepOutcome]) -> Veri
         and StepOutcome.failed not in seal
         and SPECIMENS.is_changed(layout)
     ):
-        case.facts["obstacle"] = Obstacle.rendering
+        context.facts["obstacle"] = Obstacle.rendering
         return _impossible_step(
             name,
             msg("The pages were not compared, because a built-in sample letter also renders differently."),
@@ -340,28 +344,28 @@ def _check_record(case: _VerificationContext, *, seal: set[StepOutcome]) -> Veri
     )
 
 
-def _check_embedded_files(case: _VerificationContext, projection: Mapping[str, Any]) -> LazyMessage | None:
+def _check_embedded_files(context: _VerificationContext, projection: Mapping[str, Any]) -> LazyMessage | None:
     """Return an error if the embedded record or schedule is invalid or inconsistent."""
     try:
-        if canonical_json(projection) != case.projection_bytes:
+        if canonical_json(projection) != context.projection_bytes:
             return msg("The embedded record is not in canonical form.")
         if (declared := projection["schedule"]) is not None:
-            rows = len(read_schedule(case.schedule))
-            if (declared["digest"], declared["rows"]) != (digest_bytes(case.schedule), rows):
+            rows = len(read_schedule(context.schedule))
+            if (declared["digest"], declared["rows"]) != (digest_bytes(context.schedule), rows):
                 return msg("The embedded schedule of works does not match the record.")
         fingerprint, is_stamped = projection["seal"]["fingerprint"], projection["seal"]["timestamped"]
     except (ValueError, KeyError, TypeError):
         return msg("The embedded record cannot be read.")
-    if case.pinned is not None and fingerprint != case.pinned.fingerprint:
+    if context.pinned is not None and fingerprint != context.pinned.fingerprint:
         return msg("The record specifies a different seal certificate.")
     # The signature does not cover its timestamp, so anyone can add or remove one.
-    if "timestamp" in case.facts and (case.facts["timestamp"] is not None) is not is_stamped:
+    if "timestamp" in context.facts and (context.facts["timestamp"] is not None) is not is_stamped:
         return msg("The embedded record does not correctly state whether the signature has a time stamp.")
     return None
 
 
 def _check_log_proof(
-    case: _VerificationContext, log_vkey: str | None, proof_text: str | None
+    context: _VerificationContext, log_vkey: str | None, proof_text: str | None
 ) -> VerificationStep:
     name = StepName.log
     if not log_vkey or not proof_text:
@@ -375,7 +379,7 @@ def _check_log_proof(
             return _failed_step(name, msg("The proof does not include the log entry."))
         checkpoint = proof.verify(merkle.leaf_hash(proof.extra), verifier)
     except UnknownKeyError:
-        case.facts["obstacle"] = Obstacle.log_key
+        context.facts["obstacle"] = Obstacle.log_key
         return _failed_step(
             name,
             msg(
@@ -385,8 +389,8 @@ def _check_log_proof(
         )
     except NoteError as error:
         return _failed_step(name, error.sentence)
-    case.facts |= {"log_origin": verifier.name, "log_index": proof.index, "log_size": checkpoint.size}
-    problem = _check_log_entry(case, proof.extra, verifier)
+    context.facts |= {"log_origin": verifier.name, "log_index": proof.index, "log_size": checkpoint.size}
+    problem = _check_log_entry(context, proof.extra, verifier)
     if problem is not None:
         return _failed_step(name, problem)
     return _passed_step(
@@ -399,17 +403,17 @@ def _check_log_proof(
     )
 
 
-def _check_log_entry(case: _VerificationContext, data: bytes, verifier: Verifier) -> LazyMessage | None:
+def _check_log_entry(context: _VerificationContext, data: bytes, verifier: Verifier) -> LazyMessage | None:
     """Return an error unless the log entry, already proved to be in the log, describes this file."""
     try:
         entry = json.loads(data)
         payload = entry["payload"]
         editions = {digests["file"]: (edition, digests) for edition, digests in payload["editions"].items()}
-        if entry["kind"] != (ARCHIVED_ENTRY_KIND if case.copy else ISSUED_ENTRY_KIND):
+        if entry["kind"] != (ARCHIVED_ENTRY_KIND if context.copy else ISSUED_ENTRY_KIND):
             return msg("The log entry is not for an issued letter.")
-        if case.digest not in editions:
+        if context.digest not in editions:
             return msg("This file does not match the issued file recorded in the log.")
-        edition, digests = editions[case.digest]
+        edition, digests = editions[context.digest]
         logged = (
             edition,
             payload["reference"],
@@ -417,20 +421,21 @@ def _check_log_entry(case: _VerificationContext, data: bytes, verifier: Verifier
             digests["projection"],
             digests["schedule"],
         )
-        if case.projection is not None:
-            projection = case.projection
+        if context.projection is not None:
+            projection = context.projection
             embedded = (
                 projection["edition"],
                 projection["reference"],
                 projection["commitment"],
-                digest_bytes(case.projection_bytes),
-                digest_bytes(case.schedule),
+                digest_bytes(context.projection_bytes),
+                digest_bytes(context.schedule),
             )
             if logged != embedded or projection["rehearsal"] is not payload["rehearsal"]:
                 return msg("The log entry does not match the embedded record.")
             # A copy may have been logged under another key. The letter inside it is verified separately.
             if projection["log"]["vkey"] != verifier.vkey and not (
-                case.copy and get_base_origin(projection["log"]["origin"]) == get_base_origin(verifier.name)
+                context.copy
+                and get_base_origin(projection["log"]["origin"]) == get_base_origin(verifier.name)
             ):
                 return msg("The record specifies a different log.")
     except (ValueError, KeyError, TypeError, AttributeError):

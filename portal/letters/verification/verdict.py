@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Final
 
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import LazyMessage, message_from_json, msg
 from portal.lib.pdf.specimens import RENDERING_CHANGED_MESSAGE
 
 
@@ -194,7 +194,7 @@ def serialize_verdict(verdict: Verdict) -> dict[str, Any]:
             {
                 "name": step.name.value,
                 "outcome": step.outcome.value,
-                "sentence": _serialize_message(step.sentence),
+                "sentence": step.sentence.as_json(),
             }
             for step in verdict.steps
         ],
@@ -207,29 +207,9 @@ def deserialize_verdict(value: Mapping[str, Any]) -> Verdict:
         VerificationStatus(value["finding"]),
         tuple(
             VerificationStep(
-                StepName(step["name"]), StepOutcome(step["outcome"]), _deserialize_message(step["sentence"])
+                StepName(step["name"]), StepOutcome(step["outcome"]), message_from_json(step["sentence"])
             )
             for step in value["steps"]
         ),
         value["facts"],
-    )
-
-
-def _serialize_message(sentence: LazyMessage) -> dict[str, Any]:
-    return {
-        "msgid": sentence.msgid,
-        "params": {
-            key: _serialize_message(value) if isinstance(value, LazyMessage) else value
-            for key, value in sentence.params.items()
-        },
-    }
-
-
-def _deserialize_message(value: Mapping[str, Any]) -> LazyMessage:
-    return LazyMessage(
-        str(value["msgid"]),
-        {
-            key: _deserialize_message(inner) if isinstance(inner, dict) else inner
-            for key, inner in value["params"].items()
-        },
     )

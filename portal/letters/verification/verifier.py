@@ -20,18 +20,18 @@ checked* if no step fails but this installation cannot render the letter's layou
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final, Protocol
 
 from portal.core.digest import digest_bytes
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import msg
 from portal.core.paths import PACKAGE_DIR
 from portal.letters.verification.limits import VERIFY_CPU_SECONDS, VERIFY_MEGABYTES, is_environment_error
 from portal.letters.verification.steps import (
@@ -231,11 +231,8 @@ def _build_child_environment() -> dict[str, str]:
 
 
 def _hash_file(path: Path) -> str:
-    state = sha256()
     with path.open("rb") as file:
-        while block := file.read(1 << 20):
-            state.update(block)
-    return "sha256:" + state.hexdigest()
+        return "sha256:" + hashlib.file_digest(file, "sha256").hexdigest()
 
 
 def _build_verdict(
@@ -293,13 +290,9 @@ def _build_register_step(entry: RegisteredFile) -> VerificationStep:
     sentence = msg(
         "This file matches %(reference)s (%(edition)s) in the register.",
         reference=entry.reference,
-        edition=_get_edition_label(entry.edition),
+        edition=msg("recipient edition") if entry.edition == "addressee" else msg("public edition"),
     )
     return VerificationStep(StepName.register, StepOutcome.passed, sentence)
-
-
-def _get_edition_label(edition: str) -> LazyMessage:
-    return msg("recipient edition") if edition == "addressee" else msg("public edition")
 
 
 def _get_registered_status(entry: RegisteredFile) -> VerificationStatus:

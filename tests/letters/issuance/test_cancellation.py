@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from portal import app as portal_app
 from portal import db
+from portal._deprecated.letters import check_installation_health
 from portal.audit import log
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, NotFound, StepUpRequiredError, ValidationError
@@ -15,7 +16,6 @@ from portal.jobs.models import Job, JobState
 from portal.letters import service
 from portal.letters.issuance import service as issuance
 from portal.letters.issuance.cancellation import cancel_issue
-from portal.letters.verification import service as verification
 from portal.notifications import delivery, mailer
 from portal.signoffs import service as signoffs
 from portal.tasks import service as tasks
@@ -100,7 +100,7 @@ def test_a_cancelled_letter_is_issued_under_a_new_number_after_a_new_vote(
     ]
     later = system_actor(scenario.staff.at + timedelta(minutes=1))
     portal_app.make_worker(installation).drain(later.at)
-    health = db.read(verification.check_installation_health, later, house=installation)
+    health = db.read(check_installation_health, later, house=installation)
     assert [str(line) for good, line in health if not good] == []
 
 

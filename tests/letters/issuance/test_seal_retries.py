@@ -6,11 +6,11 @@ import pytest
 import sqlalchemy as sa
 
 from portal import app, db
+from portal._deprecated.letters import check_installation_health
 from portal.core.actor import system_actor
 from portal.jobs import queue
 from portal.letters.issuance import service as issuance
 from portal.letters.models import Issue, IssueState
-from portal.letters.verification import service as verification
 from portal.notifications import delivery, mailer
 from tests.letters.world import open_test_installation
 
@@ -40,9 +40,7 @@ def get_issue_state() -> IssueState:
 
 def list_health_problems(act, installation) -> list[str]:
     return [
-        str(line)
-        for good, line in db.read(verification.check_installation_health, act, house=installation)
-        if not good
+        str(line) for good, line in db.read(check_installation_health, act, house=installation) if not good
     ]
 
 

@@ -10,6 +10,7 @@ from pyhanko.pdf_utils.reader import PdfFileReader
 from pyhanko.sign.validation import DocumentSecurityStore, validate_pdf_signature
 
 from portal import db
+from portal._deprecated.letters import check_installation_health
 from portal.letters import service
 from portal.letters.dto import CopyView
 from portal.letters.issuance import service as issuance
@@ -162,7 +163,7 @@ def test_a_letter_is_issued_only_while_its_seal_is_not_revoked(scenario, ca, tmp
     ca.revoked = {ca.seal.serial_number}
     with pytest.raises(SealKeyError, match="revoked"):
         issuance.seal_issue(scenario.staff, issue_id=issue.id, house=installation)
-    findings = db.read(verification.check_installation_health, scenario.staff, house=installation)
+    findings = db.read(check_installation_health, scenario.staff, house=installation)
     assert (False, signer.REVOKED) in findings
 
     ca.revoked = set()
