@@ -1,4 +1,4 @@
-"""The officer's single action, and the link from a round to the letter that it produced."""
+"""The officer's single action, and the preflight's findings that Status and the issue page show."""
 
 from __future__ import annotations
 
@@ -7,14 +7,19 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.errors import PortalError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
+from portal.drafting.readiness.context import CheckResult
 from portal.letters import service
 from portal.letters.dto import IssueView
 from portal.letters.issuance import service as issuance
 from portal.letters.models import IssueState
+from portal.letters.preflight import publication
+from portal.letters.preflight import service as preflight
+from portal.letters.preflight.contents import LetterContents
 from portal.letters.views.base import bp
+from portal.signoffs.dto import RoundView
 from portal.signoffs.forms.answers import CountersignForm
 from portal.signoffs.views.countersign import render_countersign_page
 from portal.web.access import route
@@ -63,3 +68,28 @@ def countersign_and_issue(round_id: str) -> ResponseReturnValue:
                 original.round_id,
             )
     return flash_and_redirect(message, "signoffs.show", round_id=round_id)
+
+
+@bp.app_template_global()
+def review_of(view: RoundView) -> tuple[tuple[CheckResult, ...], LetterContents | None]:
+    """Return the findings and the contents of a round's letter, if it is still to be issued."""
+    act = current_actor()
+    if view.frozen_at or not view.leads_to_letter or not act.may(Permission.countersignature_read):
+        return (), None
+    review = db.read(preflight.review_round, act, round_id=view.id, house=current_installation())
+    return preflight.to_check_results(review.findings), review.contents
+
+
+@bp.app_template_global()
+def preflight_of(view: RoundView) -> tuple[CheckResult, ...]:
+    """Return the findings of `review_of`."""
+    return review_of(view)[0]
+
+
+@bp.app_template_global()
+def publication_warning_of(issue_id: str) -> LazyMessage | None:
+    """Return why publishing the letter needs a confirmation, for users who may publish it."""
+    act = current_actor()
+    if not act.may(Permission.letter_publish):
+        return None
+    return db.fetch(publication.find_publication_warning, issue_id)

@@ -1,21 +1,25 @@
-"""Upload and serve the association's logo and stamp."""
+"""Pages for the images printed on letters: the association's logo and stamp, and officers' signatures."""
 
 from __future__ import annotations
+
+import base64
 
 from flask import Response, render_template, request
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField
-from wtforms import BooleanField
+from wtforms import BooleanField, HiddenField, StringField
 
 from portal import db
+from portal.core.actor import Actor
 from portal.core.digest import digest_bytes
 from portal.core.errors import ValidationError
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.letters import letterhead
 from portal.letters.views.base import bp
 from portal.members import service as members
+from portal.signoffs import signatures
 from portal.web.access import public, route
 from portal.web.context import current_actor
 from portal.web.forms import Form
@@ -84,3 +88,58 @@ def logo() -> ResponseReturnValue:
     if request.args.get("v") == digest_bytes(data)[-12:]:
         response.headers["Cache-Control"] = "private, max-age=31536000, immutable"
     return response
+
+
+class SignatureForm(Form):
+    """The fields of the page's forms. The button, named ``method``, says which one was sent."""
+
+    drawing = HiddenField()
+    name = StringField(_l("Name to print as your signature"))
+    file = FileField(_l("Signature image"), render_kw={"accept": "image/*"})
+
+    def read_image(self, method: str) -> bytes:
+        """Return the uploaded file, or the drawing, which is sent as a data URL. Empty if there is none."""
+        if method == "upload":
+            return bytes(self.file.data.read()) if self.file.data else b""
+        try:
+            return base64.b64decode((self.drawing.data or "").partition(",")[2])
+        except ValueError:
+            return b""
+
+
+@route(bp, "/account/signature", Permission.signature_set, methods=("GET", "POST"))
+def signature() -> ResponseReturnValue:
+    """Show, replace or remove the officer's signature. ``?round=`` leads back to countersigning."""
+    act, form, round_id = current_actor(), SignatureForm(), request.args.get("round")
+    if form.validate_on_submit():
+        with form.catch_errors(ValidationError, inline=False):
+            message = _save_signature(act, form, request.form.get("method", ""))
+            if round_id:
+                return flash_and_redirect(message, "signoffs.show", round_id=round_id)
+            return flash_and_redirect(message, "letters.signature")
+    current = db.read(signatures.find_own_signature, act)
+    if not form.name.raw_data:
+        form.name.data = (current or {}).get("typed", act.person_name)
+    page = render_template(
+        "letters/signature.html", form=form, problems=form.problems, current=current, round_id=round_id
+    )
+    return page, form.status_code
+
+
+def _save_signature(act: Actor, form: SignatureForm, method: str) -> LazyMessage:
+    if method == "remove":
+        db.run(signatures.remove_signature, act)
+        return msg("Signature removed.")
+    if method in {"draw", "upload"}:
+        image = signatures.prepare_signature_image(form.read_image(method))
+        db.run(signatures.set_signature_image, act, image=image, files=current_installation().files)
+    else:
+        db.run(signatures.set_typed_signature, act, name=form.name.data or "")
+    return msg("Signature saved.")
+
+
+@route(bp, "/account/signature.png", Permission.signature_set)
+def signature_image() -> ResponseReturnValue:
+    """Return the officer's own signature image."""
+    data = db.read(signatures.load_own_signature_image, current_actor(), files=current_installation().files)
+    return Response(data, mimetype="image/png")

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import io
 import json
 from datetime import datetime
 from functools import partial
 
-from flask import Response, redirect, render_template, request, send_file, url_for
+from flask import Response, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from flask_babel import lazy_gettext as _l
 from flask_wtf.file import FileField, FileRequired
@@ -32,15 +31,16 @@ from portal.letters import service, supplements
 from portal.letters.bundles import tasks as bundle_tasks
 from portal.letters.issuance import cancellation, download_links, preview
 from portal.letters.issuance import service as issuance
+from portal.letters.pdf.certificate import render_certificate_pdf
 from portal.letters.record import images
 from portal.letters.record.schedule import build_schedule_workbook, is_schedule_escaped
 from portal.letters.register import certificates, withdrawals
 from portal.letters.verification import service as verification
-from portal.letters.views.base import bp
+from portal.letters.views.base import bp, send_download
 from portal.tasks import service as tasks
 from portal.web.access import public, route
 from portal.web.context import current_actor
-from portal.web.form_errors import attach_field_errors
+from portal.web.form_errors import collect_form_errors
 from portal.web.forms import Form, StepUpForm
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
@@ -107,13 +107,7 @@ def draft(round_id: str, edition: str) -> ResponseReturnValue:
     if works > preview.MAX_INLINE_WORKS:
         return render_template("letters/draft.html", round_id=round_id, edition=edition, works=works)
     rendered = preview.render_draft(act, round_id=round_id, edition=edition, house=current_installation())
-    return send_file(
-        io.BytesIO(rendered.pdf),
-        mimetype=preview.MIMETYPE,
-        as_attachment=True,
-        download_name=rendered.name,
-        max_age=0,
-    )
+    return send_download(rendered.pdf, rendered.name)
 
 
 # --- Issuing ---
@@ -161,7 +155,7 @@ def _render_issue_page(
     issue_id: str,
     form: WithdrawForm,
     problems: tuple[FieldError, ...] = (),
-    refusal: LazyMessage | None = None,
+    error: LazyMessage | None = None,
 ) -> str:
     act = current_actor()
     issue = db.read(service.get_issue, act, issue_id)
@@ -186,7 +180,7 @@ def _render_issue_page(
         editions=editions,
         withdraw=form,
         problems=problems,
-        refusal=refusal,
+        refusal=error,
         gone=gone,
         holds=holds,
         **(_get_addenda_context(issue_id) if issue.editions else {}),
@@ -235,7 +229,7 @@ def publish(issue_id: str) -> ResponseReturnValue:
         issue = db.run(service.publish_issue, current_actor(), issue_id=issue_id, confirmed=is_confirmed)
     except Conflict as error:
         form = WithdrawForm(formdata=None).binds(issue_id)
-        return _render_issue_page(issue_id, form, refusal=error.sentence), error.status
+        return _render_issue_page(issue_id, form, error=error.sentence), error.status
     message = msg("%(reference)s has been published.", reference=issue.reference)
     return flash_and_redirect(message, "signoffs.show", round_id=issue.round_id)
 
@@ -256,10 +250,8 @@ def withdraw(issue_id: str) -> ResponseReturnValue:
         )
     except NotFound:
         raise
-    except ValidationError as error:
-        return _render_issue_page(issue_id, form, attach_field_errors(form, error)), 422
     except PortalError as error:
-        return _render_issue_page(issue_id, form, (FieldError("", error.sentence),)), error.status
+        return _render_issue_page(issue_id, form, collect_form_errors(form, error)), error.status
     message = msg("%(reference)s has been withdrawn.", reference=issue.reference)
     if issue.successor:
         message = msg("This letter has been superseded by a later one.")
@@ -290,43 +282,34 @@ def download(issue_id: str, edition: str, kind: str) -> ResponseReturnValue:
     the edition's latest archival copy.
     """
     view, projection = db.read(service.get_edition, current_actor(), issue_id=issue_id, name=edition)
-    reference = projection["reference"]
-    if kind == "letter.pdf":
-        data, mime, name = (
-            current_installation().files.get(view.file_digest),
-            "application/pdf",
-            f"{reference}.{edition}.pdf",
-        )
-    elif kind == "archival.pdf" and view.copy:
-        data, mime = current_installation().files.get(view.copy.file_digest), "application/pdf"
-        name = f"{reference}.{edition}.archival.pdf"
-    elif kind == "archival.proof" and view.copy:
-        number = view.copy.number
-        proof = db.fetch(verification.get_log_proof, issue_id, copy=number)
-        data, mime, name = proof.encode(), "text/plain", f"{reference}.{edition}.archival.tlog-proof"
-    elif kind == "record.json":
-        text = json.dumps(projection, ensure_ascii=False, indent=1)
-        data, mime, name = text.encode(), "application/json", f"{reference}.record.{edition}.json"
-    elif kind == "schedule.csv" and projection["schedule"]:
-        data, mime, name = (
-            current_installation().files.get(view.schedule_digest),
-            "text/csv",
-            f"{reference}.schedule.{edition}.csv",
-        )
-    elif kind == "schedule.xlsx" and projection["schedule"]:
-        data = build_schedule_workbook(
-            current_installation().files.get(view.schedule_digest),
-            datetime.fromisoformat(projection["date"]),
-            escaped=is_schedule_escaped(projection),
-        )
-        mime = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
-        name = f"{reference}.schedule.{edition}.xlsx"
-    elif kind == "proof":
-        proof = db.fetch(verification.get_log_proof, issue_id)
-        data, mime, name = proof.encode(), "text/plain", f"{reference}.{edition}.tlog-proof"
-    else:
-        raise NotFound
-    return send_file(io.BytesIO(data), mimetype=mime, as_attachment=True, download_name=name, max_age=0)
+    reference, files = projection["reference"], current_installation().files
+    stem = f"{reference}.{edition}"
+    match kind:
+        case "letter.pdf":
+            return send_download(files.get(view.file_digest), f"{stem}.pdf")
+        case "proof":
+            proof = db.fetch(verification.get_log_proof, issue_id)
+            return send_download(proof.encode(), f"{stem}.tlog-proof", "text/plain")
+        case "archival.pdf" if view.copy:
+            return send_download(files.get(view.copy.file_digest), f"{stem}.archival.pdf")
+        case "archival.proof" if view.copy:
+            proof = db.fetch(verification.get_log_proof, issue_id, copy=view.copy.number)
+            return send_download(proof.encode(), f"{stem}.archival.tlog-proof", "text/plain")
+        case "record.json":
+            text = json.dumps(projection, ensure_ascii=False, indent=1)
+            return send_download(text.encode(), f"{reference}.record.{edition}.json", "application/json")
+        case "schedule.csv" if projection["schedule"]:
+            schedule = files.get(view.schedule_digest)
+            return send_download(schedule, f"{reference}.schedule.{edition}.csv", "text/csv")
+        case "schedule.xlsx" if projection["schedule"]:
+            workbook = build_schedule_workbook(
+                files.get(view.schedule_digest),
+                datetime.fromisoformat(projection["date"]),
+                escaped=is_schedule_escaped(projection),
+            )
+            mimetype = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
+            return send_download(workbook, f"{reference}.schedule.{edition}.xlsx", mimetype)
+    raise NotFound
 
 
 @public(bp, "/download/<token>")
@@ -335,28 +318,15 @@ def download_by_link(token: str) -> ResponseReturnValue:
     house = current_installation()
     resolve = partial(download_links.resolve_download, house=house)
     name, digest = resolve_link_token(current_actor(), resolve, token)
-    data = io.BytesIO(house.files.get(digest))
-    return send_file(data, mimetype="application/pdf", as_attachment=True, download_name=name, max_age=0)
+    return send_download(house.files.get(digest), name)
 
 
 @route(bp, "/issues/<issue_id>/certificate.pdf", Permission.record_read)
 def certificate(issue_id: str) -> ResponseReturnValue:
     """Download the certificate of approval, for the association's records."""
-    from portal.letters.pdf.certificate import render_certificate_pdf
-
     record = db.read(service.get_full_record, current_actor(), issue_id)
-    name = f"{record['reference']}.certificate.pdf"
-    return send_file(
-        io.BytesIO(
-            render_certificate_pdf(
-                record, images.load_record_images(record, current_installation().files.get)
-            )
-        ),
-        mimetype="application/pdf",
-        as_attachment=True,
-        download_name=name,
-        max_age=0,
-    )
+    pdf = render_certificate_pdf(record, images.load_record_images(record, current_installation().files.get))
+    return send_download(pdf, f"{record['reference']}.certificate.pdf")
 
 
 @route(bp, "/issues/<issue_id>/bundle", Permission.issue_read, methods=("POST",))

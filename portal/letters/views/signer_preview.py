@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import io
-
-from flask import send_file
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -18,7 +15,7 @@ from portal.letters.signer_summary import (
     find_letter_withdrawal,
     find_signer_summary,
 )
-from portal.letters.views.base import bp
+from portal.letters.views.base import bp, send_download
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.dto import RoundView
@@ -67,10 +64,4 @@ def _send_preview(view: RoundView) -> ResponseReturnValue:
     zone = db.fetch(members.get_time_zone, house.settings)
     roll = db.fetch(signoffs.get_roll, view.id) if "issuers" in view.frame else ()
     pdf = render_signer_preview(view, revision.document, act.at, house, zone, roll)
-    return send_file(
-        io.BytesIO(pdf),
-        mimetype="application/pdf",
-        as_attachment=True,
-        download_name=f"draft.revision-{view.revision_number}.pdf",
-        max_age=0,
-    )
+    return send_download(pdf, f"draft.revision-{view.revision_number}.pdf")
