@@ -18,9 +18,7 @@ from portal.jobs import queue
 from portal.letters.installation import Installation
 from portal.letters.preflight.layout import describe_unprintable_text, iter_strings
 from portal.letters.record.editions import get_edition_exhibits, get_hidden_content
-from portal.letters.record.schema import (
-    EditionKind,
-)
+from portal.letters.record.schema import EditionKind
 from portal.letters.seal.signer import REVOKED
 from portal.letters.seal.timestamps import (
     TSA_TIMEOUT_SECONDS,

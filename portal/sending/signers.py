@@ -10,8 +10,14 @@ from typing import Final
 
 from portal.core.errors import FieldError
 from portal.core.i18n.messages import LazyMessage, msg
-from portal.lib.contacts.fields import COMPANY_HEADINGS, EMAIL_FIELD, NAME_FIELDS, WEAK_COMPANY_HEADINGS
-from portal.lib.contacts.languages import LANGUAGE_FIELD, find_language
+from portal.lib.contacts.fields import (
+    COMPANY_HEADINGS,
+    EMAIL_FIELD,
+    LANGUAGE_FIELD,
+    NAME_FIELDS,
+    WEAK_COMPANY_HEADINGS,
+    find_language,
+)
 from portal.lib.contacts.reader import count_failures, read_contacts
 from portal.lib.contacts.repair import has_legal_form
 from portal.lib.contacts.rows import ContactRow

@@ -2,7 +2,7 @@
 
 import pytest
 
-from portal.lib.contacts.languages import find_language
+from portal.lib.contacts.fields import find_language
 
 
 @pytest.mark.parametrize(

@@ -19,7 +19,6 @@ __all__ = [
     "MAX_CELL_LENGTH",
     "MAX_COLUMNS",
     "SEPARATORS",
-    "detect_and_decode",
     "parse_text",
     "read_csv",
     "stream_csv",
@@ -56,12 +55,6 @@ def stream_csv(data: bytes, *, top_rows: int, max_rows: int) -> tuple[Table, Ite
     parser = _create_parser(decoded.text, "", max_rows)
     table = _build_table(parser, list(islice(parser, top_rows)), decoded.encoding)
     return replace(table, notices=decoded.notices + table.notices), parser
-
-
-def detect_and_decode(data: bytes) -> tuple[str, str]:
-    """Detect the encoding and return (text, encoding name). Raises `ReadError`."""
-    decoded = decode_text(data)
-    return decoded.text, decoded.encoding
 
 
 def parse_text(text: str, separator: str, *, max_rows: int, encoding: str = "") -> Table:

@@ -18,10 +18,7 @@ def open_table(data: bytes, how: ReadOptions | None = None, *, max_rows: int) ->
     Raises `ReadError` if the file is unreadable or does not match the options *how*.
     """
     how = how or ReadOptions()
-    if len(data) > MAX_BYTES:
-        raise ReadError(
-            msg("The file is larger than %(most)s MB. Split it into smaller files.", most=MAX_BYTES >> 20)
-        )
+    _check_size(data)
     if is_workbook(data):
         if how.encoding not in {"", "xlsx", "ods", "xls"}:
             raise ReadError(msg("This is a workbook, not a text file."))
@@ -51,11 +48,15 @@ def open_text(text: str, how: ReadOptions | None = None, *, max_rows: int) -> Ta
 
     Raises `ReadError` like `open_table`.
     """
-    if len(text) > MAX_BYTES:
+    _check_size(text)
+    return parse_text(text.removeprefix("\ufeff"), how.separator if how else "", max_rows=max_rows)
+
+
+def _check_size(source: bytes | str) -> None:
+    if len(source) > MAX_BYTES:
         raise ReadError(
             msg("The file is larger than %(most)s MB. Split it into smaller files.", most=MAX_BYTES >> 20)
         )
-    return parse_text(text.removeprefix("\ufeff"), how.separator if how else "", max_rows=max_rows)
 
 
 _WORKBOOK_SIGNATURES: Final = (b"PK\3\4", b"PK\5\6", b"PK\7\x08", b"\xd0\xcf\x11\xe0")

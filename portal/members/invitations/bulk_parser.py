@@ -17,12 +17,13 @@ from portal.identity.people.email_addresses import address_key, get_email_error
 from portal.lib.contacts.fields import (
     COMPANY_HEADINGS,
     EMAIL_FIELD,
+    LANGUAGE_FIELD,
     NAME_FIELDS,
     WEAK_COMPANY_HEADINGS,
+    find_language,
     is_honorific,
     split_headings,
 )
-from portal.lib.contacts.languages import LANGUAGE_FIELD, find_language
 from portal.lib.contacts.reader import count_failures, read_contacts
 from portal.lib.contacts.rows import ContactRow
 from portal.lib.spreadsheets.table import ReadError

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from portal.lib.spreadsheets.csv_reader import detect_and_decode
+from portal._deprecated.spreadsheets import detect_and_decode
 from portal.lib.spreadsheets.reader import ReadOptions, open_table
 from portal.lib.spreadsheets.sandbox.protocol import ROWS_PER_BLOCK, choose_sheet
 from portal.lib.spreadsheets.sandbox.safe_zip import WorkbookRejectedError, read_zip_parts, repack_zip

@@ -9,9 +9,8 @@ from portal.lib.spreadsheets.table import Grid, ReadError, ReadOptions, SheetSum
 from portal.lib.tables import header
 from portal.lib.tables.choices import ImportChoices
 from portal.lib.tables.headings import HeadingMatcher
-from portal.lib.tables.reader import map_table, read_table
+from portal.lib.tables.reader import choose_sheet, map_table, read_table
 from portal.lib.tables.schema import TableField, TableSchema
-from portal.lib.tables.sheets import choose_sheet
 
 SCHEMA = TableSchema(
     "test",

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
+from itertools import groupby
 from typing import Any
 
 from bidi.algorithm import (
@@ -102,12 +103,7 @@ def find_visual_spans(text: str) -> list[tuple[int, int, bool]]:
 def _reverse_from_level(pieces: list[_LevelRun], level: int) -> list[_LevelRun]:
     """Reverse every sequence of runs at *level* or higher."""
     out: list[_LevelRun] = []
-    stretch: list[_LevelRun] = []
-    for piece in pieces:
-        if piece[0] >= level:
-            stretch.append(piece)
-            continue
-        out += stretch[::-1]
-        stretch = []
-        out.append(piece)
-    return out + stretch[::-1]
+    for is_reversed, group in groupby(pieces, key=lambda piece: piece[0] >= level):
+        runs = list(group)
+        out += runs[::-1] if is_reversed else runs
+    return out

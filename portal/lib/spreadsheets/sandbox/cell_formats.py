@@ -15,7 +15,6 @@ from .number_formats import BUILT_IN_FORMATS, Formatter, compile_format
 from .safe_xml import Attributes, local_name, parse_xml
 
 _ERROR = re.compile(rb'(<(?:\w+:)?c\s[^<>]*\bt=)"e"')
-_ZEROS = re.compile("0{2,20}")
 _TYPE = re.compile(rb"""\st=["'](\w+)["']""")
 _FORMULA = rb"<(?:\w+:)?f\b(?:[^<>]*/>|[^<>]*>[^<]*</(?:\w+:)?f>)"
 _FORMULA_WITHOUT_RESULT = re.compile(
@@ -65,11 +64,6 @@ def read_styles(xml: bytes) -> CellStyles:
     if xml:
         parse_xml([xml], start, lambda _name: stack.pop())
     return styles
-
-
-def find_padded_styles(styles: bytes) -> dict[bytes, int]:
-    """Map the index of each zero-padded style (format ``00000``, used for codes) to its width."""
-    return {style: len(code) for style, code in read_styles(styles).codes.items() if _ZEROS.fullmatch(code)}
 
 
 def style_pattern(styles: Iterable[bytes]) -> bytes:
