@@ -56,17 +56,14 @@ from portal.identity.mfa.service import (
     create_factor_offer,
     create_registration_options,
     decrypt_factor_offer,
-    get_factor_change_binding,
     get_own_factors,
     get_provisioning_uri,
     get_relying_party,
-    passkeys_unavailable_message,
     remove_app,
     remove_passkey,
     rename_passkey,
     renew_recovery_codes,
     set_up_app,
-    store_recovery_codes,
     store_totp_secret,
 )
 from portal.identity.mfa.verification import (
@@ -90,7 +87,6 @@ from portal.identity.people.credentials import (
 )
 from portal.identity.people.passwords import share_password_hash
 from portal.identity.people.service import (
-    PREFERENCES,
     PersonView,
     choose_language,
     create_person,
@@ -102,8 +98,6 @@ from portal.identity.people.service import (
     people_subquery,
 )
 from portal.identity.sessions import (
-    ABSOLUTE_TIMEOUT,
-    IDLE_TIMEOUT,
     OTHER_SESSIONS_BINDING,
     SessionGrant,
     SessionView,
@@ -155,10 +149,7 @@ from portal.identity.sso.providers import (
 )
 
 __all__ = [
-    "ABSOLUTE_TIMEOUT",
-    "IDLE_TIMEOUT",
     "OTHER_SESSIONS_BINDING",
-    "PREFERENCES",
     "PRESETS",
     "RESET_JOB",
     "SIGN_IN",
@@ -215,7 +206,6 @@ __all__ = [
     "find_providers_for_domain",
     "get_authorization_endpoint",
     "get_current_proof",
-    "get_factor_change_binding",
     "get_own_factors",
     "get_people",
     "get_person_name_error",
@@ -247,7 +237,6 @@ __all__ = [
     "may_act_for",
     "move_providers",
     "open_session",
-    "passkeys_unavailable_message",
     "people_subquery",
     "perform_step_up",
     "probe_provider",
@@ -280,7 +269,6 @@ __all__ = [
     "start_sso_link",
     "start_sso_reauthentication",
     "start_sso_sign_in",
-    "store_recovery_codes",
     "store_totp_secret",
     "supports_reauthentication",
     "token_state",

@@ -79,14 +79,16 @@ def request_password_reset(act: Actor, *, email: str) -> None:
 
 def send_reset_link(act: Actor, payload: Mapping[str, Any]) -> None:
     """Look up the account and send its reset email (job handler)."""
-    db.run(_send_reset_link, act, asked=payload["asked"])
+    db.run(_send_reset_link, act, request_token=payload["asked"])
 
 
-def _send_reset_link(session: Session, act: Actor, *, asked: str) -> None:
-    challenge = challenges.peek_challenge(session, act, kind=_REQUEST_CHALLENGE, token=asked)
+def _send_reset_link(session: Session, act: Actor, *, request_token: str) -> None:
+    challenge = challenges.peek_challenge(session, act, kind=_REQUEST_CHALLENGE, token=request_token)
     if challenge is None:
         return  # Already handled, or expired.
-    challenges.consume_challenge(session, act, kind=_REQUEST_CHALLENGE, token=asked, refusal=NotFound())
+    challenges.consume_challenge(
+        session, act, kind=_REQUEST_CHALLENGE, token=request_token, refusal=NotFound()
+    )
     key = address_key(challenge.data["email"])
     person = session.scalars(sa.select(Person).where(Person.email_key == key).with_for_update()).first()
     if person is None or person.disabled_at is not None or _is_email_limit_reached(session, act, person.id):

@@ -74,17 +74,12 @@ def sign_in(act: Actor, *, email: str, password: str) -> SessionGrant | SecondSt
     limits = rate_limits.get_rate_limits("sign-in", act, account=address_key(email))
     db.run(rate_limits.count_attempt, act, limits=limits)
 
-    def find(session: Session, _act: Actor) -> tuple[str | None, str | None]:
-        row = session.scalars(sa.select(Person).where(Person.email_key == address_key(email))).first()
-        usable = row is not None and row.disabled_at is None
-        return (row.id, row.password_hash) if usable and row is not None else (None, None)
-
-    person_id, password_hash = db.read(find, act)
+    person_id, password_hash = db.fetch(_find_credentials, email)
     if not passwords.verify_password(password_hash, password) or person_id is None:
         db.run(activity.record_failed_sign_in, act, email=email)
         raise _bad_credentials_error()
 
-    def enter(session: Session, act: Actor, *, person_id: str) -> SessionGrant | SecondStep:
+    def finish(session: Session, act: Actor, *, person_id: str) -> SessionGrant | SecondStep:
         rate_limits.refund_attempt(session, act, limits=limits)
         if session.scalar(sa.select(Person.password_hash).where(Person.id == person_id)) != password_hash:
             raise _bad_credentials_error()
@@ -92,7 +87,14 @@ def sign_in(act: Actor, *, email: str, password: str) -> SessionGrant | SecondSt
             return _start_second_step(session, act, person_id)
         return open_session(session, act, person_id=person_id, factors=[Factor(FactorKind.password, act.at)])
 
-    return db.run(enter, act, person_id=person_id)
+    return db.run(finish, act, person_id=person_id)
+
+
+def _find_credentials(session: Session, email: str) -> tuple[str | None, str | None]:
+    """Return the ID and password hash of the enabled account with this email address, or two Nones."""
+    query = sa.select(Person).where(Person.email_key == address_key(email), Person.disabled_at.is_(None))
+    person = session.scalar(query)
+    return (person.id, person.password_hash) if person else (None, None)
 
 
 def _start_second_step(session: Session, act: Actor, person_id: str) -> SecondStep:
@@ -141,7 +143,7 @@ def complete_second_step(act: Actor, *, token: str, answer: SubmittedCredentials
     Raises `ValidationError` for a wrong answer, `RateLimitExceeded` after too many attempts, and `Forbidden`
     if the step has expired or been completed.
     """
-    purpose, password_at = db.read(lambda session, act: _get_step_purpose(session, act, token), act)
+    purpose, password_at = db.read(_get_step_purpose, act, token)
     try:
         factor = verification.verify_second_factor(act, answer, purpose=purpose, recovery=True)
     except ValidationError:
@@ -149,7 +151,7 @@ def complete_second_step(act: Actor, *, token: str, answer: SubmittedCredentials
         db.run(activity.record_account_event, act, purpose.person_id, EventKind.second_failed)
         raise
 
-    def enter(session: Session, act: Actor) -> SessionGrant:
+    def finish(session: Session, act: Actor) -> SessionGrant:
         challenge = challenges.consume_challenge(
             session, act, kind=_SECOND_STEP_CHALLENGE, token=token, refusal=_step_expired_error()
         )
@@ -157,7 +159,7 @@ def complete_second_step(act: Actor, *, token: str, answer: SubmittedCredentials
         factors = [Factor(FactorKind.password, password_at), factor]
         return open_session(session, act, person_id=challenge.person_id, factors=factors)
 
-    return db.run(enter, act)
+    return db.run(finish, act)
 
 
 def sign_in_with_passkey(act: Actor, *, answer: str) -> SessionGrant:

@@ -151,9 +151,12 @@ def get_current_proof(
 
 @db.prepared_query
 def _select_proofs(
-    permission: str, about: str, since: datetime, hashed: str, seen: datetime, begun: datetime
+    permission: str, about: str, since: datetime, hashed: str, seen_since: datetime, started_since: datetime
 ) -> sa.Select[StepUp]:
-    session_filter = SignInSession.id == StepUp.session_id, build_active_session_filter(hashed, seen, begun)
+    session_filter = (
+        SignInSession.id == StepUp.session_id,
+        build_active_session_filter(hashed, seen_since, started_since),
+    )
     proof_filter = StepUp.permission == permission, StepUp.about == about, StepUp.at > since
     return sa.select(StepUp).where(*session_filter, *proof_filter).order_by(StepUp.at.desc())
 
@@ -194,7 +197,7 @@ def _verify_answer(
 
     A passkey or code is tried first, because the browser may have autofilled the password. Either is enough.
     """
-    view = db.read(lambda session, act: load_session(session, token, act.at), act)
+    view = db.fetch(load_session, token, act.at)
     if view is None:
         raise NotFound
     accepts_password = FactorKind.password in db.read(

@@ -233,7 +233,7 @@ def parse_unverified_response(answer: str) -> UnverifiedResponse:
         handle = response.get("userHandle")
         return UnverifiedResponse(str(credential["id"]), challenge, str(handle) if handle else None)
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise PasskeyError("it cannot be read") from error
+        raise PasskeyError("the response is malformed") from error
 
 
 def verify_assertion(
@@ -266,13 +266,13 @@ def verify_assertion(
 
 def _parse_response(answer: str) -> dict[str, Any]:
     if len(answer) > MAX_RESPONSE_LENGTH:
-        raise PasskeyError("it is too long")
+        raise PasskeyError("the response is too long")
     try:
         credential = parse_json(answer)
     except ValueError as error:
-        raise PasskeyError("it is no JSON") from error
+        raise PasskeyError("the response is not JSON") from error
     if not isinstance(credential, dict):
-        raise PasskeyError("it is no object")
+        raise PasskeyError("the response is not a JSON object")
     return credential
 
 

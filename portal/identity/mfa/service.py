@@ -150,13 +150,10 @@ def get_own_factors(session: Session, act: Actor) -> EnrolledFactors:
     return enrolled_factors(session, current_person(act))
 
 
-def _to_descriptors(rows: Sequence[Passkey]) -> list[passkeys.CredentialDescriptor]:
-    return [passkeys.CredentialDescriptor(row.credential_id, tuple(row.transports)) for row in rows]
-
-
 def list_passkey_descriptors(session: Session, person_id: str) -> list[passkeys.CredentialDescriptor]:
     """Return the WebAuthn credential descriptors of a person's passkeys."""
-    return _to_descriptors(list_active_passkeys(session, person_id))
+    rows = list_active_passkeys(session, person_id)
+    return [passkeys.CredentialDescriptor(row.credential_id, tuple(row.transports)) for row in rows]
 
 
 # --- Notifications ---
@@ -351,7 +348,7 @@ def create_registration_options(session: Session, act: Actor, *, session_id: str
     """
     person_id, relying_party = current_person(act), get_relying_party()
     person = session.get_one(Person, person_id)
-    existing = list_active_passkeys(session, person_id)
+    existing = list_passkey_descriptors(session, person_id)
     if relying_party is None:
         raise Conflict(passkeys_unavailable_message())
     if len(existing) >= MAX_PASSKEYS:
@@ -377,7 +374,7 @@ def create_registration_options(session: Session, act: Actor, *, session_id: str
         handle=handle,
         account=person.email,
         name=person.name,
-        known=_to_descriptors(existing),
+        known=existing,
     )
 
 

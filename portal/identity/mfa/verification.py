@@ -8,7 +8,7 @@ accepted.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final, NoReturn
+from typing import Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -16,7 +16,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, Factor, FactorKind
-from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.identity import challenges, rate_limits
@@ -106,12 +106,7 @@ def _wrong_code_error() -> ValidationError:
 
 
 def _use_code(session: Session, act: Actor, *, person_id: str, code: str) -> Factor:
-    row = session.scalars(
-        sa.select(Totp)
-        .where(Totp.person_id == person_id)
-        .with_for_update()
-        .execution_options(populate_existing=True)
-    ).first()
+    row = session.get(Totp, person_id, with_for_update=True, populate_existing=True)
     secret = None if row is None else mfa.decrypt_totp_secret(row)
     if row is None or secret is None:
         raise _wrong_code_error()
@@ -176,12 +171,6 @@ def count_challenge_request(act: Actor) -> None:
     db.run(rate_limits.count_attempt, act, limits=rate_limits.get_rate_limits("passkey", act))
 
 
-def _reject_passkey() -> NoReturn:
-    raise ValidationError(
-        [FieldError("passkey", msg("The passkey could not be verified. Try again or use another method."))]
-    )
-
-
 def check_passkey(act: Actor, answer: str, *, purpose: AuthPurpose) -> tuple[str, Factor]:
     """Verify a passkey assertion for *purpose* and return the owner's ID and the factor.
 
@@ -190,25 +179,20 @@ def check_passkey(act: Actor, answer: str, *, purpose: AuthPurpose) -> tuple[str
     """
     try:
         claim = passkeys.parse_unverified_response(answer)
-    except passkeys.PasskeyError:
-        _reject_passkey()
-    challenge = db.run(_consume_passkey_challenge, act, challenge=claim.challenge)
-    matches_purpose = (
-        challenge is not None
-        and challenge.person_id == purpose.person_id
-        and challenge.session_id == purpose.session_id
-        and passkeys.is_challenge_for(claim.challenge, purpose.name, purpose.about)
+        challenge = db.run(_consume_passkey_challenge, act, challenge=claim.challenge)
+        if (
+            challenge is not None
+            and challenge.person_id == purpose.person_id
+            and challenge.session_id == purpose.session_id
+            and passkeys.is_challenge_for(claim.challenge, purpose.name, purpose.about)
+        ):
+            return db.run(_use_passkey, act, claim=claim, answer=answer, person_id=purpose.person_id)
+    except passkeys.PasskeyError as error:
+        if isinstance(error, passkeys.SignCountError):
+            db.run(_warn_of_cloned_passkey, act, credential_id=claim.credential_id)
+    raise ValidationError(
+        [FieldError("passkey", msg("The passkey could not be verified. Try again or use another method."))]
     )
-    if not matches_purpose:
-        _reject_passkey()
-    try:
-        result = db.run(_use_passkey, act, claim=claim, answer=answer, person_id=purpose.person_id)
-    except passkeys.SignCountError:
-        db.run(_warn_of_cloned_passkey, act, credential_id=claim.credential_id)
-        _reject_passkey()
-    except passkeys.PasskeyError:
-        _reject_passkey()
-    return result
 
 
 def _consume_passkey_challenge(
@@ -220,14 +204,10 @@ def _consume_passkey_challenge(
             act,
             kind=PASSKEY_CHALLENGE,
             token=passkeys.encode_challenge(challenge),
-            refusal=_unknown_challenge_error(),
+            refusal=NotFound(),
         )
-    except Conflict:
+    except NotFound:
         return None
-
-
-def _unknown_challenge_error() -> Conflict:
-    return Conflict(msg("The passkey could not be verified. Try again or use another method."))
 
 
 def _use_passkey(
@@ -239,10 +219,10 @@ def _use_passkey(
     row = session.scalars(query.with_for_update().execution_options(populate_existing=True)).first()
     relying_party = mfa.get_relying_party()
     if row is None or relying_party is None or (person_id is not None and row.person_id != person_id):
-        raise passkeys.PasskeyError("there is no such passkey")
+        raise passkeys.PasskeyError("unknown passkey")
     # If the passkey alone identifies the user, the user handle is required (WebAuthn §7.2, step 6).
     if claim.user_handle != row.user_handle and (claim.user_handle is not None or person_id is None):
-        raise passkeys.PasskeyError("it names somebody else")
+        raise passkeys.PasskeyError("the user handle does not match")
     if session.get_one(Person, row.person_id).disabled_at is not None:
         raise passkeys.PasskeyError("the person is disabled")
     assertion = passkeys.verify_assertion(

@@ -115,7 +115,7 @@ def read_metadata(
     """Parse provider metadata and return it with all errors. The metadata is None if there are any."""
     if shared_tenant := presets.get_shared_tenant_error(issuer, document):
         return None, (shared_tenant,)
-    addresses, problems = _read_endpoints(document, loopback)
+    endpoints, problems = _read_endpoints(document, loopback)
     if document.get("issuer") != issuer:  # Discovery §4.3: an exact match prevents impersonation.
         problems.append(
             msg(
@@ -162,7 +162,7 @@ def read_metadata(
         preset=presets.find_preset(issuer, document),
         scopes=frozenset(_get_string_list(document, "scopes_supported", ())),
         claims=frozenset(_get_string_list(document, "claims_supported", ())),
-        **addresses,
+        **endpoints,
     ), ()
 
 
@@ -258,11 +258,11 @@ def clear_discovery_cache() -> None:
         _cache.clear()
 
 
-def _fetch_cached(url: str, reach: EgressPolicy, most_seconds: float) -> dict[str, Any]:
-    """Return the JSON object at *url*, cached for up to *most_seconds*. Failures are not cached."""
+def _fetch_cached(url: str, reach: EgressPolicy, max_age: float) -> dict[str, Any]:
+    """Return the JSON object at *url*, cached for up to *max_age* seconds. Failures are not cached."""
     with _lock:
         fetched_at, document = _cache.get(url, (-CACHE_SECONDS, {}))
-    if time.monotonic() - fetched_at < most_seconds:
+    if time.monotonic() - fetched_at < max_age:
         return document
     status, document = fetch_json(url, reach)
     if status != 200:

@@ -262,7 +262,7 @@ def complete_sso_flow(
         _dispatch_callback,
         act,
         provider_id=provider_id,
-        began={**flow, "person": challenge.person_id, "token": token},
+        flow={**flow, "person": challenge.person_id, "token": token},
         claims=claims,
         registry=registry,
     )
@@ -284,8 +284,8 @@ def _get_max_auth_age(act: Actor, challenge: challenges.IssuedChallenge) -> time
 class _CallbackContext:
     """The context of a validated callback: the provider, any existing link, and the claims."""
 
-    row: OidcProvider
-    known: OidcIdentity | None
+    provider: OidcProvider
+    link: OidcIdentity | None
     claims: IdentityClaims
     registry: SsoRegistry
 
@@ -295,7 +295,7 @@ def _dispatch_callback(
     act: Actor,
     *,
     provider_id: str,
-    began: Mapping[str, str | None],
+    flow: Mapping[str, str | None],
     claims: IdentityClaims,
     registry: SsoRegistry,
 ) -> SsoResult:
@@ -308,37 +308,37 @@ def _dispatch_callback(
     ).first()
     if link is not None and link.provider_id != provider_id:
         raise OidcError("other-provider")
-    arrival = _CallbackContext(row, link, claims, registry)
-    next_page = began.get("next") or ""
-    if began["purpose"] == "link":
-        _link_signed_in(session, act, arrival, began["person"])
+    context = _CallbackContext(row, link, claims, registry)
+    next_page = flow.get("next") or ""
+    if flow["purpose"] == "link":
+        _link_signed_in(session, act, context, flow["person"])
         return SsoResult(None, next_page)
-    if began["purpose"] == "again":
-        return SsoResult(_reauthenticate(session, act, arrival, began), next_page, again=True)
+    if flow["purpose"] == "again":
+        return SsoResult(_reauthenticate(session, act, context, flow), next_page, again=True)
     if act.person_id is not None:
         raise OidcError("signed-in-as-other")
-    if began["purpose"] == "invitation":
-        return _accept_invitation(session, act, arrival, began["invitation"] or "")
+    if flow["purpose"] == "invitation":
+        return _accept_invitation(session, act, context, flow["invitation"] or "")
     if link is None:
         raise OidcError("unknown")
-    return SsoResult(_open_sso_session(session, act, arrival, link), next_page)
+    return SsoResult(_open_sso_session(session, act, context, link), next_page)
 
 
 def _reauthenticate(
-    session: Session, act: Actor, arrival: _CallbackContext, began: Mapping[str, str | None]
+    session: Session, act: Actor, context: _CallbackContext, flow: Mapping[str, str | None]
 ) -> SessionGrant:
     """Renew the session with a fresh factor and token, provided that the same person signed in."""
-    link = arrival.known
-    if act.person_id is None or act.person_id != began["person"]:
+    link = context.link
+    if act.person_id is None or act.person_id != flow["person"]:
         raise OidcError("signed-in-as-other")
     if link is None or link.person_id != act.person_id:
         raise OidcError("other-person")
-    _require_session_provider(act, arrival.row.id)
+    _require_session_provider(act, context.provider.id)
     link.last_used_at = act.at
     grant = rotate_session(
-        session, act, token=began["token"] or "", factors=[_build_oidc_factor(act, arrival.row, link)]
+        session, act, token=flow["token"] or "", factors=[_build_oidc_factor(act, context.provider, link)]
     )
-    log.append(session, act, "identity:session:renewed", grant.session_id, {"provider": arrival.row.id})
+    log.append(session, act, "identity:session:renewed", grant.session_id, {"provider": context.provider.id})
     return grant
 
 
@@ -348,14 +348,14 @@ def _build_oidc_factor(act: Actor, row: OidcProvider, link: OidcIdentity) -> Fac
 
 
 def _open_sso_session(
-    session: Session, act: Actor, arrival: _CallbackContext, link: OidcIdentity
+    session: Session, act: Actor, context: _CallbackContext, link: OidcIdentity
 ) -> SessionGrant:
     """Open a session for a linked person, using their seat at the provider's member."""
     person = session.get_one(Person, link.person_id)
     if person.disabled_at is not None:
         raise OidcError("person-disabled")
-    row = arrival.row
-    seat_id = arrival.registry.seats(session, person.id).get(row.member_id)
+    row = context.provider
+    seat_id = context.registry.seats(session, person.id).get(row.member_id)
     if seat_id is None:
         raise OidcError("no-seat")
     link.last_used_at = act.at
@@ -385,15 +385,15 @@ def _create_link(
     return link
 
 
-def _link_signed_in(session: Session, act: Actor, arrival: _CallbackContext, person_id: str | None) -> None:
-    row, link, claims = arrival.row, arrival.known, arrival.claims
+def _link_signed_in(session: Session, act: Actor, context: _CallbackContext, person_id: str | None) -> None:
+    row, link, claims = context.provider, context.link, context.claims
     if act.person_id is None or act.person_id != person_id:
         raise OidcError("signed-in-as-other")
     if link is not None:
         if link.person_id != act.person_id:
             raise OidcError("other-person")
         return
-    if row.member_id not in arrival.registry.seats(session, act.person_id):
+    if row.member_id not in context.registry.seats(session, act.person_id):
         raise OidcError("no-seat")
     # An email address is optional, but one from another domain indicates a guest account.
     if claims.email is not None and get_email_domain(claims.email) not in row.domains:
@@ -408,13 +408,13 @@ def _link_signed_in(session: Session, act: Actor, arrival: _CallbackContext, per
     _create_link(session, act, row, session.get_one(Person, act.person_id), claims)
 
 
-def _accept_invitation(session: Session, act: Actor, arrival: _CallbackContext, token_hash: str) -> SsoResult:
+def _accept_invitation(session: Session, act: Actor, context: _CallbackContext, token_hash: str) -> SsoResult:
     """Accept an invitation with single sign-on instead of a new password.
 
     The provider must return exactly the invited address, marked as verified and in one of its own domains.
     """
-    row, link, claims = arrival.row, arrival.known, arrival.claims
-    invited = arrival.registry.invited(session, act, token_hash)
+    row, link, claims = context.provider, context.link, context.claims
+    invited = context.registry.invited(session, act, token_hash)
     if invited is None or invited.member_id != row.member_id:
         raise OidcError("invitation")
     if claims.email is None or not claims.email_verified:
@@ -429,8 +429,8 @@ def _accept_invitation(session: Session, act: Actor, arrival: _CallbackContext, 
         raise OidcError("other-person")
     if session.get_one(Person, link.person_id).disabled_at is not None:
         raise OidcError("person-disabled")
-    arrival.registry.accept(session, replace(act, person_id=link.person_id), token_hash)
-    return SsoResult(_open_sso_session(session, act, arrival, link), "", accepted=True)
+    context.registry.accept(session, replace(act, person_id=link.person_id), token_hash)
+    return SsoResult(_open_sso_session(session, act, context, link), "", accepted=True)
 
 
 def _create_linked_person(

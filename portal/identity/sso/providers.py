@@ -89,6 +89,12 @@ def _to_provider_view(row: OidcProvider) -> ProviderView:
     )
 
 
+def _list_views(session: Session, *conditions: sa.ColumnElement[bool]) -> tuple[ProviderView, ...]:
+    """Return the providers that meet the *conditions*, oldest first."""
+    query = sa.select(OidcProvider).where(*conditions).order_by(OidcProvider.id)
+    return tuple(map(_to_provider_view, session.scalars(query)))
+
+
 # --- Administration ---
 
 
@@ -248,16 +254,13 @@ def enable_provider(session: Session, act: Actor, *, provider_id: str) -> None:
 def list_providers(session: Session, act: Actor, *, member_id: str | None) -> tuple[ProviderView, ...]:
     """Return the providers of a member (None for the association), oldest first."""
     require_permission(act, Permission.provider_read)
-    query = sa.select(OidcProvider).where(OidcProvider.member_id == member_id).order_by(OidcProvider.id)
-    return tuple(_to_provider_view(row) for row in session.scalars(query))
+    return _list_views(session, OidcProvider.member_id == member_id)
 
 
 def list_all_providers(session: Session, act: Actor) -> tuple[ProviderView, ...]:
     """Return all providers, for the command line."""
     require_permission(act, Permission.provider_read)
-    return tuple(
-        _to_provider_view(row) for row in session.scalars(sa.select(OidcProvider).order_by(OidcProvider.id))
-    )
+    return _list_views(session)
 
 
 def get_provider(session: Session, act: Actor, *, provider_id: str) -> ProviderView:
@@ -271,8 +274,7 @@ def get_provider(session: Session, act: Actor, *, provider_id: str) -> ProviderV
 
 def list_member_providers(session: Session, member_id: str) -> tuple[ProviderView, ...]:
     """Return a member's providers. The caller must check permissions."""
-    query = sa.select(OidcProvider).where(OidcProvider.member_id == member_id).order_by(OidcProvider.id)
-    return tuple(_to_provider_view(row) for row in session.scalars(query))
+    return _list_views(session, OidcProvider.member_id == member_id)
 
 
 def move_providers(session: Session, act: Actor, *, member_id: str, into_id: str) -> None:
@@ -338,10 +340,8 @@ def list_enabled_providers(
 
     The caller must check permissions.
     """
-    rows = session.scalars(
-        sa.select(OidcProvider).where(OidcProvider.disabled_at.is_(None)).order_by(OidcProvider.id)
-    )
-    return tuple(_to_provider_view(row) for row in rows if row.member_id in member_ids)
+    enabled = _list_views(session, OidcProvider.disabled_at.is_(None))
+    return tuple(view for view in enabled if view.member_id in member_ids)
 
 
 def has_enabled_provider(session: Session, _act: Actor) -> bool:
@@ -359,10 +359,8 @@ def find_providers_for_domain(session: Session, _act: Actor, *, address: str) ->
     domain = get_email_domain(address.strip()) if "@" in address else domain_key(address)
     if domain is None:
         return ()
-    rows = session.scalars(
-        sa.select(OidcProvider).where(OidcProvider.disabled_at.is_(None)).order_by(OidcProvider.id)
-    )
-    return tuple(_to_provider_view(row) for row in rows if domain in row.domains)
+    enabled = _list_views(session, OidcProvider.disabled_at.is_(None))
+    return tuple(view for view in enabled if domain in view.domains)
 
 
 def list_provider_session_ids(

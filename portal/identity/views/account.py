@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from flask import flash, redirect, render_template, request, url_for
+from flask import flash, redirect, render_template, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -20,7 +20,6 @@ from portal.identity.views.base import bp
 from portal.notifications import delivery, mailer
 from portal.web.access import route
 from portal.web.context import current_actor, current_language, get_signed_in_user, store_session_token
-from portal.web.form_errors import attach_field_errors
 from portal.web.jinja.filters import get_date_style
 from portal.web.responses import add_retry_after, flash_and_redirect
 
@@ -70,23 +69,19 @@ def _build_email_preview() -> dict[str, Any]:
 def account() -> ResponseReturnValue:
     """Show the account page and save the user's name, language, time zone and appearance."""
     form = AccountForm.showing()
-    if not form.validate_on_submit():
-        return _render_account(
-            form, PasswordForm(formdata=None), status=200 if request.method == "GET" else 422
-        )
-    try:
-        db.run(
-            identity.edit_account,
-            current_actor(),
-            name=form.name.data,
-            language=form.language.data,
-            preferences=form.preferences,
-        )
-    except ValidationError as error:
-        return _render_account(form, PasswordForm(formdata=None), attach_field_errors(form, error), 422)
-    # Use the newly selected language, as the next page will.
-    flash(msg("Account updated.").render(form.language.data), "done")
-    return redirect(url_for("identity.account"), 303)
+    if form.validate_on_submit():
+        with form.catch_errors(ValidationError):
+            db.run(
+                identity.edit_account,
+                current_actor(),
+                name=form.name.data,
+                language=form.language.data,
+                preferences=form.preferences,
+            )
+            # Use the newly selected language, as the next page will.
+            flash(msg("Account updated.").render(form.language.data), "done")
+            return redirect(url_for("identity.account"), 303)
+    return _render_account(form, PasswordForm(formdata=None), form.problems, form.status_code)
 
 
 @route(bp, "/account/password", Permission.own_account_use, methods=["POST"])

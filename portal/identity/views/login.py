@@ -21,7 +21,7 @@ from flask_login import current_user, login_user, logout_user
 from flask_wtf.csrf import CSRFError
 
 from portal import db
-from portal.core.actor import FactorKind, step_up_binding_with_input, system_actor
+from portal.core.actor import FactorKind, step_up_binding_with_input
 from portal.core.errors import (
     Conflict,
     FieldError,
@@ -103,10 +103,7 @@ def finish_sign_in(entered: identity.SessionGrant, form: Any) -> ResponseReturnV
     if saved_form := load_saved_form(form.kept.data):
         return render_resubmit_page(saved_form, entered)
     target = validate_local_path(form.next.data) or url_for("desk.home")
-    view = db.read(
-        lambda session, act: identity.load_session(session, entered.token, act.at),
-        system_actor(datetime.now(UTC)),
-    )
+    view = db.fetch(identity.load_session, entered.token, datetime.now(UTC))
     if view is not None and any(factor.kind is FactorKind.recovery for factor in view.factors):
         target = url_for("identity.second_factor", next=target)
     return redirect(target, 303)
@@ -118,12 +115,12 @@ def sign_in() -> ResponseReturnValue:
     if current_user.is_authenticated and request.method == "GET":
         return redirect(validate_local_path(request.args.get("next")) or url_for("desk.home"), 303)
     form = SignInForm(next=request.args.get("next", ""))
-    refusal = None
+    failure = None
     if form.validate_on_submit():
         try:
             result = identity.sign_in(current_actor(), email=form.email.data, password=form.password.data)
         except (Forbidden, RateLimitExceeded) as error:
-            refusal = error
+            failure = error
         else:
             if isinstance(result, identity.SecondStep):
                 second_form = SecondFactorForm(
@@ -131,11 +128,11 @@ def sign_in() -> ResponseReturnValue:
                 )
                 return _render_second_step(second_form, result), 200
             return finish_sign_in(result, form)
-    return _render_sign_in(form, refusal)
+    return _render_sign_in(form, failure)
 
 
 def _render_sign_in(
-    form: SignInForm, refusal: PortalError | None = None, problems: tuple[FieldError, ...] = ()
+    form: SignInForm, failure: PortalError | None = None, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
     saved_form = load_saved_form(form.kept.data)
     passkey = PasskeyForm(formdata=None, next=form.next.data, kept=form.kept.data)
@@ -143,27 +140,27 @@ def _render_sign_in(
         "identity/again.html" if saved_form else "identity/sign_in.html",
         form=form,
         passkey=passkey,
-        refusal=refusal,
+        refusal=failure,
         kept=saved_form,
         problems=problems,
         place=identity.get_relying_party(),
         has_sso=db.read(identity.has_enabled_provider, current_actor()),
     )
-    status = 429 if isinstance(refusal, RateLimitExceeded) else 422 if request.method == "POST" else 200
-    return add_retry_after((page, status), refusal)
+    status = 429 if isinstance(failure, RateLimitExceeded) else 422 if request.method == "POST" else 200
+    return add_retry_after((page, status), failure)
 
 
 # --- Second step ---
 
 
 def _render_second_step(
-    form: SecondFactorForm, asked: identity.SecondStep, refusal: PortalError | None = None
+    form: SecondFactorForm, step: identity.SecondStep, failure: PortalError | None = None
 ) -> str:
     return render_template(
         "identity/second.html",
         form=form,
-        asked=asked,
-        refusal=refusal,
+        asked=step,
+        refusal=failure,
         action=url_for("identity.second"),
         wanted="second-step",
         place=identity.get_relying_party(),
@@ -173,7 +170,7 @@ def _render_second_step(
 @public(bp, "/sign-in/second", methods=["POST"])
 def second() -> ResponseReturnValue:
     """Verify the second factor after a correct password. No session exists until this succeeds."""
-    form, act, refusal = SecondFactorForm(), current_actor(), None
+    form, act, failure = SecondFactorForm(), current_actor(), None
     token = form.step.data or ""
     if form.validate():
         try:
@@ -181,14 +178,14 @@ def second() -> ResponseReturnValue:
                 identity.complete_second_step(act, token=token, answer=get_submitted_credentials(form)), form
             )
         except (ValidationError, RateLimitExceeded) as error:
-            refusal = attach_second_factor_error(form, error)
+            failure = attach_second_factor_error(form, error)
         except Forbidden as error:
             return _render_sign_in(_new_sign_in_form(form), error)
     step = db.read(identity.get_second_step, act, token=token)
     if step is None:
         return _render_sign_in(_new_sign_in_form(form))
-    status = 429 if isinstance(refusal, RateLimitExceeded) else 422
-    return add_retry_after((_render_second_step(form, step, refusal), status), refusal)
+    status = 429 if isinstance(failure, RateLimitExceeded) else 422
+    return add_retry_after((_render_second_step(form, step, failure), status), failure)
 
 
 def _new_sign_in_form(form: Any) -> SignInForm:
@@ -227,12 +224,12 @@ def passkey() -> ResponseReturnValue:
     if not form.validate():
         return _render_sign_in(_new_sign_in_form(form))
     try:
-        entered = identity.sign_in_with_passkey(current_actor(), answer=form.passkey.data or "")
+        grant = identity.sign_in_with_passkey(current_actor(), answer=form.passkey.data or "")
     except (ValidationError, NotFound) as error:
         return _render_sign_in(
             _new_sign_in_form(form), None, error.problems if isinstance(error, ValidationError) else ()
         )
-    return finish_sign_in(entered, form)
+    return finish_sign_in(grant, form)
 
 
 @public(bp, "/passkeys/options", methods=["POST"])
@@ -251,20 +248,24 @@ def passkey_options() -> ResponseReturnValue:
     return Response(text, mimetype="application/json")
 
 
-def _create_signed_in_options(wanted: str) -> str:
+def _create_signed_in_options(purpose_name: str) -> str:
     user, act = get_signed_in_user(), current_actor()
-    if wanted == "new":
+    if purpose_name == "new":
         return db.run(identity.create_registration_options, act, session_id=user.session_id)
-    if wanted == "strengthen":
+    if purpose_name == "strengthen":
         purpose = identity.get_upgrade_purpose(user.session_id, user.person_id)
         return db.run(identity.create_authentication_options, act, purpose=purpose)
-    if wanted not in set(Permission):
+    if purpose_name not in set(Permission):
         raise NotFound
     about = request.form.get("about", "")[:80]
     if typed := request.form.getlist("typed")[:9]:
         about = step_up_binding_with_input(about, *(request.form.getlist(f"typed-{name}") for name in typed))
     return db.run(
-        identity.create_step_up_options, act, token=user.token, permission=Permission(wanted), about=about
+        identity.create_step_up_options,
+        act,
+        token=user.token,
+        permission=Permission(purpose_name),
+        about=about,
     )
 
 

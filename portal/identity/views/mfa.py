@@ -104,30 +104,32 @@ def _continue_after_factor(form: Any, token: str) -> ResponseReturnValue:
 # --- Providing a second factor ---
 
 
-def _handle_factor_prompt(form: SecondFactorForm, has: identity.EnrolledFactors) -> ResponseReturnValue:
-    refusal: PortalError | None = None
+def _handle_factor_prompt(form: SecondFactorForm, factors: identity.EnrolledFactors) -> ResponseReturnValue:
+    failure: PortalError | None = None
     if form.validate_on_submit():
         try:
             grant = identity.upgrade_session(
                 current_actor(), token=get_signed_in_user().token, answer=get_submitted_credentials(form)
             )
         except (ValidationError, RateLimitExceeded) as error:
-            refusal = attach_second_factor_error(form, error)
+            failure = attach_second_factor_error(form, error)
         else:
             return _continue_after_factor(form, grant.token)
-    status = 429 if isinstance(refusal, RateLimitExceeded) else 422 if request.method == "POST" else 200
-    return _render_factor_prompt(form, has, refusal), status
+    status = 429 if isinstance(failure, RateLimitExceeded) else 422 if request.method == "POST" else 200
+    return _render_factor_prompt(form, factors, failure), status
 
 
 def _render_factor_prompt(
-    form: SecondFactorForm, has: identity.EnrolledFactors, refusal: PortalError | None
+    form: SecondFactorForm, factors: identity.EnrolledFactors, failure: PortalError | None
 ) -> str:
-    step = identity.SecondStep("", bool(has.passkeys), has.app_since is not None, has.recovery_left > 0)
+    step = identity.SecondStep(
+        "", bool(factors.passkeys), factors.app_since is not None, factors.recovery_left > 0
+    )
     return render_template(
         "identity/second.html",
         form=form,
         asked=step,
-        refusal=refusal,
+        refusal=failure,
         wanted="strengthen",
         action=url_for("identity.second_factor"),
         kept=load_saved_form(form.kept.data),
@@ -138,10 +140,10 @@ def _render_factor_prompt(
 # --- Enrolment ---
 
 
-def _handle_factor_setup(form: FactorSetupForm, has: identity.EnrolledFactors) -> ResponseReturnValue:
+def _handle_factor_setup(form: FactorSetupForm, factors: identity.EnrolledFactors) -> ResponseReturnValue:
     act = current_actor()
     offer = identity.decrypt_factor_offer(act, form.sealed.data or "")
-    refusal: PortalError | None = None
+    failure: PortalError | None = None
     problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         try:
@@ -149,9 +151,9 @@ def _handle_factor_setup(form: FactorSetupForm, has: identity.EnrolledFactors) -
         except ValidationError as error:
             problems = attach_field_errors(form, error)
         except (Conflict, StepUpRequiredError, RateLimitExceeded) as error:
-            refusal = error
-    offer = offer or identity.create_factor_offer(act, recovery=not has.recovery_left)
-    page = _render_factor_setup(form, has, offer, refusal, problems)
+            failure = error
+    offer = offer or identity.create_factor_offer(act, recovery=not factors.recovery_left)
+    page = _render_factor_setup(form, factors, offer, failure, problems)
     return page, 422 if request.method == "POST" else 200
 
 
@@ -182,9 +184,9 @@ def get_default_passkey_name(act: Actor) -> str:
 
 def _render_factor_setup(
     form: FactorSetupForm,
-    has: identity.EnrolledFactors,
+    factors: identity.EnrolledFactors,
     offer: identity.FactorOffer,
-    refusal: PortalError | None,
+    failure: PortalError | None,
     problems: tuple[FieldError, ...] = (),
 ) -> str:
     saved_form: SavedForm | None = load_saved_form(form.kept.data)
@@ -195,10 +197,10 @@ def _render_factor_setup(
     return render_template(
         "identity/second_factor.html",
         form=form,
-        has=has,
+        has=factors,
         offer=offer,
         square=qr_code,
-        refusal=refusal,
+        refusal=failure,
         problems=problems,
         kept=saved_form,
         place=identity.get_relying_party(),
@@ -222,8 +224,8 @@ def recovery_text() -> ResponseReturnValue:
 # --- Account page actions ---
 
 
-def _redirect_to_account(sentence: LazyMessage) -> ResponseReturnValue:
-    return flash_and_redirect(sentence, "identity.account")
+def _redirect_to_account(message: LazyMessage) -> ResponseReturnValue:
+    return flash_and_redirect(message, "identity.account")
 
 
 def _require_step_up() -> Actor:

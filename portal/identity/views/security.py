@@ -77,17 +77,17 @@ def ask_reset() -> ResponseReturnValue:
     """Request a password reset link. The response is the same for every email address."""
     form = ResetRequestForm()
     problems: tuple[FieldError, ...] = ()
-    refusal = None
+    failure = None
     if form.validate_on_submit():
         try:
             identity.request_password_reset(current_actor(), email=form.email.data)
         except (ValidationError, RateLimitExceeded) as error:
-            problems, refusal = collect_form_errors(form, error), error
+            problems, failure = collect_form_errors(form, error), error
         else:
             return redirect(url_for("identity.reset_sent"), 303)
     page = render_template("identity/ask_reset.html", form=form, problems=problems)
-    status = refusal.status if refusal else 422 if request.method == "POST" else 200
-    return add_retry_after((page, status), refusal)
+    status = failure.status if failure else 422 if request.method == "POST" else 200
+    return add_retry_after((page, status), failure)
 
 
 @public(bp, "/reset/sent")
@@ -100,7 +100,7 @@ def reset_sent() -> ResponseReturnValue:
 def reset(token: str) -> ResponseReturnValue:
     """Set a new password with an emailed link. GET changes nothing, because mail scanners open links."""
     act = current_actor()
-    view = _load_reset_link(act, token)
+    view = resolve_link_token(act, identity.read_reset_link, token)
     form = ResetForm()
     if form.validate_on_submit():
         with form.catch_errors(ValidationError):
@@ -112,11 +112,6 @@ def reset(token: str) -> ResponseReturnValue:
         "identity/reset.html", form=form, problems=form.problems, person=view, shortest=view.shortest
     )
     return hide_url_from_referrer((page, form.status_code))
-
-
-def _load_reset_link(act: Actor, token: str) -> identity.ResetView:
-    """Return the account that a reset link belongs to."""
-    return resolve_link_token(act, identity.read_reset_link, token)
 
 
 def resolve_link_token(act: Actor, read: Callable[..., LinkTarget], token: str) -> LinkTarget:
@@ -200,12 +195,12 @@ def address() -> ResponseReturnValue:
     """Send a confirmation link to a new email address."""
     form = EmailChangeForm().binds(get_signed_in_user().person_id)
     problems: tuple[FieldError, ...] = ()
-    refusal = None
+    failure = None
     if form.validate_on_submit():
         try:
             db.run(identity.request_email_change, form.prove(), email=form.email.data)
         except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
-            problems, refusal = collect_form_errors(form, error), error
+            problems, failure = collect_form_errors(form, error), error
         else:
             return flash_and_redirect(
                 msg(
@@ -215,7 +210,7 @@ def address() -> ResponseReturnValue:
                 "identity.account",
             )
     page = render_template("identity/address.html", form=form, problems=problems)
-    return add_retry_after((page, 422 if request.method == "POST" else 200), refusal)
+    return add_retry_after((page, 422 if request.method == "POST" else 200), failure)
 
 
 @route(bp, "/account/email/<token>", Permission.own_account_use, methods=["GET", "POST"])
@@ -224,19 +219,15 @@ def new_address(token: str) -> ResponseReturnValue:
     act = current_actor()
     email = db.read(identity.read_pending_email, act, token=token)
     form = Form()
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(Conflict):
             grant = db.run(
                 identity.confirm_email_change, act, token=token, session_token=get_signed_in_user().token
             )
-        except Conflict as error:
-            problems = collect_form_errors(form, error)
-        else:
             store_session_token(grant.token)
             return flash_and_redirect(msg("Email address changed."), "identity.account")
     page = render_template(
-        "identity/new_address.html", form=form, problems=problems, email=email, token=token
+        "identity/new_address.html", form=form, problems=form.problems, email=email, token=token
     )
     return hide_url_from_referrer((page, 422 if request.method == "POST" else 200))
 

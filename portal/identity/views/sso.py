@@ -82,22 +82,22 @@ def company() -> ResponseReturnValue:
     """Look up the user's provider and show a link to it. The CSP forbids forms that lead off-site."""
     form = CompanyForm(next=request.args.get("next", ""))
     providers: tuple[identity.ProviderView, ...] | None = None
-    refusal: PortalError | None = None
+    failure: PortalError | None = None
     if form.validate_on_submit():
         act = current_actor()
         try:
             login.count_sso_attempt(act)
             providers = db.read(identity.find_providers_for_domain, act, address=form.address.data)
         except RateLimitExceeded as error:
-            refusal = error
+            failure = error
     page = render_template(
         "identity/company.html",
         form=form,
         found=providers,
-        refusal=refusal,
+        refusal=failure,
         next_page=validate_local_path(form.next.data) or "",
     )
-    return page, refusal.status if refusal else form.status_code
+    return page, failure.status if failure else form.status_code
 
 
 @public(bp, "/oidc/<provider_id>/start")
@@ -221,7 +221,7 @@ def _render_links(
 def _list_own_providers() -> tuple[identity.ProviderView, ...]:
     """Return the enabled providers of the members at which the user has a seat."""
     act = current_actor()
-    seats = db.read(lambda session, act: _get_sso_registry().seats(session, act.person_id or ""), act)
+    seats = db.fetch(_get_sso_registry().seats, act.person_id or "")
     return db.read(identity.list_enabled_providers, act, member_ids=list(seats))
 
 
@@ -257,10 +257,6 @@ def company_unlink(link_id: str) -> ResponseReturnValue:
         db.run(identity.unlink_account, form.prove(), link_id=link_id)
     except (ValidationError, StepUpRequiredError, RateLimitExceeded, Conflict) as error:
         return _render_links(collect_form_errors(form, error), form, error.status)
-    act = current_actor()
-    if (
-        db.read(lambda session, act: identity.load_session(session, get_signed_in_user().token, act.at), act)
-        is None
-    ):
+    if db.fetch(identity.load_session, get_signed_in_user().token, current_actor().at) is None:
         return redirect(url_for("identity.sign_in"), 303)
     return flash_and_redirect(msg("Company account unlinked."), "identity.company_links")
