@@ -30,8 +30,8 @@ from portal.letters.installation import Installation
 from portal.letters.issuance.download_links import build_download_context
 from portal.letters.preflight import service as preflight
 from portal.members import service as members
+from portal.members.invitations.answers import SsoRegistryAdapter
 from portal.members.invitations.reminders import reissue_invitation_email
-from portal.members.invitations.sso_adapter import SsoRegistryAdapter
 from portal.members.registry.branding import load_branding
 from portal.notifications import delivery, mailer, outbox
 from portal.notifications.failures.resend import FailedEmail, ResendPolicy

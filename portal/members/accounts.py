@@ -4,16 +4,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.core.i18n.messages import msg
-from portal.core.permissions import Permission, Role
+from portal.core.permissions import Permission
 from portal.identity import service as identity
 from portal.members.dto import SeatView
-from portal.members.models import Seat
+from portal.members.seats.safeguards import lock_administrators
 from portal.members.seats.service import list_person_seats
 
 
@@ -58,7 +57,8 @@ def disable_person(session: Session, act: Actor, *, person_id: str) -> None:
     if person_id == act.person_id:
         raise Forbidden(msg("You cannot disable your own account. Ask another administrator."))
     get_account(session, act, person_id=person_id)
-    if not _has_other_administrator(session, but=person_id):
+    administrators = lock_administrators(session)  # There are none before setup, on the command line.
+    if administrators and all(person.disabled or person.id == person_id for person in administrators):
         raise Conflict(msg("At least one administrator is required. Add another administrator first."))
     identity.disable_account(session, act, person_id=person_id)
 
@@ -86,16 +86,3 @@ def reset_person_factors(session: Session, act: Actor, *, person_id: str) -> Non
         )
     get_account(session, act, person_id=person_id)
     identity.reset_second_factors(session, act, person_id=person_id)
-
-
-def _has_other_administrator(session: Session, *, but: str) -> bool:
-    """Return whether the association has an enabled administrator other than *but*.
-
-    Locks the seats, so that two administrators cannot disable each other concurrently.
-    """
-    query = sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)).with_for_update()
-    seats = [seat for seat in session.scalars(query) if Role.administrator.value in seat.roles]
-    people = identity.get_people(session, {seat.person_id for seat in seats})
-    if not seats:
-        return True  # Command-line use, before the first administrator exists.
-    return any(not person.disabled for person in people.values() if person.id != but)

@@ -28,6 +28,7 @@ from portal.members.invitations.service import revoke_locked_invitation
 from portal.members.merge_plan import MergePlan
 from portal.members.models import Invitation, InvitationState, Member, Merged, Seat
 from portal.members.registry import service as registry
+from portal.members.seats.authority_store import get_person_names
 from portal.members.seats.service import end_locked_seat, make_seat
 
 _UNIQUE_COLUMNS: Final = ("slug", "corporate_number", "lei")
@@ -155,10 +156,7 @@ def _describe_field_moves(duplicate: Member, survivor: Member) -> list[LazyMessa
 
 def _describe_people_moves(session: Session, duplicate: Member, survivor: Member) -> list[LazyMessage]:
     rows = _list_active_seats(session, duplicate.id)
-    names = {
-        key: person.name
-        for key, person in identity.get_people(session, {row.person_id for row in rows}).items()
-    }
+    names = get_person_names(session, (row.person_id for row in rows))
     messages = [
         msg("User %(name)s (keeps the same roles and must sign in again)", name=names[row.person_id])
         for row in rows
@@ -177,16 +175,18 @@ def _describe_people_moves(session: Session, duplicate: Member, survivor: Member
     ]
 
 
-def _find_obsolete_invitations(session: Session, twin_id: str, kept_id: str) -> set[str]:
+def _find_obsolete_invitations(session: Session, duplicate_id: str, survivor_id: str) -> set[str]:
     """Return the IDs of the duplicate's invitations that the merge makes obsolete.
 
     These are handovers, and invitations to people who already have a seat or are invited to the surviving
     entry.
     """
-    invited = {invitation.email_key for invitation in _list_pending_invitations(session, kept_id)}
-    seated = {seat.person_id for entry in (twin_id, kept_id) for seat in _list_active_seats(session, entry)}
+    invited = {invitation.email_key for invitation in _list_pending_invitations(session, survivor_id)}
+    seated = {
+        seat.person_id for entry in (duplicate_id, survivor_id) for seat in _list_active_seats(session, entry)
+    }
     obsolete = set()
-    for invitation in _list_pending_invitations(session, twin_id):
+    for invitation in _list_pending_invitations(session, duplicate_id):
         person = identity.find_person(session, invitation.email)
         if (
             invitation.instead_of
@@ -264,13 +264,13 @@ def _move_identifiers(session: Session, duplicate: Member, survivor: Member) -> 
         member.search_key = registry.build_member_search_key(member)
 
 
-def _move_seat(session: Session, act: Actor, row: Seat, kept_id: str) -> None:
+def _move_seat(session: Session, act: Actor, row: Seat, survivor_id: str) -> None:
     end_locked_seat(session, act, row, tell=False)
     make_seat(
         session,
         act,
         person_id=row.person_id,
-        member_id=kept_id,
+        member_id=survivor_id,
         roles={Role(role) for role in row.roles},
         title=row.title,
         authority="",
@@ -280,10 +280,10 @@ def _move_seat(session: Session, act: Actor, row: Seat, kept_id: str) -> None:
     )
 
 
-def _move_invitations(session: Session, act: Actor, twin_id: str, kept_id: str) -> None:
-    superfluous = _find_obsolete_invitations(session, twin_id, kept_id)
-    for row in _list_pending_invitations(session, twin_id):
-        if row.id in superfluous:
+def _move_invitations(session: Session, act: Actor, duplicate_id: str, survivor_id: str) -> None:
+    obsolete = _find_obsolete_invitations(session, duplicate_id, survivor_id)
+    for row in _list_pending_invitations(session, duplicate_id):
+        if row.id in obsolete:
             revoke_locked_invitation(session, act, row)
         else:
-            row.member_id = kept_id
+            row.member_id = survivor_id

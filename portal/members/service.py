@@ -31,6 +31,7 @@ from portal.members.dto import (
     SeatView,
     get_country_language,
 )
+from portal.members.invitations.answers import accept_invitation, decline_invitation, read_invitation
 from portal.members.invitations.bulk import (
     BULK_INVITE_BINDING,
     InvitationPlan,
@@ -42,11 +43,9 @@ from portal.members.invitations.bulk_parser import (
     INVITATIONS_SCHEMA,
     InvitationLine,
     ParsedInvitations,
-    convert_file_to_text,
     read_invitation_lines,
     read_invitation_table,
 )
-from portal.members.invitations.bulk_parser import MAX_BYTES as MOST_BYTES
 from portal.members.invitations.handover import get_pending_successor, hand_over
 from portal.members.invitations.referrals import (
     dismiss_invitation_answer,
@@ -66,13 +65,10 @@ from portal.members.invitations.reminders import (
 )
 from portal.members.invitations.schedule import get_invitation_reminder_days, parse_reminder_days
 from portal.members.invitations.service import (
-    accept_invitation,
     create_first_administrator,
-    decline_invitation,
     has_pending_invitations,
     invite_person,
     list_invitations,
-    read_invitation,
     resend_invitation,
     revoke_invitation,
 )
@@ -118,7 +114,6 @@ from portal.members.registry.service import (
 )
 from portal.members.registry.spreadsheet import ParsedMembersFile, read_members_csv
 from portal.members.registry.validation import MemberRow, member_row
-from portal.members.reminder_settings import VOTE_LAST_DAY, get_max_vote_reminders, get_vote_reminder_days
 from portal.members.search import (
     find_members,
     find_members_with_signatory,
@@ -131,7 +126,6 @@ from portal.members.seats.authority import (
     ask_about_authority,
     authority_record,
     claim_authority,
-    count_pending_claims,
     get_claim,
     list_claims_after,
     list_pending_claims,
@@ -143,6 +137,7 @@ from portal.members.seats.authority import (
     withdraw_authority,
 )
 from portal.members.seats.authority_emails import has_expiring_authority, send_expiry_warnings
+from portal.members.seats.safeguards import is_last_manager
 from portal.members.seats.service import (
     add_seat,
     choose_seat,
@@ -150,7 +145,6 @@ from portal.members.seats.service import (
     get_active_seats_by_member,
     get_seat,
     grant_roles,
-    is_last_manager,
     list_active_seats,
     list_member_recipients,
     list_person_seats,
@@ -172,8 +166,11 @@ from portal.members.setup.officers import (
 )
 from portal.members.setup.settings import (
     ASSURANCE_BINDING,
+    VOTE_LAST_DAY,
     change_assurance,
+    get_max_vote_reminders,
     get_time_zone,
+    get_vote_reminder_days,
     resolve_time_zone,
 )
 
@@ -185,7 +182,6 @@ __all__ = [
     "KIND_LABELS",
     "MAX_LOGO_BYTES",
     "MEMBERS_SCHEMA",
-    "MOST_BYTES",
     "ROLE_LABELS",
     "SELF_APPOINTMENT_BINDING",
     "VOTE_LAST_DAY",
@@ -227,9 +223,7 @@ __all__ = [
     "choose_seat",
     "claim_authority",
     "complete_setup",
-    "convert_file_to_text",
     "correct_invitation_email",
-    "count_pending_claims",
     "create_first_administrator",
     "create_member",
     "create_setup_link",

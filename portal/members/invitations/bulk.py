@@ -121,9 +121,9 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
     problems = list(line.problems)
     is_known = fold_text(line.member) in registry.by_name
     typed = line.member if is_known else line.member_name or line.member
-    member, unknown, suggestions = registry.find(typed) if typed else (None, None, ())
+    member, lookup_error, suggestions = registry.find(typed) if typed else (None, None, ())
     chosen = frozenset(roles) if line.roles is None else line.roles
-    problems += [unknown] if unknown else []
+    problems += [lookup_error] if lookup_error else []
     if line.name and (problem := get_invitee_name_error(line.name)):
         problems.append(problem)
     if not chosen or not chosen <= MEMBER_ROLES:
@@ -138,8 +138,8 @@ def _plan_line(  # noqa: PLR0917 - a step of plan_invitations
             problems.append(msg("“%(value)s” already appears on line %(line)s.", value=value, line=first))
         try:
             check_not_already_invited(session, act, line.email, member.id)
-        except PortalError as refusal:
-            problems.append(refusal.sentence)
+        except PortalError as error:
+            problems.append(error.sentence)
     return PlannedInvitation(
         line.line,
         line.member,
@@ -209,7 +209,7 @@ class _MemberIndex:
     def __init__(self, session: Session) -> None:
         self.by_name: dict[str, list[MemberView]] = defaultdict(list)
         self.session = session
-        self.looked_up = 0
+        self.lookup_count = 0
         for row in session.scalars(sa.select(Member).where(Member.left_at.is_(None)).order_by(Member.id)):
             view = member_view(row)
             for name in {fold_text(name) for name in (view.slug, view.corporate_number, view.lei) if name} | {
@@ -229,11 +229,11 @@ class _MemberIndex:
                 name=typed,
             )
             return None, message, tuple(member.slug or member.id for member in matches)
-        return None, msg("Member “%(name)s” not found.", name=typed), self._like(typed)
+        return None, msg("Member “%(name)s” not found.", name=typed), self._suggest_names(typed)
 
-    def _like(self, typed: str) -> tuple[str, ...]:
-        self.looked_up += 1
-        if self.looked_up > MAX_SUGGESTION_LOOKUPS:
+    def _suggest_names(self, typed: str) -> tuple[str, ...]:
+        self.lookup_count += 1
+        if self.lookup_count > MAX_SUGGESTION_LOOKUPS:
             return ()
         # Match part of a name, in any script or variant character form.
         words = normalization.parse_search_query(typed[:200])

@@ -31,6 +31,7 @@ from portal.lib.tables.choices import ImportChoices, Question
 from portal.lib.tables.report import ImportReport
 from portal.lib.tables.schema import TableField, TableSchema
 from portal.members.dto import ROLE_LABELS
+from portal.members.setup.defaults import key_by_language
 
 MAX_LINES: Final = 2_000
 MAX_BYTES: Final = 4 << 20
@@ -214,6 +215,7 @@ def _parse_line(
     language = word and (find_language(word) or answers.get(_get_question_key("language", word)))
     if word and not language:
         problems.append(msg("“%(word)s” is not a supported language.", word=word))
+    title = values.get("title", "")
     line = InvitationLine(
         row.line,
         values.get("member_code") or values.get("member", ""),
@@ -221,7 +223,7 @@ def _parse_line(
         values["name"],
         values.get("authority", ""),
         roles,
-        _parse_title(values.get("title", "")),
+        {} if is_honorific(title) else key_by_language(title),
         language if language in LANGUAGES else None,
         member_name=values.get("member", "") if values.get("member_code") else "",
     )
@@ -240,13 +242,6 @@ def _get_recipient_errors(line: InvitationLine, seen: dict[tuple[str, str], int]
         return []
     value = f"{line.member}, {line.email}"
     return [msg("“%(value)s” already appears on line %(line)s.", value=value, line=first)]
-
-
-def _parse_title(text: str) -> dict[str, str]:
-    if not text or is_honorific(text):
-        return {}
-    japanese = any(unicodedata.name(c, "").startswith(("CJK", "HIRAGANA", "KATAKANA")) for c in text)
-    return {"ja" if japanese else "en": text}
 
 
 @lru_cache(maxsize=1)

@@ -21,6 +21,12 @@ def message_key(invitation_id: str, sending: int) -> str:
     return f"invitation:{invitation_id}:{sending}"
 
 
+def load_reminder_days(session: Session) -> tuple[int, ...]:
+    """Return the days after sending on which the association reminds invitees. Private to this package."""
+    association = session.get(Association, 1)
+    return get_invitation_reminder_days(association.settings if association else {})
+
+
 def build_invitation_view(
     session: Session, row: Invitation, outcome: outbox.MessageStatus | None = None, *, to_holder: bool = False
 ) -> InvitationView:
@@ -30,10 +36,10 @@ def build_invitation_view(
     package.
     """
     names = member_names(session, [row.member_id]) if row.member_id else {}
-    association = session.get(Association, 1)
+
     next_reminder_at = None
     if row.remind and row.state is InvitationState.pending:
-        days = get_invitation_reminder_days(association.settings if association else {})
+        days = load_reminder_days(session)
         next_reminder_at = next_reminder(
             days, sent_at=row.sent_at, reminded_at=row.reminded_at, expires_at=row.expires_at
         )

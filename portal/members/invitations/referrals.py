@@ -6,8 +6,6 @@ user who may invite for that member reviews the referral and decides.
 
 from __future__ import annotations
 
-from typing import Final
-
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
@@ -19,18 +17,17 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.identity.people.email_addresses import address_key, get_email_error
+from portal.members.authority_rules import MAX_REASON
 from portal.members.dto import InvitationView
+from portal.members.invitations.answers import lock_open_invitation_by_token
 from portal.members.invitations.dto import build_invitation_views
 from portal.members.invitations.service import (
     create_invitation,
     describe_invitation,
     get_invitee_name_error,
     lock_managed_invitation,
-    lock_open_invitation_by_token,
 )
 from portal.members.models import INVITATION_MOVES, Invitation, InvitationState
-
-_MAX_REASON_LENGTH: Final = 2_000
 
 
 def redirect_invitation(
@@ -45,8 +42,8 @@ def redirect_invitation(
             ("colleague_email", get_email_error(email)),
             (
                 "why",
-                msg("Enter no more than %(n)s characters.", n=_MAX_REASON_LENGTH)
-                if len(reason) > _MAX_REASON_LENGTH
+                msg("Enter no more than %(n)s characters.", n=MAX_REASON)
+                if len(reason) > MAX_REASON
                 else None,
             ),
         )
@@ -120,9 +117,7 @@ def list_invitations_needing_action(session: Session, act: Actor) -> tuple[Invit
     Staff see those of all members, administrators also the association's, and managers only their own
     member's.
     """
-    if not act.may(Permission.invitation_send):
-        return ()
-    if not _any_unsettled(session):
+    if not act.may(Permission.invitation_send) or not _any_unsettled(session):
         return ()
     where = [_build_unsettled_filter()]
     if not act.is_staff:

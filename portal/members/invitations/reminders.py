@@ -14,20 +14,19 @@ from portal.core.actor import Actor, step_up_binding, step_up_binding_with_input
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
-from portal.core.state_machine import transition
 from portal.identity.people.email_addresses import address_key
 from portal.members.dto import InvitationView
-from portal.members.invitations.dto import build_invitation_views, message_key
-from portal.members.invitations.schedule import get_invitation_reminder_days, next_reminder
+from portal.members.invitations.dto import build_invitation_views, load_reminder_days, message_key
+from portal.members.invitations.schedule import next_reminder
 from portal.members.invitations.service import (
     create_invitation,
-    describe_invitation,
     lock_managed_invitation,
     queue_invitation_reminder,
     require_invitation_read,
     resend_invitation,
+    revoke_locked_invitation,
 )
-from portal.members.models import INVITATION_MOVES, Association, Invitation, InvitationState, Member
+from portal.members.models import Invitation, InvitationState, Member
 from portal.notifications import outbox
 
 ADDRESS_CORRECTION_BINDING: Final = "address"
@@ -41,8 +40,7 @@ BATCH = 200
 
 def list_due_invitation_reminders(session: Session, act: Actor) -> tuple[str, ...]:
     """Return the IDs of pending, unexpired invitations whose reminder is due and last email was sent."""
-    association = session.get(Association, 1)
-    days = get_invitation_reminder_days(association.settings if association else {})
+    days = load_reminder_days(session)
     query = sa.select(Invitation).where(
         Invitation.state == InvitationState.pending,
         Invitation.remind.is_(True),
@@ -65,10 +63,9 @@ def send_reminder(session: Session, act: Actor, *, invitation_id: str) -> bool:
     if Role.system not in act.roles:
         raise NotFound
     row = db.lock_row(session, Invitation, invitation_id)
-    association = session.get(Association, 1)
-    days = get_invitation_reminder_days(association.settings if association else {})
-    waiting = row.state is InvitationState.pending and row.remind and act.at < row.expires_at
-    if not waiting or not _is_due(row, days, act.at):
+    days = load_reminder_days(session)
+    is_open = row.state is InvitationState.pending and row.remind and act.at < row.expires_at
+    if not is_open or not _is_due(row, days, act.at):
         return False
     queue_invitation_reminder(session, act, row)
     return True
@@ -135,10 +132,7 @@ def correct_invitation_email(
                 )
             ]
         )
-    row.state = transition(INVITATION_MOVES, row.state, InvitationState.revoked, describe_invitation(row))
-    session.flush()
-    outbox.cancel_message(session, act, key=message_key(row.id, row.sendings))
-    log.append(session, act, "members:invitation:revoked", row.id, {})
+    revoke_locked_invitation(session, act, row)
     return create_invitation(
         session,
         act,
@@ -157,13 +151,11 @@ def correct_invitation_email(
 
 def get_invitation(session: Session, act: Actor, *, invitation_id: str) -> tuple[InvitationView, ...]:
     """Return an invitation that the actor may see, followed by those it replaced, newest first."""
-    member_id = session.execute(sa.select(Invitation.member_id).where(Invitation.id == invitation_id)).first()
-    if member_id is None:
+    row = session.get(Invitation, invitation_id)
+    if row is None:
         raise NotFound
-    require_invitation_read(act, member_id[0])
-    rows: list[Invitation] = []
-    next_id: str | None = invitation_id
-    while next_id is not None and (row := session.get(Invitation, next_id)) is not None:
-        rows.append(row)
-        next_id = row.follows_id
+    require_invitation_read(act, row.member_id)
+    rows = [row]
+    while rows[-1].follows_id is not None:
+        rows.append(session.get_one(Invitation, rows[-1].follows_id))
     return build_invitation_views(session, rows)

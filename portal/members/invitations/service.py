@@ -1,4 +1,4 @@
-"""Send, revoke, accept and decline invitations to a seat.
+"""Send, list and revoke invitations to a seat. The invitee's side is in `answers`.
 
 The link contains a 256-bit token, of which only the hash is stored. The token is encrypted in the outbox and
 wiped after sending, and no page displays it, so staff cannot obtain a member's link. Opening the link changes
@@ -7,12 +7,10 @@ nothing, because mail scanners open links.
 
 from __future__ import annotations
 
-import re
 import secrets
 import unicodedata
 from collections.abc import Collection, Mapping
-from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Final
 
 import sqlalchemy as sa
@@ -22,8 +20,6 @@ from portal import db
 from portal.audit import log
 from portal.core.actor import (
     Actor,
-    Factor,
-    FactorKind,
     require_permission,
     step_up_binding,
     step_up_binding_with_input,
@@ -36,20 +32,17 @@ from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key, get_email_error
-from portal.members.dto import AcceptedInvitation, InvitationView, SeatView
+from portal.members.dto import InvitationView
 from portal.members.invitations.dto import (
     build_invitation_view,
     build_invitation_views,
-    find_account,
     message_key,
 )
 from portal.members.models import INVITATION_MOVES, Association, Invitation, InvitationState, Member, Seat
 from portal.members.registry.service import member_names
 from portal.members.seats.service import (
     check_roles,
-    end_handed_over_seat,
     get_authority_error,
-    make_seat,
     require_administrator,
     require_seat_permission,
 )
@@ -179,15 +172,7 @@ def get_invitee_name_error(name: str) -> LazyMessage | None:
 
 def check_not_already_invited(session: Session, act: Actor, email: str, member_id: str | None) -> None:
     """Raise `Conflict` if the address already has a pending invitation or a seat at this member."""
-    waiting = session.scalars(
-        sa.select(Invitation).where(
-            Invitation.email_key == address_key(email),
-            Invitation.member_id == member_id,
-            Invitation.state == InvitationState.pending,
-            Invitation.expires_at > act.at,
-        )
-    ).first()
-    if waiting is not None:
+    if session.scalars(select_open_invitations(email, member_id, act.at)).first() is not None:
         raise Conflict(msg("%(email)s has already been invited. Resend the invitation instead.", email=email))
     person = identity.find_person(session, email)
     if person is not None:
@@ -198,6 +183,16 @@ def check_not_already_invited(session: Session, act: Actor, email: str, member_i
             raise Conflict(
                 msg("%(email)s already has access. Change this user’s roles instead.", email=email)
             )
+
+
+def select_open_invitations(email: str, member_id: str | None, at: datetime) -> sa.Select[Invitation]:
+    """Select the pending, unexpired invitations of an email address to a member. Private to this package."""
+    return sa.select(Invitation).where(
+        Invitation.email_key == address_key(email),
+        Invitation.member_id == member_id,
+        Invitation.state == InvitationState.pending,
+        Invitation.expires_at > at,
+    )
 
 
 def insert_invitation(
@@ -356,140 +351,7 @@ def describe_invitation(row: Invitation) -> LazyMessage:
     return msg("The invitation to %(email)s", email=row.email)
 
 
-# --- Answering ---
-
-
-_TOKEN: Final = re.compile(r"[A-Za-z0-9_-]{43}", re.ASCII)
-
-
-def _hash_link_token(token: str) -> str:
-    """Return the hash of a link's token, or "" (which matches nothing) if the token is malformed."""
-    return hash_token(token) if _TOKEN.fullmatch(token) else ""
-
-
-def _get_by_hash(session: Session, hashed: str, *, lock: bool) -> Invitation:
-    """Return the invitation with this hash. Unknown and superseded tokens raise the same `NotFound`."""
-    query = sa.select(Invitation).where(Invitation.token_hash == hashed)
-    query = query.with_for_update() if lock else query
-    row = session.scalars(query.execution_options(populate_existing=True)).first()
-    if row is None:
-        raise NotFound(msg("This link is invalid or has expired. Ask the association for a new invitation."))
-    return row
-
-
-def read_invitation(session: Session, _act: Actor, *, token: str) -> InvitationView:
-    """Return the invitation for a link's holder, whatever its state. Read-only.
-
-    Raises `NotFound` if the link is unknown or has been replaced by a newer one.
-    """
-    return build_invitation_view(
-        session, _get_by_hash(session, _hash_link_token(token), lock=False), to_holder=True
-    )
-
-
-def lock_open_invitation_by_token(session: Session, act: Actor, token: str) -> Invitation:
-    """Call `lock_open_invitation` with the hash of a link's token."""
-    return lock_open_invitation(session, act, _hash_link_token(token))
-
-
-def lock_open_invitation(session: Session, act: Actor, hashed: str) -> Invitation:
-    """Lock and return the invitation with this token hash. Raises `Conflict` if it cannot be answered."""
-    row = _get_by_hash(session, hashed, lock=True)
-    if row.state is InvitationState.accepted:
-        raise Conflict(msg("This invitation has already been accepted. Sign in with your password."))
-    if row.state is InvitationState.redirected:
-        raise Conflict(
-            msg(
-                "You have suggested a colleague instead. If you need a new invitation, contact the "
-                "association."
-            )
-        )
-    if row.state is not InvitationState.pending:
-        raise Conflict(msg("This invitation was declined or revoked. Ask the association for a new one."))
-    if act.at >= row.expires_at:
-        raise Conflict(msg("This invitation has expired. Ask the association to resend it."))
-    if row.member_id is not None:
-        require_current_member(db.lock_row(session, Member, row.member_id))
-    return row
-
-
-def accept_invitation(
-    session: Session, act: Actor, *, token: str, name: str = "", password: str | None = None
-) -> AcceptedInvitation:
-    """Accept an invitation, once. A new user provides a name and password and is signed in.
-
-    If the invited address has an account, the user must already be signed in to it: the link alone never
-    grants access to an existing account. Raises `Conflict` with an explanation otherwise. A person who has
-    only ever used emailed codes counts as new.
-    """
-    row = lock_open_invitation_by_token(session, act, token)
-    person = identity.find_person(session, row.email)
-    if act.person_id is not None and (person is None or person.id != act.person_id):
-        raise Conflict(msg("This invitation is for a different account. Sign out, then open the link again."))
-    if act.person_id is None and find_account(session, row.email) is not None:
-        raise Conflict(msg("You already have an account. Sign in, then open the link again."))
-    grant = None
-    if person is not None and act.person_id is None:
-        if password is None:
-            raise ValidationError([FieldError("password", msg("Choose a password."))])
-        identity.set_first_password(
-            session, replace(act, person_id=person.id), person_id=person.id, password=password
-        )
-    if person is None:
-        if problem := get_invitee_name_error(name or row.name):
-            raise ValidationError([FieldError("name", problem)])
-        if password is None:
-            raise ValidationError([FieldError("password", msg("Choose a password."))])
-        person = identity.create_person(
-            session,
-            act,
-            email=row.email,
-            name=name or row.name,
-            language=act.language,
-            password=password,
-        )
-    seat = grant_invited_seat(session, replace(act, person_id=person.id), row)
-    if act.person_id is None:
-        grant = identity.open_session(
-            session, act, person_id=person.id, seat_id=seat.id, factors=[Factor(FactorKind.password, act.at)]
-        )
-    return AcceptedInvitation(person.id, seat.id, row.member_id, grant)
-
-
-def grant_invited_seat(session: Session, act: Actor, row: Invitation) -> SeatView:
-    """Give the invited seat to the actor. The caller must have verified that the actor is the invitee."""
-    assert act.person_id is not None
-    row.state = transition(INVITATION_MOVES, row.state, InvitationState.accepted, describe_invitation(row))
-    row.answered_at = act.at
-    seat = make_seat(
-        session,
-        act,
-        person_id=act.person_id,
-        member_id=row.member_id,
-        roles=[Role(role) for role in row.roles],
-        title=row.title,
-        authority=row.authority,
-        verified=row.by_staff,
-        verified_by=row.invited_by,
-        verified_name=row.name or None,
-        # After a handover or a referral, the authority must be claimed separately.
-        claim=row.instead_of is None and (row.by_staff or bool(row.authority)),
-    )
-    if row.instead_of is not None and row.instead_of != seat.id:
-        end_handed_over_seat(session, act, row.instead_of)
-    log.append(session, act, "members:invitation:accepted", row.id, {"seat": seat.id})
-    return seat
-
-
-def decline_invitation(session: Session, act: Actor, *, token: str, reason: str) -> None:
-    """Decline an invitation with an optional reason. To refer a colleague, use `redirect_invitation`."""
-    row = lock_open_invitation_by_token(session, act, token)
-    if len(reason) > 2_000:
-        raise ValidationError([FieldError("reason", msg("Enter no more than %(n)s characters.", n=2_000))])
-    row.state = transition(INVITATION_MOVES, row.state, InvitationState.declined, describe_invitation(row))
-    row.answered_at, row.reason = act.at, reason.strip() or None
-    session.flush()
-    log.append(session, act, "members:invitation:declined", row.id, {})
+# --- First administrator ---
 
 
 def create_first_administrator(session: Session, act: Actor, *, email: str, name: str) -> str:

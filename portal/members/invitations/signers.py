@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -15,7 +14,6 @@ from portal.core.errors import Conflict, Forbidden
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.identity import service as identity
-from portal.identity.people.email_addresses import address_key
 from portal.members.invitations.dto import find_account
 from portal.members.invitations.service import (
     INVITATION_LIFETIME,
@@ -23,6 +21,7 @@ from portal.members.invitations.service import (
     insert_invitation,
     require_current_member,
     revoke_locked_invitation,
+    select_open_invitations,
 )
 from portal.members.models import Invitation, InvitationState, Member
 from portal.members.seats.service import check_roles, list_person_seats
@@ -104,12 +103,7 @@ def _invite(session: Session, act: Actor, invitee: Invitee, role: Role) -> str:
     """Create an invitation. It replaces a pending one to the same address, whose roles it keeps."""
     require_current_member(db.lock_row(session, Member, invitee.member_id))
     roles, authority = {role}, invitee.title
-    pending = sa.select(Invitation).where(
-        Invitation.email_key == address_key(invitee.email),
-        Invitation.member_id == invitee.member_id,
-        Invitation.state == InvitationState.pending,
-        Invitation.expires_at > act.at,
-    )
+    pending = select_open_invitations(invitee.email, invitee.member_id, act.at)
     for old in session.scalars(pending.with_for_update()).all():
         if old.by_staff == act.is_staff:  # Never turn a manager's unverified statement into staff's.
             roles |= set(map(Role, old.roles))

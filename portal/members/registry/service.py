@@ -225,10 +225,10 @@ def edit_member(
     return member_view(member)
 
 
-def _expand_legal_form(name: str) -> str:
-    """Expand abbreviated legal forms, such as ㈱ and (有), to their registered spelling."""
+def _get_name_key(name: str) -> tuple[str, ...]:
+    """Normalize a name for comparison. Abbreviated legal forms, such as ㈱ and (有), are spelled out."""
     text = unicodedata.normalize("NFKC", name)
-    return text.replace("(株)", "株式会社").replace("(有)", "有限会社")
+    return normalization.to_written_forms(text.replace("(株)", "株式会社").replace("(有)", "有限会社"))
 
 
 class DuplicateMemberError(Conflict):
@@ -248,11 +248,7 @@ def find_members_by_name(
     """
     require_permission(act, Permission.member_read)
     by_name = _index_by_name(session)
-    matches = {
-        row.id: row
-        for name in names
-        for row in by_name.get(normalization.to_written_forms(_expand_legal_form(name)), ())
-    }
+    matches = {row.id: row for name in names for row in by_name.get(_get_name_key(name), ())}
     return tuple(member_view(row) for row in matches.values() if row.id != besides)
 
 
@@ -266,7 +262,7 @@ def find_import_name_clashes(
         index: member_view(row)
         for index, import_row in enumerate(rows)
         for name in reversed([*import_row.names.values()])
-        for row in by_name.get(normalization.to_written_forms(_expand_legal_form(name)), ())
+        for row in by_name.get(_get_name_key(name), ())
         if import_row.slug is None or row.slug != import_row.slug
     }
 
@@ -275,9 +271,7 @@ def _index_by_name(session: Session) -> Mapping[tuple[str, ...], list[Member]]:
     index: dict[tuple[str, ...], list[Member]] = {}
     query = sa.select(Member).where(Member.left_at.is_(None)).order_by(Member.reading, Member.id)
     for row in session.scalars(query):
-        for key in {
-            normalization.to_written_forms(_expand_legal_form(name)) for name in row.names.values()
-        } - {()}:
+        for key in {_get_name_key(name) for name in row.names.values()} - {()}:
             index.setdefault(key, []).append(row)
     return index
 
@@ -287,7 +281,7 @@ def _validate_row(row: validation.MemberRow, *, require_reading: bool = True) ->
         raise ValidationError(problems)
 
 
-def _check_unique(session: Session, row: validation.MemberRow, own: str | None) -> None:
+def _check_unique(session: Session, row: validation.MemberRow, own_id: str | None) -> None:
     for column, value in (
         (Member.slug, row.slug),
         (Member.corporate_number, row.corporate_number),
@@ -296,13 +290,13 @@ def _check_unique(session: Session, row: validation.MemberRow, own: str | None) 
         if value is None:
             continue
         other = session.scalars(sa.select(Member).where(column == value)).first()
-        if other is not None and other.id != own:
-            name = original_language(other.names, other.country)
+        if other is not None and other.id != own_id:
+            language = original_language(other.names, other.country)
             raise DuplicateMemberError(
                 msg(
                     "“%(value)s” already belongs to %(name)s. Edit that member instead.",
                     value=value,
-                    name=other.names.get(name, ""),
+                    name=other.names.get(language, ""),
                 ),
                 other.id,
             )
@@ -327,9 +321,8 @@ def list_members(
 ) -> tuple[MemberView, ...]:
     """List members in *order*, or by reading. *search* matches parts of names, readings and codes."""
     require_permission(act, Permission.member_read)
-    run_query = (
-        _query_members if search else db.cached_query(_query_members)
-    )  # Searches are not cached, to avoid one cache entry per search term.
+    # Searches are not cached, to avoid one cache entry per search term.
+    run_query = _query_members if search else db.cached_query(_query_members)
     return run_query(session, search, category, order, with_left=with_left)
 
 

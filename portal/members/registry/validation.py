@@ -98,9 +98,8 @@ def _iter_row_errors(row: MemberRow, *, require_reading: bool) -> Iterator[tuple
         ("name_kana", row.reading),
         ("category", row.category),
     ):
-        if len(text) > (
-            max_length := 64 if where == "category" else _MAX_TEXT_LENGTH
-        ):  # The database column's length.
+        max_length = 64 if where == "category" else _MAX_TEXT_LENGTH  # The database column's length.
+        if len(text) > max_length:
             yield where, msg("Enter no more than %(n)s characters.", n=max_length)
         if any(unicodedata.category(c) in {"Cc", "Cf", "Cs"} for c in remove_joiners(text)):
             # Bidirectional marks could disguise a printed name as another.

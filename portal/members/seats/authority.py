@@ -105,11 +105,11 @@ def claim_authority(
     return claim_view(session, claim)
 
 
-def _require_other_person(act: Actor, concerned: SeatView) -> None:
+def _require_other_person(act: Actor, seat: SeatView) -> None:
     """Raise `Forbidden` if the actor holds the seat, or has the same name as its holder."""
     if Role.system in act.roles:
         return
-    if act.person_id == concerned.person_id or is_same_person_name(act.person_name, concerned.person_name):
+    if act.person_id == seat.person_id or is_same_person_name(act.person_name, seat.person_name):
         raise Forbidden(OWN_AUTHORITY_MESSAGE)
 
 
@@ -265,11 +265,13 @@ def _lock_for_decision(
     return claim, row, view
 
 
-def _validate_reason(text: str, where: str = "reason") -> str:
+def _validate_reason(text: str, field_name: str = "reason") -> str:
     if not text.strip():
-        raise ValidationError([FieldError(where, REASON_REQUIRED_MESSAGE)])
+        raise ValidationError([FieldError(field_name, REASON_REQUIRED_MESSAGE)])
     if len(text.strip()) > MAX_REASON:
-        raise ValidationError([FieldError(where, msg("Enter no more than %(n)s characters.", n=MAX_REASON))])
+        raise ValidationError(
+            [FieldError(field_name, msg("Enter no more than %(n)s characters.", n=MAX_REASON))]
+        )
     return text.strip()
 
 
@@ -358,13 +360,10 @@ def _select_files(claim_id: str) -> sa.Select[AuthorityFile]:
 def _require_reader(act: Actor, row: Seat) -> None:
     """Raise `NotFound` unless the actor is staff, a manager of the member or the seat's holder."""
     require_permission(act, Permission.authority_read)
-    if act.roles & (STAFF_ROLES | {Role.system}) and act.is_staff:
-        return
-    if row.person_id == act.person_id:
-        return
-    if row.member_id is not None and row.member_id == act.member_id and Role.manager in act.roles:
-        return
-    raise NotFound
+    is_staff = act.is_staff and act.roles & (STAFF_ROLES | {Role.system})
+    is_manager = row.member_id is not None and row.member_id == act.member_id and Role.manager in act.roles
+    if not (is_staff or is_manager or row.person_id == act.person_id):
+        raise NotFound
 
 
 def get_claim(session: Session, act: Actor, *, claim_id: str) -> ClaimView:

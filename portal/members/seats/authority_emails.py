@@ -47,31 +47,31 @@ def _list_managers(session: Session, member_id: str | None) -> tuple[SeatView, .
 def _send(
     session: Session,
     act: Actor,
-    what: str,
+    event: str,
     claim_id: str,
     seat: SeatView,
-    to: Iterable[SeatView],
+    recipients: Iterable[SeatView],
     *,
     about: str = "",
-    **more: Any,
+    **context: Any,
 ) -> None:
     """Queue one message per person, deduplicated by claim, event and *about*."""
-    for recipient in {view.person_id: view for view in to}.values():
+    for recipient in {view.person_id: view for view in recipients}.values():
         outbox.enqueue_message(
             session,
             act,
-            key=f"members/authority:{what}:{claim_id}:{about}:{recipient.person_id}",
+            key=f"members/authority:{event}:{claim_id}:{about}:{recipient.person_id}",
             to=recipient.email,
             language=recipient.language,
             template="members/authority",
             context={
-                "what": what,
+                "what": event,
                 "claim_id": claim_id,
                 "reader": recipient.person_name,
                 "member": dict(recipient.member_names or {}) or None,
                 "person": seat.person_name,
                 "company": dict(seat.member_names or {}) or None,
-                **more,
+                **context,
             },
         )
 

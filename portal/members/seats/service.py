@@ -26,6 +26,7 @@ from portal.members.authority_rules import (
 from portal.members.dto import Recipient, SeatView
 from portal.members.models import Authority, AuthorityState, Member, Seat
 from portal.members.seats import authority_store, emails
+from portal.members.seats.safeguards import check_administrator_remains, check_manager_remains
 
 CHANGE_ROLES_BINDING: Final = "roles"
 """Step-up binding label for a role change. It is combined with the seat and the roles."""
@@ -64,8 +65,8 @@ def _select_seats(*conditions: sa.ColumnElement[bool]) -> sa.Executable:
         verified.verified_name,
         verified.vouched,
         verifier.c.name.label("verifier"),
-        *(getattr(verified, name).label(f"stands_{name}") for name in ("id", *_BASIS_COLUMNS)),
-        *(getattr(pending, name).label(f"waits_{name}") for name in ("id", *_BASIS_COLUMNS)),
+        *(getattr(verified, name).label(f"verified_{name}") for name in ("id", *_BASIS_COLUMNS)),
+        *(getattr(pending, name).label(f"pending_{name}") for name in ("id", *_BASIS_COLUMNS)),
     )
     return (
         sa.select(*columns)
@@ -84,9 +85,9 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
     views = []
     for row in rows:
         granted = frozenset(map(Role, row.roles))
-        standing = row.stands_id and VerifiedAuthority(
-            row.stands_id,
-            _read_basis(row, "stands"),
+        authority = row.verified_id and VerifiedAuthority(
+            row.verified_id,
+            _read_basis(row, "verified"),
             row.verified_at,
             row.verified_name,
             row.verifier or "",
@@ -101,12 +102,12 @@ def _build_views(session: Session, rows: Iterable[Any]) -> tuple[SeatView, ...]:
                 row.language,
                 row.member_id,
                 row.names,
-                get_effective_roles(granted, standing, name=row.name, at=at),
+                get_effective_roles(granted, authority, name=row.name, at=at),
                 granted,
                 row.title,
-                standing,
-                row.waits_id,
-                row.waits_id and _read_basis(row, "waits"),
+                authority,
+                row.pending_id,
+                row.pending_id and _read_basis(row, "pending"),
                 row.ended_at,
                 row.disabled,
             )
@@ -215,10 +216,9 @@ def get_active_seats_by_member(
     rows: list[Any] = []
     for start in range(0, len(ids), _BATCH_SIZE):
         rows += _select_by_members(session, tuple(ids[start : start + _BATCH_SIZE]))
-    seats = [seat for seat in _build_views(session, rows) if not roles or seat.roles & set(roles)]
     by_member: dict[str, tuple[SeatView, ...]] = {}
-    for seat in seats:
-        if seat.member_id is not None and not seat.rests:
+    for seat in _build_views(session, rows):
+        if seat.member_id is not None and not seat.rests and (not roles or seat.roles & set(roles)):
             by_member[seat.member_id] = (*by_member.get(seat.member_id, ()), seat)
     return by_member
 
@@ -385,8 +385,8 @@ def grant_roles(
     row.roles = sorted(role.value for role in roles)
     row.title = dict(title) if title is not None else row.title
     session.flush()
-    _check_administrator_remains(session, row, Role.administrator in old_roles)
-    _check_manager_remains(session, act, row, Role.manager in old_roles)
+    check_administrator_remains(session, row, Role.administrator in old_roles)
+    check_manager_remains(session, act, row, Role.manager in old_roles)
     if old_roles & BINDING_ROLES - set(roles):
         authority_store.withdraw_seat_claims(session, act, row, reason=None)
     if old_roles != set(roles):
@@ -402,8 +402,8 @@ def end_seat(session: Session, act: Actor, *, seat_id: str) -> None:
         session, act, Permission.seat_manage, seat_id, step_up_binding(END_SEAT_BINDING, seat_id)
     )
     end_locked_seat(session, act, row)
-    _check_administrator_remains(session, row, Role.administrator.value in row.roles)
-    _check_manager_remains(session, act, row, Role.manager.value in row.roles)
+    check_administrator_remains(session, row, Role.administrator.value in row.roles)
+    check_manager_remains(session, act, row, Role.manager.value in row.roles)
 
 
 def end_locked_seat(session: Session, act: Actor, row: Seat, *, tell: bool = True) -> None:
@@ -437,50 +437,6 @@ def lock_managed_seat(session: Session, act: Actor, permission: Permission, seat
     if row.ended_at is not None:
         raise Conflict(msg("This user has been removed."))
     return row
-
-
-def is_last_manager(session: Session, seat_id: str) -> bool:
-    """Return whether this active seat is its member's only manager."""
-    row = session.get_one(Seat, seat_id)
-    return (
-        row.member_id is not None
-        and Role.manager.value in row.roles
-        and not _has_other_manager(session, row, lock=False)
-    )
-
-
-def _has_other_manager(session: Session, besides: Seat, *, lock: bool) -> bool:
-    query = sa.select(Seat).where(
-        Seat.member_id == besides.member_id, Seat.ended_at.is_(None), Seat.id != besides.id
-    )
-    rows = session.scalars(query.with_for_update() if lock else query)
-    return any(Role.manager.value in row.roles for row in rows)
-
-
-def _check_manager_remains(session: Session, act: Actor, changed: Seat, was_manager: bool) -> None:
-    """Raise `Conflict` if the change leaves a member without a manager to invite users. Staff are exempt."""
-    if changed.member_id is None or not was_manager or act.is_staff:
-        return
-    if changed.ended_at is None and Role.manager.value in changed.roles:
-        return
-    if not _has_other_manager(session, changed, lock=True):
-        raise Conflict(
-            msg(
-                "This user is your only company admin. Add another company admin, hand over to a "
-                "successor or contact the association."
-            )
-        )
-
-
-def _check_administrator_remains(session: Session, changed: Seat, was_administrator: bool) -> None:
-    """Raise `Conflict` if no enabled administrator remains. Recovery would need the command line."""
-    if changed.member_id is not None or not was_administrator:
-        return
-    query = sa.select(Seat).where(Seat.member_id.is_(None), Seat.ended_at.is_(None)).with_for_update()
-    seats = [seat for seat in session.scalars(query) if Role.administrator.value in seat.roles]
-    people = identity.get_people(session, {seat.person_id for seat in seats})
-    if all(person.disabled for person in people.values()):
-        raise Conflict(msg("At least one administrator is required. Add another administrator first."))
 
 
 def choose_seat(session: Session, act: Actor, *, session_id: str, seat_id: str) -> identity.SessionGrant:

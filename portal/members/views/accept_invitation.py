@@ -8,7 +8,7 @@ from flask_login import current_user
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.errors import Conflict, FieldError, Forbidden, ValidationError
+from portal.core.errors import Conflict, Forbidden, ValidationError
 from portal.core.i18n.messages import msg
 from portal.identity import service as identity
 from portal.identity.people.email_addresses import address_key
@@ -20,7 +20,6 @@ from portal.members.forms.registry import AcceptInvitationForm, DeclineInvitatio
 from portal.members.views.base import bp, switch_seat
 from portal.web.access import public
 from portal.web.context import current_actor, get_signed_in_user
-from portal.web.form_errors import collect_form_errors
 from portal.web.forms import Form
 from portal.web.parameters import validate_local_path
 from portal.web.responses import flash_and_redirect
@@ -33,24 +32,21 @@ def invitation(token: str) -> ResponseReturnValue:
     offer = resolve_link_token(act, members.read_invitation, token)
     answer = request.form.get("answer")
     accept = AcceptInvitationForm(formdata=request.form if answer == "accept" else None, name=offer.name)
-    redirection = ReferralForm(formdata=request.form if answer == "redirect" else None)
+    referral = ReferralForm(formdata=request.form if answer == "redirect" else None)
     decline = DeclineInvitationForm(formdata=request.form if answer == "decline" else None)
-    sent: Form = {"redirect": redirection, "decline": decline}.get(answer or "", accept)
-    problems: tuple[FieldError, ...] = ()
+    submitted: Form = {"redirect": referral, "decline": decline}.get(answer or "", accept)
     if request.method == "POST":
-        try:
-            if response := _handle_answer(act, token, sent):
+        with submitted.catch_errors(ValidationError, Conflict):
+            if response := _handle_answer(act, token, submitted):
                 return response
-        except (ValidationError, Conflict) as error:
-            problems = collect_form_errors(sent, error)
     page = render_template(
         "members/invitation.html",
         offer=offer,
         accept=accept,
         decline=decline,
-        redirection=redirection,
-        sent=sent,
-        problems=problems,
+        redirection=referral,
+        sent=submitted,
+        problems=submitted.problems,
         companies=_list_providers(offer),
         token=token,
         words=members.ROLE_LABELS,

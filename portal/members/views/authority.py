@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 from collections.abc import Callable
-from dataclasses import dataclass, field
 
 from flask import render_template, request, send_file
 from flask.typing import ResponseReturnValue
@@ -60,43 +59,25 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
 def authorities() -> ResponseReturnValue:
     """List the claims that await verification."""
     act = current_actor()
-    waiting = db.read(members.list_pending_claims, act)
-    return render_template("members/authorities.html", claims=waiting, act=act, kinds=members.KIND_LABELS)
+    claims = db.read(members.list_pending_claims, act)
+    return render_template("members/authorities.html", claims=claims, act=act, kinds=members.KIND_LABELS)
 
 
-@dataclass
-class _ClaimPageForms:
-    """The forms on a claim's page. The submitted form keeps its input."""
-
-    claim: members.ClaimView
-    sent: Form | None = None
-    decide: AuthorityDecisionForm = field(init=False)
-    ask: AuthorityQuestionForm = field(init=False)
-    more: AuthorityEvidenceForm = field(init=False)
-    withdraw: AuthorityWithdrawalForm = field(init=False)
-
-    def __post_init__(self) -> None:
-        claim_id, digest = self.claim.id, self.claim.digest
-        fresh = AuthorityDecisionForm(formdata=None, prefix="decide").binds(claim_id, digest)
-        self.decide = self.sent if isinstance(self.sent, AuthorityDecisionForm) else fresh
-        # Bind the next decision to what this page shows. A rejected submission has already been told what
-        # changed.
-        self.decide.binds(claim_id, digest).shown.data = digest
-        self.ask = (
-            self.sent
-            if isinstance(self.sent, AuthorityQuestionForm)
-            else AuthorityQuestionForm(formdata=None, prefix="ask")
-        )
-        self.more = (
-            self.sent
-            if isinstance(self.sent, AuthorityEvidenceForm)
-            else AuthorityEvidenceForm(formdata=None, prefix="more").binds(claim_id)
-        )
-        self.withdraw = (
-            self.sent
-            if isinstance(self.sent, AuthorityWithdrawalForm)
-            else AuthorityWithdrawalForm(formdata=None, prefix="withdraw").binds(claim_id)
-        )
+def _build_claim_forms(claim: members.ClaimView, submitted: Form | None) -> dict[str, Form]:
+    """Return the forms on a claim's page, by prefix. The *submitted* form keeps its input."""
+    blank_forms = {
+        "decide": AuthorityDecisionForm(formdata=None, prefix="decide"),
+        "ask": AuthorityQuestionForm(formdata=None, prefix="ask"),
+        "more": AuthorityEvidenceForm(formdata=None, prefix="more").binds(claim.id),
+        "withdraw": AuthorityWithdrawalForm(formdata=None, prefix="withdraw").binds(claim.id),
+    }
+    forms = {
+        prefix: submitted if isinstance(submitted, type(blank)) else blank
+        for prefix, blank in blank_forms.items()
+    }
+    # Bind the next decision to what this page shows. A rejected submission has already reported what changed.
+    forms["decide"].binds(claim.id, claim.digest).shown.data = claim.digest
+    return forms
 
 
 @route(bp, "/authority/<authority_id>", Permission.authority_read)
@@ -106,7 +87,7 @@ def authority(authority_id: str) -> ResponseReturnValue:
 
 
 def _render_claim(
-    act: Actor, authority_id: str, sent: Form | None = None, problems: tuple[FieldError, ...] = ()
+    act: Actor, authority_id: str, submitted: Form | None = None, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
     claim = db.read(members.get_claim, act, claim_id=authority_id)
     page = render_template(
@@ -114,13 +95,13 @@ def _render_claim(
         claim=claim,
         act=act,
         kinds=members.KIND_LABELS,
-        sent=sent,
+        sent=submitted,
         history=db.read(members.list_seat_claims, act, seat_id=claim.seat.id),
-        forms=_ClaimPageForms(claim, sent),
+        forms=_build_claim_forms(claim, submitted),
         problems=problems,
         can=_get_allowed_actions(act, claim),
     )
-    return page, 422 if sent is not None else 200
+    return page, 422 if submitted is not None else 200
 
 
 def _get_allowed_actions(act: Actor, claim: members.ClaimView) -> dict[str, bool]:
@@ -159,7 +140,7 @@ def decide(authority_id: str) -> ResponseReturnValue:
     shown = form.shown.data or ""
     form.binds(authority_id, shown)
 
-    def act_on_it() -> LazyMessage:
+    def save() -> LazyMessage:
         act = form.prove()
         if request.form.get("do") == "refuse":
             db.run(
@@ -173,7 +154,7 @@ def decide(authority_id: str) -> ResponseReturnValue:
         db.run(members.verify_authority, act, claim_id=authority_id, shown=shown)
         return msg("Signing authority verified. The user can now sign.")
 
-    return _handle_claim_form(authority_id, form, act_on_it)
+    return _handle_claim_form(authority_id, form, save)
 
 
 @route(bp, "/authority/<authority_id>/ask", Permission.authority_verify, methods=["POST"])
@@ -181,7 +162,7 @@ def ask_about(authority_id: str) -> ResponseReturnValue:
     """Send the member a question about a claim."""
     form = AuthorityQuestionForm(prefix="ask")
 
-    def act_on_it() -> LazyMessage:
+    def save() -> LazyMessage:
         db.run(
             members.ask_about_authority,
             current_actor(),
@@ -190,7 +171,7 @@ def ask_about(authority_id: str) -> ResponseReturnValue:
         )
         return msg("Question sent to the member.")
 
-    return _handle_claim_form(authority_id, form, act_on_it)
+    return _handle_claim_form(authority_id, form, save)
 
 
 @route(bp, "/authority/<authority_id>/evidence", Permission.authority_claim, methods=["POST"])
@@ -198,7 +179,7 @@ def evidence(authority_id: str) -> ResponseReturnValue:
     """Answer the association's question or add documents."""
     form = AuthorityEvidenceForm(prefix="more").binds(authority_id)
 
-    def act_on_it() -> LazyMessage:
+    def save() -> LazyMessage:
         db.run(
             members.add_evidence,
             form.prove(),
@@ -209,7 +190,7 @@ def evidence(authority_id: str) -> ResponseReturnValue:
         )
         return msg("Request updated. The association will be notified.")
 
-    return _handle_claim_form(authority_id, form, act_on_it)
+    return _handle_claim_form(authority_id, form, save)
 
 
 @route(bp, "/authority/<authority_id>/withdraw", Permission.authority_withdraw, methods=["POST"])
@@ -217,20 +198,18 @@ def withdraw(authority_id: str) -> ResponseReturnValue:
     """Withdraw a claim or a verified authority."""
     form = AuthorityWithdrawalForm(prefix="withdraw").binds(authority_id)
 
-    def act_on_it() -> LazyMessage:
+    def save() -> LazyMessage:
         db.run(members.withdraw_authority, form.prove(), claim_id=authority_id, reason=form.reason.data or "")
         return msg("Signing authority revoked.")
 
-    return _handle_claim_form(authority_id, form, act_on_it)
+    return _handle_claim_form(authority_id, form, save)
 
 
-def _handle_claim_form(
-    authority_id: str, form: Form, act_on_it: Callable[[], LazyMessage]
-) -> ResponseReturnValue:
+def _handle_claim_form(authority_id: str, form: Form, save: Callable[[], LazyMessage]) -> ResponseReturnValue:
     """Run a claim form's action and redirect, or redisplay the page with the errors."""
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound):
-            message = act_on_it()
+            message = save()
             return flash_and_redirect(message, "members.authority", authority_id=authority_id)
     return _render_claim(current_actor(), authority_id, form, form.problems)
 

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from flask import Blueprint
+from flask.typing import ResponseReturnValue
 
 from portal import db
+from portal.core.i18n.messages import LazyMessage
 from portal.members import service as members
 from portal.web.context import current_actor, current_language, get_signed_in_user, store_session_token
+from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("members", __name__)
 
@@ -14,6 +17,12 @@ bp = Blueprint("members", __name__)
 def get_seats_endpoint(member_id: str | None) -> tuple[str, dict[str, str]]:
     """Return the endpoint and URL values of the page that lists a member's or the association's seats."""
     return ("members.show", {"member_id": member_id}) if member_id else ("members.association", {})
+
+
+def redirect_to_seats(message: LazyMessage, member_id: str | None) -> ResponseReturnValue:
+    """Flash *message* and redirect to the page that lists a member's or the association's seats."""
+    endpoint, values = get_seats_endpoint(member_id)
+    return flash_and_redirect(message, endpoint, **values)
 
 
 def get_default_mail_language() -> str:

@@ -6,7 +6,7 @@ from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
-from portal.core.errors import Conflict, FieldError, ValidationError
+from portal.core.errors import Conflict, ValidationError
 from portal.identity.people.passwords import MIN_PASSWORD_LENGTH
 from portal.identity.views import login
 from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
@@ -15,7 +15,6 @@ from portal.members.forms.first_run import SetupForm
 from portal.members.views.base import bp
 from portal.web.access import public
 from portal.web.context import current_actor, current_language
-from portal.web.form_errors import collect_form_errors
 from portal.web.installation import current_settings
 
 
@@ -28,21 +27,15 @@ def setup(token: str) -> ResponseReturnValue:
     form = SetupForm(
         language=current_language(), timezone=None if settings.is_timezone_fixed else settings.timezone
     )
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
-            grant = db.run(
-                members.complete_setup, act, token=token, answers=form.to_answers(settings.timezone)
-            )
-        except (ValidationError, Conflict) as error:
-            problems = collect_form_errors(form, error)
-        else:
-            login.start_browser_session(grant)
+        with form.catch_errors(ValidationError, Conflict):
+            answers = form.to_answers(settings.timezone)
+            login.start_browser_session(db.run(members.complete_setup, act, token=token, answers=answers))
             return redirect(url_for("identity.second_factor", next=url_for("desk.home")), 303)
     page = render_template(
         "settings/setup.html",
         form=form,
-        problems=problems,
+        problems=form.problems,
         token=token,
         settings=settings,
         min_password_length=MIN_PASSWORD_LENGTH,

@@ -24,7 +24,7 @@ from portal.lib.spreadsheets.table import ReadError
 from portal.members import service as members
 from portal.members.forms.contact_lists import SubmittedList, read_submitted_list
 from portal.members.forms.registry import InvitationEmailForm, InviteManyForm, InviteReferredForm
-from portal.members.views.base import bp, get_default_mail_language, get_seats_endpoint
+from portal.members.views.base import bp, get_default_mail_language, get_seats_endpoint, redirect_to_seats
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.form_errors import collect_form_errors
@@ -41,14 +41,14 @@ def _load_invitation_history(invitation_id: str) -> tuple[members.InvitationView
     return db.read(members.get_invitation, current_actor(), invitation_id=invitation_id)
 
 
-def _build_referral_form(one: members.InvitationView, *, sent: bool) -> InviteReferredForm:
+def _build_referral_form(invitation: members.InvitationView, *, sent: bool) -> InviteReferredForm:
     form = InviteReferredForm() if sent else InviteReferredForm(formdata=None)
-    return form.binds(*members.get_referral_binding_parts(one.id, one.named_email or ""))
+    return form.binds(*members.get_referral_binding_parts(invitation.id, invitation.named_email or ""))
 
 
 def _render_invitation(
     history: tuple[members.InvitationView, ...],
-    named: InviteReferredForm | None = None,
+    referral_form: InviteReferredForm | None = None,
     problems: tuple[FieldError, ...] = (),
 ) -> str:
     act, (invitation, *replaced) = current_actor(), history
@@ -60,8 +60,8 @@ def _render_invitation(
         words=members.ROLE_LABELS,
         act=act,
         problems=problems,
-        named=named or _build_referral_form(invitation, sent=False),
-        asked=named is not None,
+        named=referral_form or _build_referral_form(invitation, sent=False),
+        asked=referral_form is not None,
         can={"invite": act.may(Permission.invitation_send) and not staff_only},
         back=get_seats_endpoint(invitation.member_id),
     )
@@ -76,16 +76,14 @@ def invite_named(invitation_id: str) -> ResponseReturnValue:
         view = db.run(members.invite_referred_colleague, form.prove(), invitation_id=invitation_id)
     except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
         return _render_invitation(history, form, collect_form_errors(form, error)), error.status
-    endpoint, values = get_seats_endpoint(view.member_id)
-    return flash_and_redirect(msg("Invitation sent to %(email)s.", email=view.email), endpoint, **values)
+    return redirect_to_seats(msg("Invitation sent to %(email)s.", email=view.email), view.member_id)
 
 
 @route(bp, "/invitations/<invitation_id>/aside", Permission.invitation_follow, methods=["POST"])
 def set_aside(invitation_id: str) -> ResponseReturnValue:
     """Mark an invitation's answer as reviewed, with no further action."""
     view = db.run(members.dismiss_invitation_answer, current_actor(), invitation_id=invitation_id)
-    endpoint, values = get_seats_endpoint(view.member_id)
-    return flash_and_redirect(msg("Marked as handled."), endpoint, **values)
+    return redirect_to_seats(msg("Marked as handled."), view.member_id)
 
 
 @route(bp, "/invitations/<invitation_id>/reminders", Permission.invitation_follow, methods=["POST"])

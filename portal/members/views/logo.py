@@ -39,13 +39,9 @@ def logo(member_id: str) -> ResponseReturnValue:
     act, form = current_actor(), LogoForm()
     member = db.read(members.get_member, act, member_id=member_id)
     round_id = act.grant.round_id if act.grant else request.args.get("round")
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             png = None if request.form.get("do") == "remove" else form.read_png()
-        except ValidationError as error:
-            problems = tuple(error.problems)
-        else:
             files = current_installation().files
             db.run(members.set_member_logo, act, member_id=member_id, png=png, files=files)
             message = msg("Logo removed.") if png is None else msg("Logo saved.")
@@ -56,10 +52,10 @@ def logo(member_id: str) -> ResponseReturnValue:
         "members/logo.html",
         member=member,
         form=form,
-        problems=problems,
+        problems=form.problems,
         letter_url=url_for("signoffs.sign", round_id=round_id) if round_id else None,
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code
 
 
 @route(bp, "/members/<member_id>/logo.png", Permission.logo_read)

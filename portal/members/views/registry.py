@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 from dataclasses import replace
 
-from flask import Response, redirect, render_template, request, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -37,7 +37,7 @@ from portal.web.imports import (
     read_import_choices,
     read_previous_choices,
 )
-from portal.web.responses import flash_and_redirect, flash_message
+from portal.web.responses import flash_and_redirect, flash_message, make_download_response
 
 
 @route(bp, "/members", Permission.member_read)
@@ -98,9 +98,7 @@ def export() -> ResponseReturnValue:
     matches = _query_members(current_actor(), _get_table(current_actor()))
     chosen = set(request.args.getlist("member"))
     data = members.write_members_csv(member for member in matches if not chosen or member.id in chosen)
-    response = Response(data, mimetype="text/csv")
-    response.headers.set("Content-Disposition", "attachment", filename="members.csv")
-    return response
+    return make_download_response(data, "members.csv", "text/csv")
 
 
 @route(bp, "/members/<member_id>", Permission.seat_read)
@@ -147,12 +145,11 @@ def new() -> ResponseReturnValue:
     if form.validate_on_submit():
         namesakes = _find_new_namesakes(form)
         try:
-            view = None if namesakes else db.run(members.create_member, current_actor(), row=form.row)
+            if not namesakes:
+                view = db.run(members.create_member, current_actor(), row=form.row)
+                return flash_and_redirect(msg("Member added."), "members.show", member_id=view.id)
         except (ValidationError, Conflict) as error:
             problems, duplicate = collect_form_errors(form, error), getattr(error, "member_id", None)
-        else:
-            if view is not None:
-                return flash_and_redirect(msg("Member added."), "members.show", member_id=view.id)
     page = render_template(
         "members/edit.html",
         form=form,

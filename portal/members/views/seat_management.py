@@ -22,11 +22,15 @@ from portal.members.authority_rules import BINDING_ROLES
 from portal.members.forms.registry import ChooseSeatForm, EndSeatForm, HandOverForm, InviteForm, SeatForm
 from portal.members.invitations.handover import HANDOVER_BINDING
 from portal.members.seats.service import CHANGE_ROLES_BINDING, END_SEAT_BINDING, require_administrator
-from portal.members.views.base import bp, get_default_mail_language, get_seats_endpoint, switch_seat
+from portal.members.views.base import (
+    bp,
+    get_default_mail_language,
+    redirect_to_seats,
+    switch_seat,
+)
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.parameters import validate_local_path
-from portal.web.responses import flash_and_redirect
 
 # --- Invitations ---
 
@@ -78,10 +82,7 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
                 title=form.title,
                 authority=form.authority.data or "",
             )
-            endpoint, values = get_seats_endpoint(member_id)
-            return flash_and_redirect(
-                msg("Invitation sent to %(email)s.", email=sent.email), endpoint, **values
-            )
+            return redirect_to_seats(msg("Invitation sent to %(email)s.", email=sent.email), member_id)
     page = render_template(
         "members/invite.html", form=form, member=member, problems=form.problems, known=candidates
     )
@@ -92,17 +93,15 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
 def resend(invitation_id: str) -> ResponseReturnValue:
     """Resend an invitation with a new link."""
     sent = db.run(members.resend_invitation, current_actor(), invitation_id=invitation_id)
-    endpoint, values = get_seats_endpoint(sent.member_id)
     message = msg("New invitation sent to %(email)s. The previous link no longer works.", email=sent.email)
-    return flash_and_redirect(message, endpoint, **values)
+    return redirect_to_seats(message, sent.member_id)
 
 
 @route(bp, "/invitations/<invitation_id>/revoke", Permission.invitation_revoke, methods=["POST"])
 def revoke(invitation_id: str) -> ResponseReturnValue:
     """Revoke an invitation."""
     member_id = db.run(members.revoke_invitation, current_actor(), invitation_id=invitation_id)
-    endpoint, values = get_seats_endpoint(member_id)
-    return flash_and_redirect(msg("Invitation revoked."), endpoint, **values)
+    return redirect_to_seats(msg("Invitation revoked."), member_id)
 
 
 # --- Seats ---
@@ -116,7 +115,7 @@ def seats() -> ResponseReturnValue:
     if form.validate_on_submit():
         switch_seat(form.seat.data)
         return redirect(validate_local_path(form.next.data) or url_for("desk.home"), 303)
-    own_seats = db.read(lambda session, act: members.list_person_seats(session, act.person_id or ""), act)
+    own_seats = db.fetch(members.list_person_seats, act.person_id or "")
     return render_template(
         "members/seats.html", form=form, seats=own_seats, words=members.ROLE_LABELS, act=act
     )
@@ -141,8 +140,7 @@ def seat(seat_id: str) -> ResponseReturnValue:
     if sent.validate_on_submit():
         with sent.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
             message = _apply_seat_change(sent, seat_id)
-            endpoint, values = get_seats_endpoint(view.member_id)
-            return flash_and_redirect(message, endpoint, **values)
+            return redirect_to_seats(message, view.member_id)
     page = render_template(
         "members/seat.html",
         form=form,
@@ -172,13 +170,12 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
             sent = db.run(
                 members.hand_over, form.prove(), seat_id=seat_id, email=form.email.data, name=form.name.data
             )
-            endpoint, values = get_seats_endpoint(view.member_id)
             message = msg(
                 "Invitation sent to %(email)s. The outgoing user will be removed when the invitation is "
                 "accepted.",
                 email=sent.email,
             )
-            return flash_and_redirect(message, endpoint, **values)
+            return redirect_to_seats(message, view.member_id)
     page = render_template(
         "members/hand_over.html", form=form, seat=view, problems=form.problems, words=members.ROLE_LABELS
     )

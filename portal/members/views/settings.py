@@ -75,7 +75,9 @@ def signing_rules() -> ResponseReturnValue:
 @route(bp, "/settings/assurance", Permission.association_govern, methods=["GET", "POST"])
 def assurance() -> ResponseReturnValue:
     """Explain the assurance levels and change the association's."""
-    form = AssuranceForm(level=_load_association().assurance.value).binds(members.ASSURANCE_BINDING)
+    form = AssuranceForm(level=db.fetch(members.get_association).assurance.value).binds(
+        members.ASSURANCE_BINDING
+    )
 
     def save() -> LazyMessage:
         if db.run(members.change_assurance, form.prove(), level=Assurance(form.level.data)):
@@ -100,12 +102,8 @@ def officer() -> ResponseReturnValue:
     return _handle_form(form, save, "settings/officer.html", obstacle=obstacle)
 
 
-def _load_association() -> members.AssociationView:
-    return db.fetch(members.get_association)
-
-
 def _handle_settings_group(form_class: type[SettingsForm], template: str) -> ResponseReturnValue:
-    form = form_class.showing(_load_association())
+    form = form_class.showing(db.fetch(members.get_association))
 
     def save() -> LazyMessage:
         db.run(

@@ -108,9 +108,9 @@ def provider(provider_id: str) -> ResponseReturnValue:
         if action == "ask"
         else None
     )
-    form = _build_provider_form(view, given=action == "save")
+    form = _build_provider_form(view, is_submitted=action == "save")
     if request.method == "GET" or action == "ask":
-        return _render_provider(view, form, asked=test_result)
+        return _render_provider(view, form, test_result=test_result)
     sent: ProviderForm | ProviderToggleForm = (
         form if action == "save" else ProviderToggleForm().binds(provider_id)
     )
@@ -123,16 +123,16 @@ def provider(provider_id: str) -> ResponseReturnValue:
     return flash_and_redirect(message, "members.provider", provider_id=provider_id)
 
 
-def _build_provider_form(view: identity.ProviderView, *, given: bool) -> ProviderForm:
+def _build_provider_form(view: identity.ProviderView, *, is_submitted: bool) -> ProviderForm:
     hours = None if view.max_age is None else int(view.max_age.total_seconds() // 3600)
-    more: dict[str, Any] = {} if given else {"formdata": None}
+    form_args: dict[str, Any] = {} if is_submitted else {"formdata": None}
     return ProviderForm(
         name=view.name,
         issuer=view.issuer,
         client_id=view.client_id,
         domains="\n".join(view.domains),
         max_age=hours,
-        **more,
+        **form_args,
     ).binds(view.id)
 
 
@@ -156,7 +156,7 @@ def _render_provider(
     view: identity.ProviderView,
     form: ProviderForm | ProviderToggleForm,
     *,
-    asked: identity.ProviderTestResult | None = None,
+    test_result: identity.ProviderTestResult | None = None,
     problems: tuple[FieldError, ...] = (),
     status: int = 200,
 ) -> ResponseReturnValue:
@@ -164,10 +164,10 @@ def _render_provider(
         "members/provider.html",
         provider=view,
         member=_load_member(view.member_id),
-        asked=asked,
-        preset=asked.metadata.preset if asked and asked.metadata else view.preset,
+        asked=test_result,
+        preset=test_result.metadata.preset if test_result and test_result.metadata else view.preset,
         problems=problems,
-        form=form if isinstance(form, ProviderForm) else _build_provider_form(view, given=False),
+        form=form if isinstance(form, ProviderForm) else _build_provider_form(view, is_submitted=False),
         sent=form,
         redirect_uri=current_sso_config().redirect_uri(view.id),
         may_manage=current_actor().may(Permission.provider_manage),

@@ -57,7 +57,7 @@ class ReminderResult:
 def compute_next_reminder(days: Iterable[int], *, deadline: datetime, last: datetime) -> datetime | None:
     """Return the time of the next scheduled reminder, or None if none is left before the deadline.
 
-    *days* lists days before the deadline (see `portal.members.reminder_settings`). *last* is when the member
+    *days* lists days before the deadline (see `portal.members.setup.settings`). *last* is when the member
     was last notified: at opening, on an extension or by a reminder. Reminders missed during downtime are
     coalesced into one, because sending it moves *last* past them all.
     """

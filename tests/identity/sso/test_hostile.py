@@ -14,7 +14,7 @@ from portal.core.errors import Conflict, NotFound, PortalError, StepUpRequiredEr
 from portal.identity import service as identity
 from portal.identity.sso import discovery
 from portal.identity.sso.errors import REASONS, OidcError
-from portal.members.invitations.sso_adapter import SsoRegistryAdapter
+from portal.members.invitations.answers import SsoRegistryAdapter
 from tests.identity.sso.mock_provider import (
     CLIENT,
     SECRET,

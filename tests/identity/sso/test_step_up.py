@@ -16,7 +16,7 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.models import SignInSession
 from portal.identity.sso.errors import OidcError
-from portal.members.invitations.sso_adapter import SsoRegistryAdapter
+from portal.members.invitations.answers import SsoRegistryAdapter
 from tests.identity.pages import Browser
 from tests.identity.sso.mock_provider import ProviderFaults
 from tests.identity.sso.test_views import finish_flow, start_flow

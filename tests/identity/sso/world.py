@@ -14,7 +14,7 @@ from portal.core.permissions import Role
 from portal.identity import service as identity
 from portal.identity.sso import discovery
 from portal.lib.http_client import EgressPolicy
-from portal.members.invitations.sso_adapter import SsoRegistryAdapter
+from portal.members.invitations.answers import SsoRegistryAdapter
 from tests.application.rows import insert
 from tests.identity.sso.mock_provider import CLIENT, SECRET, SUBJECT, MockProvider, ProviderFaults
 

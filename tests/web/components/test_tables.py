@@ -262,7 +262,7 @@ def test_member_csv_export_honours_selection_and_can_be_reimported(app, staff):
     chosen = members.read_members_csv(client.get(f"/members.csv?member={french.id}&member=nonsense").data)
     assert [row.slug for row in chosen.rows] == [french.slug]
     assert client.get("/members.csv?country=FR").text.count("\n") == 2
-    assert client.get("/members.csv").headers["Content-Disposition"] == "attachment; filename=members.csv"
+    assert client.get("/members.csv").headers["Content-Disposition"] == 'attachment; filename="members.csv"'
 
 
 def test_selected_members_are_invited_to_campaign(app, staff):

@@ -1,0 +1,195 @@
+"""Read, accept and decline an invitation through its link. Reading changes nothing."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Final
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.core.actor import (
+    Actor,
+    Factor,
+    FactorKind,
+)
+from portal.core.digest import hash_token
+from portal.core.errors import Conflict, FieldError, NotFound, PortalError, ValidationError
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Role
+from portal.core.state_machine import transition
+from portal.identity import service as identity
+from portal.members.authority_rules import MAX_REASON
+from portal.members.dto import AcceptedInvitation, InvitationView, SeatView
+from portal.members.invitations.dto import (
+    build_invitation_view,
+    find_account,
+)
+from portal.members.invitations.service import (
+    describe_invitation,
+    get_invitee_name_error,
+    require_current_member,
+)
+from portal.members.models import INVITATION_MOVES, Invitation, InvitationState, Member
+from portal.members.seats.service import (
+    end_handed_over_seat,
+    list_person_seats,
+    make_seat,
+)
+
+_TOKEN: Final = re.compile(r"[A-Za-z0-9_-]{43}", re.ASCII)
+
+
+def _hash_link_token(token: str) -> str:
+    """Return the hash of a link's token, or "" (which matches nothing) if the token is malformed."""
+    return hash_token(token) if _TOKEN.fullmatch(token) else ""
+
+
+def _get_by_hash(session: Session, hashed: str, *, lock: bool) -> Invitation:
+    """Return the invitation with this hash. Unknown and superseded tokens raise the same `NotFound`."""
+    query = sa.select(Invitation).where(Invitation.token_hash == hashed)
+    query = query.with_for_update() if lock else query
+    row = session.scalars(query.execution_options(populate_existing=True)).first()
+    if row is None:
+        raise NotFound(msg("This link is invalid or has expired. Ask the association for a new invitation."))
+    return row
+
+
+def read_invitation(session: Session, _act: Actor, *, token: str) -> InvitationView:
+    """Return the invitation for a link's holder, whatever its state. Read-only.
+
+    Raises `NotFound` if the link is unknown or has been replaced by a newer one.
+    """
+    return build_invitation_view(
+        session, _get_by_hash(session, _hash_link_token(token), lock=False), to_holder=True
+    )
+
+
+def lock_open_invitation_by_token(session: Session, act: Actor, token: str) -> Invitation:
+    """Call `lock_open_invitation` with the hash of a link's token."""
+    return lock_open_invitation(session, act, _hash_link_token(token))
+
+
+def lock_open_invitation(session: Session, act: Actor, hashed: str) -> Invitation:
+    """Lock and return the invitation with this token hash. Raises `Conflict` if it cannot be answered."""
+    row = _get_by_hash(session, hashed, lock=True)
+    if row.state is InvitationState.accepted:
+        raise Conflict(msg("This invitation has already been accepted. Sign in with your password."))
+    if row.state is InvitationState.redirected:
+        raise Conflict(
+            msg(
+                "You have suggested a colleague instead. If you need a new invitation, contact the "
+                "association."
+            )
+        )
+    if row.state is not InvitationState.pending:
+        raise Conflict(msg("This invitation was declined or revoked. Ask the association for a new one."))
+    if act.at >= row.expires_at:
+        raise Conflict(msg("This invitation has expired. Ask the association to resend it."))
+    if row.member_id is not None:
+        require_current_member(db.lock_row(session, Member, row.member_id))
+    return row
+
+
+def accept_invitation(
+    session: Session, act: Actor, *, token: str, name: str = "", password: str | None = None
+) -> AcceptedInvitation:
+    """Accept an invitation, once. A new user provides a name and password and is signed in.
+
+    If the invited address has an account, the user must already be signed in to it: the link alone never
+    grants access to an existing account. Raises `Conflict` with an explanation otherwise. A person who has
+    only ever used emailed codes counts as new.
+    """
+    row = lock_open_invitation_by_token(session, act, token)
+    person = identity.find_person(session, row.email)
+    if act.person_id is not None and (person is None or person.id != act.person_id):
+        raise Conflict(msg("This invitation is for a different account. Sign out, then open the link again."))
+    if act.person_id is None and find_account(session, row.email) is not None:
+        raise Conflict(msg("You already have an account. Sign in, then open the link again."))
+    grant = None
+    if person is None and (problem := get_invitee_name_error(name or row.name)):
+        raise ValidationError([FieldError("name", problem)])
+    if person is None or act.person_id is None:
+        if password is None:
+            raise ValidationError([FieldError("password", msg("Choose a password."))])
+        if person is None:
+            person = identity.create_person(
+                session, act, email=row.email, name=name or row.name, language=act.language, password=password
+            )
+        else:
+            identity.set_first_password(
+                session, replace(act, person_id=person.id), person_id=person.id, password=password
+            )
+    seat = grant_invited_seat(session, replace(act, person_id=person.id), row)
+    if act.person_id is None:
+        grant = identity.open_session(
+            session, act, person_id=person.id, seat_id=seat.id, factors=[Factor(FactorKind.password, act.at)]
+        )
+    return AcceptedInvitation(person.id, seat.id, row.member_id, grant)
+
+
+def grant_invited_seat(session: Session, act: Actor, row: Invitation) -> SeatView:
+    """Give the invited seat to the actor. The caller must have verified that the actor is the invitee."""
+    assert act.person_id is not None
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.accepted, describe_invitation(row))
+    row.answered_at = act.at
+    seat = make_seat(
+        session,
+        act,
+        person_id=act.person_id,
+        member_id=row.member_id,
+        roles=[Role(role) for role in row.roles],
+        title=row.title,
+        authority=row.authority,
+        verified=row.by_staff,
+        verified_by=row.invited_by,
+        verified_name=row.name or None,
+        # After a handover or a referral, the authority must be claimed separately.
+        claim=row.instead_of is None and (row.by_staff or bool(row.authority)),
+    )
+    if row.instead_of is not None and row.instead_of != seat.id:
+        end_handed_over_seat(session, act, row.instead_of)
+    log.append(session, act, "members:invitation:accepted", row.id, {"seat": seat.id})
+    return seat
+
+
+def decline_invitation(session: Session, act: Actor, *, token: str, reason: str) -> None:
+    """Decline an invitation with an optional reason. To refer a colleague, use `redirect_invitation`."""
+    row = lock_open_invitation_by_token(session, act, token)
+    if len(reason) > MAX_REASON:
+        raise ValidationError(
+            [FieldError("reason", msg("Enter no more than %(n)s characters.", n=MAX_REASON))]
+        )
+    row.state = transition(INVITATION_MOVES, row.state, InvitationState.declined, describe_invitation(row))
+    row.answered_at, row.reason = act.at, reason.strip() or None
+    session.flush()
+    log.append(session, act, "members:invitation:declined", row.id, {})
+
+
+# --- Single sign-on ---
+
+
+class SsoRegistryAdapter:
+    """The member registry's implementation of `identity.SsoRegistry`."""
+
+    def seats(self, session: Session, person_id: str) -> Mapping[str | None, str]:
+        """Return the person's active seat IDs by member ID (None for the association)."""
+        return {seat.member_id: seat.id for seat in list_person_seats(session, person_id)}
+
+    def invited(self, session: Session, act: Actor, token_hash: str) -> identity.SsoInvitation | None:
+        """Return the invitation with this token hash, if it can currently be accepted."""
+        try:
+            row = lock_open_invitation(session, act, token_hash)
+        except PortalError:
+            return None
+        return identity.SsoInvitation(
+            row.member_id, row.email, row.name, find_account(session, row.email) is not None
+        )
+
+    def accept(self, session: Session, act: Actor, token_hash: str) -> str:
+        """Accept the invitation for the actor and return the seat ID."""
+        return grant_invited_seat(session, act, lock_open_invitation(session, act, token_hash)).id
