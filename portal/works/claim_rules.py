@@ -162,18 +162,24 @@ def find_share_excess(
     named = {code for answer in with_shares for code in answer.territories}
     if part is not None and not everywhere:
         named &= set(part.territories)
-    rights_by_places: dict[tuple[str, ...], list[WorkRight]] = {}
+    rights_by_territories: dict[tuple[str, ...], list[WorkRight]] = {}
     for right in WorkRight:
         holders = [answer for answer in with_shares if not answer.rights or right in answer.rights]
         if part is not None and part not in holders:
             continue
         # "All but one country" cannot be expressed, so an excess in the rest of the world is an excess
         # everywhere.
-        places: tuple[str, ...] = (WORLD,) if everywhere and _exceeds_full_share(holders, WORLD, part) else ()
-        places = places or tuple(code for code in sorted(named) if _exceeds_full_share(holders, code, part))
-        if places:
-            rights_by_places.setdefault(places, []).append(right)
-    return tuple(ShareExcess(tuple(rights), places) for places, rights in rights_by_places.items())
+        territories: tuple[str, ...] = (
+            (WORLD,) if everywhere and _exceeds_full_share(holders, WORLD, part) else ()
+        )
+        territories = territories or tuple(
+            code for code in sorted(named) if _exceeds_full_share(holders, code, part)
+        )
+        if territories:
+            rights_by_territories.setdefault(territories, []).append(right)
+    return tuple(
+        ShareExcess(tuple(rights), territories) for territories, rights in rights_by_territories.items()
+    )
 
 
 def _exceeds_full_share(holders: list[ClaimAnswer], territory: str, part: ClaimAnswer | None) -> bool:

@@ -114,8 +114,7 @@ def summarize_export(
     scope: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
     table: type[models.DraftWork | models.SubmittedWork]
     if submission_id is None:
-        lists.require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
-        draft_list = lists.find_list(session, campaign_id, member_id)
+        draft_list = lists.find_own_list(session, act, Permission.works_read, campaign_id, member_id)
         list_id = draft_list.id if draft_list else ""
         table, owner, count = (
             models.DraftWork,
@@ -123,14 +122,9 @@ def summarize_export(
             lists.count_rows(session, list_id),
         )
     else:
-        counts = {
-            submission.id: submission.count
-            for submission in submissions.list_submission_history(session, act, **scope)
-        }
-        if submission_id not in counts:
-            raise NotFound
+        count = submissions.get_readable_submission(session, act, **scope, submission_id=submission_id).count
         table, owner = models.SubmittedWork, models.SubmittedWork.submission_id == submission_id
-        count = counts[submission_id]
+
     # A substring match is safe: canonical JSON has one spelling, and quotes inside strings are escaped.
     reserved = sa.type_coerce(table.details, sa.Text).contains('"reserved":true', autoescape=True)
     query = sa.select(sa.func.count(), sa.func.count(sa.func.nullif(table.url, ""))).where(owner, reserved)
@@ -199,12 +193,12 @@ def write_json(rows: WorkColumns) -> bytes:
 
 def _write_reservations(export: WorksExportContent, language: str) -> bytes:
     fields = export.rows.fields
-    addresses = [
+    urls = [
         url for url, is_reserved in zip(fields["url"], fields["reserved"], strict=True) if is_reserved and url
     ]
-    if not tdmrep.group_by_site(addresses):
+    if not tdmrep.group_by_site(urls):
         raise Conflict(msg("There are no works with a URL that are opted out of text and data mining."))
-    return tdmrep.build_tdmrep_archive(addresses, export.holder, language)
+    return tdmrep.build_tdmrep_archive(urls, export.holder, language)
 
 
 def export_file_name(submission_id: str | None, kind: str) -> str:

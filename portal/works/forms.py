@@ -42,6 +42,7 @@ from portal.works.fields.work import (
     escape_cell_entries,
     format_share,
 )
+from portal.works.formats.spreadsheet_export import work_to_cells
 
 
 def _offer_listings(field: SelectField, *, for_statement: bool) -> list[tuple[str, str]]:
@@ -167,30 +168,12 @@ class WorkForm(Form):
     def of(row: WorkRow) -> dict[str, str | list[str]]:
         """Return the initial form data for *row*."""
         return {
-            "title": row.title,
-            "reading": row.reading,
-            "title_ja": row.title_ja,
-            "title_en": row.title_en,
-            "romanised": row.romanised,
+            **{column.value: text for column, text in work_to_cells(row).items()},
             "creators": "\n".join(escape_cell_entries(row.creators)),
-            "kind": row.kind.value,
-            "published": row.published,
-            "territories": format_territories(row.territories),
-            "identifiers": "\n".join(str(identifier) for identifier in row.identifiers),
+            "identifiers": "\n".join(map(str, row.identifiers)),
             "co_owners": "\n".join(escape_cell_entries(row.co_owners)),
-            "url": row.url,
-            "code": row.code,
-            "consent": row.consent.value if row.consent else "",
             "other_titles": "\n".join(escape_cell_entries(row.other_titles)),
-            "origin": format_territories(row.origin),
-            "role": row.role.value if row.role else "",
             "rights": [right.value for right in row.rights],
-            "share": format_share(row.share) if row.share else "",
-            "since": row.since,
-            "until": row.until,
-            "notice": row.notice,
-            "reserved": {True: "yes", False: "no", None: ""}[row.reserved],
-            "reservation": row.reservation,
         }
 
 

@@ -7,9 +7,7 @@ therefore be submitted again.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
 from itertools import chain
-from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -23,15 +21,16 @@ from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.members.merge_plan import MergePlan
 from portal.works.fields.validation import WorkColumns, apply_default_consent
 from portal.works.formats.spreadsheet import MAX_ROWS
-from portal.works.lists import totals, undo
+from portal.works.lists import undo
 from portal.works.lists.service import (
     count_invalid_rows,
     count_rows,
     find_list,
     load_draft_works,
+    mark_list_changed,
     max_row_number,
 )
-from portal.works.matching.diff import are_distinct_works
+from portal.works.matching.diff import COMPARED_FIELDS, are_distinct_works, match_identical
 from portal.works.matching.keys import MAX_ROWS_PER_TITLE, build_match_keys
 from portal.works.models import (
     DraftWork,
@@ -48,14 +47,14 @@ from portal.works.repository import insert_works
 
 def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> MergePlan:
     """Return what a merge would do with the duplicate entry's works lists."""
-    refusals: list[LazyMessage] = []
+    blockers: list[LazyMessage] = []
     moves: list[LazyMessage] = []
     for row in _get_member_lists(session, twin_id):
         title = format_campaign_title(campaigns.get_campaign(session, act, row.campaign_id).title)
         target = find_list(session, row.campaign_id, kept_id)
         new = count_rows(session, row.id) if target is None else len(_find_new_works(session, row, target))
         if target is not None and count_rows(session, target.id) + new > MAX_ROWS:
-            refusals.append(msg("A list cannot have more than %(most)s rows.", most=MAX_ROWS))
+            blockers.append(msg("A list cannot have more than %(most)s rows.", most=MAX_ROWS))
         if new:
             moves.append(
                 msg_plural(
@@ -65,12 +64,12 @@ def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str
                     title=title,
                 )
             )
-        if waiting := count_invalid_rows(session, row.id):
+        if invalid_count := count_invalid_rows(session, row.id):
             moves.append(
                 msg_plural(
                     "%(n)s row with errors for “%(title)s” (the list must be resubmitted)",
                     "%(n)s rows with errors for “%(title)s” (the list must be resubmitted)",
-                    waiting,
+                    invalid_count,
                     title=title,
                 )
             )
@@ -78,7 +77,7 @@ def plan_works_merge(session: Session, act: Actor, *, twin_id: str, kept_id: str
         sa.select(sa.func.count()).select_from(Submission).where(Submission.member_id == twin_id)
     )
     stays = (msg_plural("%(n)s submitted works list", "%(n)s submitted works lists", count),) if count else ()
-    return MergePlan(tuple(refusals), tuple(moves), stays)
+    return MergePlan(tuple(blockers), tuple(moves), stays)
 
 
 def move_member(session: Session, act: Actor, *, twin_id: str, kept_id: str) -> None:
@@ -135,10 +134,7 @@ def _flag_missing(existing: WorkColumns, incoming: WorkColumns) -> list[bool]:
 
     In doubt a work counts as new: a duplicate can be found and removed, but a lost work would go unnoticed.
     """
-    same: dict[Any, list[int]] = {}
-    for position, values in enumerate(_field_tuples(existing)):
-        same.setdefault(values, []).append(position)
-    matches = [same[values].pop() if same.get(values) else None for values in _field_tuples(incoming)]
+    matches = match_identical(existing, incoming, COMPARED_FIELDS)
     matched = set(matches)
     positions: dict[str, list[int]] = {}
     for position, keys in enumerate(_distinctive_keys(existing)):
@@ -157,11 +153,6 @@ def _flag_missing(existing: WorkColumns, incoming: WorkColumns) -> list[bool]:
     return [position is None for position in matches]
 
 
-def _field_tuples(works: WorkColumns) -> Iterator[tuple[Any, ...]]:
-    """Return all field values of each work as a tuple."""
-    return zip(*works.fields.values(), strict=True)
-
-
 def _distinctive_keys(works: WorkColumns) -> list[list[str]]:
     """Return each work's match keys, except those too common in the list to identify a work."""
     keys_per_work = build_match_keys(works)
@@ -174,9 +165,7 @@ def _distinctive_keys(works: WorkColumns) -> list[list[str]]:
 
 def _reopen_as_draft(session: Session, act: Actor, row: WorksList, rows: int) -> None:
     row.state, row.reason = ListState.draft, None
-    row.version += 1
-    totals.store_draft_totals(session, row)
-    row.changed_at = act.at
+    mark_list_changed(row, act)
     log.append(session, act, "works:list:moved", row.id, {"rows": rows, "version": row.version})
 
 

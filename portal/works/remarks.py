@@ -55,7 +55,7 @@ def get_remarks_by_number(session: Session, submission_id: str, *, unsent: bool)
 def list_draft_remarks(session: Session, row: WorksList) -> tuple[Remark, ...]:
     """Return the remarks sent for a reopened list's last submission, compared with the draft."""
     last = _find_submission(session, row.campaign_id, row.member_id)
-    sent = [pair for pair in _load_remarks(session, last.id) if pair[0].sent_at is not None] if last else []
+    sent = _load_sent_remarks(session, last)
     current = _locate_in_draft(session, row, sent) if sent else {}
     return tuple(
         _compare_remarked_work(remark, original, current.get(remark.number)) for remark, original in sent
@@ -65,12 +65,12 @@ def list_draft_remarks(session: Session, row: WorksList) -> tuple[Remark, ...]:
 def list_previous_remarks(session: Session, submission: Submission) -> tuple[Remark, ...]:
     """Return the remarks sent for the previous submission, compared with this one."""
     last = _find_submission(session, submission.campaign_id, submission.member_id, submission.number - 1)
-    sent = [pair for pair in _load_remarks(session, last.id) if pair[0].sent_at is not None] if last else []
+    sent = _load_sent_remarks(session, last)
     later = [remark.later for remark, _row in sent if remark.later is not None]
     query = sa.select(SubmittedWork).where(
         SubmittedWork.submission_id == submission.id, SubmittedWork.number.in_(later)
     )
-    current = {remark.number: (remark.number, to_work_row(remark)) for remark in session.scalars(query)}
+    current = {work.number: (work.number, to_work_row(work)) for work in session.scalars(query)}
     return tuple(
         _compare_remarked_work(remark, original, current.get(remark.later or 0)) for remark, original in sent
     )
@@ -132,10 +132,10 @@ def carry_remarks_forward(session: Session, row: WorksList, submission: Submissi
     located = _locate_in_draft(session, row, remarks)
     order = _row_positions(row)
     query = sa.select(order.c.number, order.c.place).where(
-        order.c.number.in_([number for number, _now in located.values()])
+        order.c.number.in_([number for number, _current in located.values()])
     )
     places = {row.number: row.place for row in session.execute(query)}
-    for remark, _was in remarks:
+    for remark, _original in remarks:
         remark.later = places[located[remark.number][0]] if remark.number in located else None
 
 
@@ -152,7 +152,7 @@ def _locate_in_draft(
     session: Session, row: WorksList, remarks: Sequence[tuple[WorkRemark, WorkRow]]
 ) -> Mapping[int, tuple[int, WorkRow]]:
     """Map each remark's number to its work's draft row number and values, with explicit consent."""
-    remark_by_row = {remark.place: remark.number for remark, _was in remarks if remark.place is not None}
+    remark_by_row = {remark.place: remark.number for remark, _original in remarks if remark.place is not None}
     located = {
         remark_by_row[number]: (number, current)
         for number, current in _load_draft_rows(session, row, DraftWork.number.in_(remark_by_row))
@@ -160,21 +160,21 @@ def _locate_in_draft(
     lost = [(remark.number, original) for remark, original in remarks if remark.place is None]
     if lost:
         titles, codes = (
-            {original.title for _n, original in lost},
-            {original.code for _n, original in lost if original.code},
+            {original.title for _number, original in lost},
+            {original.code for _number, original in lost if original.code},
         )
         candidates = _load_draft_rows(session, row, DraftWork.title.in_(titles) | DraftWork.code.in_(codes))
         numbers, works = (
-            [number for number, _now in candidates],
+            [number for number, _current in candidates],
             WorkColumns.of(current for _number, current in candidates),
         )
         targets = match_imported_works(
-            works, numbers, WorkColumns.of(original for _n, original in lost)
+            works, numbers, WorkColumns.of(original for _number, original in lost)
         ).targets
         current = dict(candidates)
         located |= {
             number: (target, current[target])
-            for (number, _was), target in zip(lost, targets, strict=True)
+            for (number, _original), target in zip(lost, targets, strict=True)
             if target is not None
         }
     return located
@@ -207,3 +207,8 @@ def _load_remarks(session: Session, submission_id: str) -> Sequence[tuple[WorkRe
     query = sa.select(WorkRemark, SubmittedWork).join(SubmittedWork, work)
     rows = session.execute(query.where(WorkRemark.submission_id == submission_id).order_by(WorkRemark.number))
     return [(remark, to_work_row(original)) for remark, original in rows]
+
+
+def _load_sent_remarks(session: Session, submission: Submission | None) -> list[tuple[WorkRemark, WorkRow]]:
+    remarks = _load_remarks(session, submission.id) if submission else ()
+    return [(remark, work) for remark, work in remarks if remark.sent_at is not None]

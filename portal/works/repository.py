@@ -1,4 +1,4 @@
-"""Bulk conversion of works to and from database rows. Private to this package."""
+"""Convert works to and from database rows in bulk, and order them. Private to this package."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core import normalization
 from portal.core.gc_pause import pause_gc
+from portal.works.dto import NumberedRow
 from portal.works.fields.identifiers import Identifier
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import (
@@ -25,6 +26,11 @@ from portal.works.fields.work import (
     details_from_json,
     details_to_json,
     identifiers_from_json,
+)
+from portal.works.models import (
+    DraftWork,
+    SubmittedText,
+    SubmittedWork,
 )
 
 Value = TypeVar("Value", bound=Hashable)
@@ -229,3 +235,31 @@ def iter_canonical_rows(columns: Mapping[str, Sequence[Any]]) -> Iterable[str]:
             f'"kind":{kind},"published":{published},"reading":{reading},"romanised":{romanised},{territory}'
             f'"title":{title},"title_en":{title_en},"title_ja":{title_ja},"url":{url},"year":{year}}}'
         )
+
+
+# --- Ordering ---
+
+
+def primary_key_hint(table: type[DraftWork | SubmittedWork | SubmittedText]) -> sa.ColumnElement[bool]:
+    """Return an always-true condition that makes SQLite scan a list by its primary key.
+
+    Without it, SQLite may choose the title index and look up each row separately. For this package only.
+    """
+    return table.number > 0
+
+
+def order_by_numbers(numbers: Sequence[int], works: Iterable[Any]) -> tuple[NumberedRow, ...]:
+    """Convert stored works to rows in the order of *numbers*. For this package only."""
+    rows = {work.number: to_work_row(work) for work in works}
+    return tuple(NumberedRow(number, rows[number]) for number in numbers if number in rows)
+
+
+def works_order_by(
+    table: type[DraftWork | SubmittedWork], sorted_by: Any, sort: str, *, descending: bool
+) -> list[sa.ColumnElement[Any]]:
+    """Return the ORDER BY clauses for works. *sorted_by* is the column that sorts them by reading."""
+    first = {"number": table.number, "title": sorted_by, "kind": table.kind, "year": table.year}[sort]
+    direction = first.desc() if descending else first.asc()
+    # Only the year can be null. NULLS LAST on the other columns would prevent the use of an index.
+    last = table.number.desc() if descending and sort != "year" else table.number.asc()
+    return [sa.nulls_last(direction) if sort == "year" else direction, last]

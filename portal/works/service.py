@@ -42,12 +42,10 @@ from portal.works.lists.service import (
     delete_row,
     get_draft_page,
     get_draft_works,
-    get_latest_submission,
     get_row,
     get_works_list,
     replace_rows,
     save_row,
-    select_latest_submission,
     undo_last_change,
 )
 from portal.works.lists.uploads import (
@@ -70,7 +68,12 @@ from portal.works.search.service import (
     handle_index_submission,
 )
 from portal.works.submissions.changes import ListChanges, get_list_changes
-from portal.works.submissions.lookup import find_works_by_name
+from portal.works.submissions.latest import (
+    get_latest_submission,
+    get_latest_submissions,
+    get_latest_submissions_for,
+    select_latest_submission,
+)
 from portal.works.submissions.review import (
     accept_submission,
     accept_submissions,
@@ -83,10 +86,8 @@ from portal.works.submissions.review import (
 from portal.works.submissions.service import (
     LIST_SUBMITTED_JOB,
     NOTIFY_CLAIMS_JOB,
-    count_unreviewed,
     count_works_by_consent,
-    get_latest_submissions,
-    get_latest_submissions_for,
+    find_works_by_name,
     get_submission_page,
     get_submission_scope,
     get_submitted_range,
@@ -95,7 +96,6 @@ from portal.works.submissions.service import (
     load_submission_rows,
     load_submitted_titles,
     preview_submission_digests,
-    rows_digest,
     select_unreviewed_count,
     submit_list,
 )
@@ -137,7 +137,6 @@ __all__ = [
     "clean_up_staged_rows",
     "confirm_upload",
     "count_open_claims",
-    "count_unreviewed",
     "count_unsigned_works",
     "count_works_by_consent",
     "delete_row",
@@ -182,7 +181,6 @@ __all__ = [
     "read_works_file",
     "replace_rows",
     "return_submission",
-    "rows_digest",
     "save_column_choices",
     "save_row",
     "save_upload",

@@ -9,14 +9,12 @@ from dataclasses import dataclass
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.campaigns import service as campaigns
-from portal.core.actor import Actor, require_permission
-from portal.core.errors import NotFound
+from portal.core.actor import Actor
 from portal.core.permissions import Permission
 from portal.works.claims.derivation import get_current_submission_ids
 from portal.works.fields.territories import WORLD
 from portal.works.fields.work import WorkKind
-from portal.works.lists.service import read_list
+from portal.works.lists.service import read_list, require_draft_owner
 from portal.works.lists.totals import WorksTotal, get_draft_totals, get_submission_totals
 
 
@@ -51,10 +49,7 @@ def submission_works_stats(session: Session, ids: Sequence[str]) -> WorksStatist
 
 def draft_works_stats(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorksStatistics:
     """Count the works in the member's own draft. Raise `NotFound` for anyone else, including staff."""
-    require_permission(act, Permission.works_read, member_id=member_id)
-    if act.member_id is None and act.person_id is not None:
-        raise NotFound
-    campaigns.get_participant(session, campaign_id, member_id)
+    require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
     row = read_list(session, campaign_id, member_id)
     return _build_stats(() if row is None else get_draft_totals(session, row))
 

@@ -109,7 +109,7 @@ def make_read_upload_handler(files: TempFileStore) -> TaskHandler:
             db.run(uploads.delete_staged_rows, act, upload_id=upload_id)
             raise
 
-        def last(session: Session, act: Actor) -> LazyMessage:
+        def finish(session: Session, act: Actor) -> LazyMessage:
             upload = uploads.save_upload(
                 session,
                 act,
@@ -123,7 +123,7 @@ def make_read_upload_handler(files: TempFileStore) -> TaskHandler:
             )
             return _read_summary_message(upload.rows, upload.left_out)
 
-        return TaskResult(last)
+        return TaskResult(finish)
 
     return read
 
@@ -132,18 +132,18 @@ def _read_and_stage(
     act: Actor,
     scope: Mapping[str, str],
     data: bytes,
-    wanted: WorksImportOptions,
+    options: WorksImportOptions,
     upload_id: str,
     progress: TaskProgress,
 ) -> tuple[spreadsheet.ReadResult, uploads.UploadComparison]:
-    def checked(done: int, total: int) -> None:
+    def report_progress(done: int, total: int) -> None:
         if done == 0:
             progress.step(1)
         progress(done, total)
 
     progress.step(0)
     try:
-        result = spreadsheet.read_works_file(data, checked, wanted)
+        result = spreadsheet.read_works_file(data, report_progress, options)
     except spreadsheet.ReadError as error:
         raise _add_line_number(error) from error
     progress.step(2)
@@ -172,16 +172,16 @@ def _add_line_number(error: spreadsheet.ReadError) -> PortalError:
     return spreadsheet.ReadError(message, line=error.line, column=error.column)
 
 
-def _read_summary_message(rows: int, left_out: int) -> LazyMessage:
+def _read_summary_message(rows: int, invalid_count: int) -> LazyMessage:
     read = msg_plural(
         "%(n)s work found. Check the preview and confirm the import.",
         "%(n)s works found. Check the preview and confirm the import.",
         rows,
     )
-    if not left_out:
+    if not invalid_count:
         return read
-    left = msg_plural("%(n)s row has errors.", "%(n)s rows have errors.", left_out)
-    return msg("%(first)s %(second)s", first=read, second=left)
+    errors = msg_plural("%(n)s row has errors.", "%(n)s rows have errors.", invalid_count)
+    return msg("%(first)s %(second)s", first=read, second=errors)
 
 
 # --- Error report ---
@@ -207,7 +207,7 @@ def enqueue_error_report(session: Session, act: Actor, *, campaign_id: str, memb
 def make_error_report_handler(files: TempFileStore) -> TaskHandler:
     """Return the task handler that writes the error report for the currently pending upload."""
 
-    def remark(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
+    def write_report(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
         preview = db.read(uploads.get_upload_preview, act, **payload)
         _upload, data = db.read(uploads.get_upload_file, act, **payload)
@@ -224,7 +224,7 @@ def make_error_report_handler(files: TempFileStore) -> TaskHandler:
         )
         return TaskResult(lambda _session, _act: message, file)
 
-    return remark
+    return write_report
 
 
 # --- Confirming an upload ---
@@ -257,24 +257,17 @@ def run_confirm_upload(_act: Actor, payload: Mapping[str, Any], progress: TaskPr
     """Confirm an upload entirely in the final transaction, as its rows are already staged."""
     progress.step(0)
 
-    def last(session: Session, act: Actor) -> LazyMessage:
-        number = uploads.confirm_upload(
-            session,
-            act,
-            campaign_id=payload["campaign_id"],
-            member_id=payload["member_id"],
-            shown=payload["shown"],
-            add=payload["add"],
-        )
-        if payload["add"]:
-            return msg_plural(
-                "%(n)s work added or updated.",
-                "%(n)s works added or updated.",
-                number,
-            )
-        return msg_plural("Your list now has %(n)s work.", "Your list now has %(n)s works.", number)
+    def finish(session: Session, act: Actor) -> LazyMessage:
+        return import_message(uploads.confirm_upload(session, act, **payload), add=payload["add"])
 
-    return TaskResult(last)
+    return TaskResult(finish)
+
+
+def import_message(count: int, *, add: bool) -> LazyMessage:
+    """Return the confirmation message for the result of `uploads.confirm_upload`."""
+    if add:
+        return msg_plural("%(n)s work added or updated.", "%(n)s works added or updated.", count)
+    return msg_plural("Your list now has %(n)s work.", "Your list now has %(n)s works.", count)
 
 
 # --- Duplicate detection ---
@@ -301,13 +294,13 @@ def run_duplicate_scan(act: Actor, payload: Mapping[str, Any], progress: TaskPro
     progress.step(0)
     scan = db.read(duplicates.scan_for_duplicates, act, **payload)
 
-    def last(session: Session, _act: Actor) -> LazyMessage:
+    def finish(session: Session, _act: Actor) -> LazyMessage:
         duplicates.save_duplicate_scan(session, scan)
         return msg_plural(
             "%(n)s possible duplicate found.", "%(n)s possible duplicates found.", len(scan.pairs)
         )
 
-    return TaskResult(last)
+    return TaskResult(finish)
 
 
 # --- Submitting ---

@@ -10,7 +10,7 @@ from portal.core.ids import new_id
 from portal.works import service as works
 from portal.works.published_lists import service as published_lists
 from portal.works.published_lists.models import ListMatch
-from portal.works.submissions.service import get_latest_submissions
+from portal.works.submissions.latest import get_latest_submissions
 
 PUBLISHED_LIST = {
     "name": "Open Shelf",

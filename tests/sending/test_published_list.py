@@ -20,7 +20,7 @@ from portal.works import service as works
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import KIND_LABELS, WorkKind, WorkRow
 from portal.works.published_lists import service
-from portal.works.published_lists.results import list_results
+from portal.works.published_lists.service import list_results
 from tests.application.small_app import client_of, submit
 from tests.dashboard.test_stats import record_statements
 from tests.identity.pages import small_app

@@ -69,9 +69,9 @@ class ClaimHistory:
         self._shares: Counter[tuple[str | None, str]] = Counter()
         self.given_up: dict[str, set[str]] = defaultdict(set)
         """The fingerprints of the rows that each member has disclaimed, by member ID."""
-        self._earlier = False
+        self._has_legacy_decisions = False
         for position, decision in enumerate(decisions):
-            self._earlier |= decision.row_keys is None
+            self._has_legacy_decisions |= decision.row_keys is None
             for key in (
                 {_LEGACY_PREFIX + decision.key}
                 if decision.row_keys is None
@@ -87,7 +87,11 @@ class ClaimHistory:
     def names(self, shared: SharedWork) -> tuple[str, ...]:
         """Return a work's own key, then its legacy key if needed. Row fingerprints are not included."""
         key = key_hash(shared.key)
-        return (key, _LEGACY_PREFIX + key_hash(legacy_claim_key(shared.rows))) if self._earlier else (key,)
+        return (
+            (key, _LEGACY_PREFIX + key_hash(legacy_claim_key(shared.rows)))
+            if self._has_legacy_decisions
+            else (key,)
+        )
 
     def _find(self, member_id: str | None, keys: Iterable[str]) -> ClaimDecision | None:
         matches = [self._latest[member_id, key] for key in keys if (member_id, key) in self._latest]
@@ -265,12 +269,16 @@ def _log_decisions(
     act: Actor,
     verb: str,
     campaign_id: str,
-    said: Mapping[str, object],
-    more: Mapping[str, object],
+    decisions_by_key: Mapping[str, object],
+    details: Mapping[str, object],
 ) -> None:
     """Log the decisions. Only a digest of their content is logged, because shares are confidential."""
-    keys = list(said)
+    keys = list(decisions_by_key)
     for start in range(0, len(keys), _LOG_BATCH_SIZE):
         batch = keys[start : start + _LOG_BATCH_SIZE]
-        payload = {**more, "works": batch, "said": digest_of({key: said[key] for key in batch})}
+        payload = {
+            **details,
+            "works": batch,
+            "said": digest_of({key: decisions_by_key[key] for key in batch}),
+        }
         log.append(session, act, f"works:claim:{verb}", campaign_id, payload)

@@ -19,8 +19,8 @@ from portal.works.claims.decisions import split_fingerprint
 from portal.works.claims.derivation import derive_member_claims
 from portal.works.dto import SubmissionView, WorkClaim
 from portal.works.models import Submission
+from portal.works.submissions.latest import get_latest_submissions_for
 from portal.works.submissions.overlaps import filter_submitted_keys
-from portal.works.submissions.service import get_latest_submissions_for
 
 
 def notify_new_claims(act: Actor, payload: Mapping[str, Any]) -> None:
@@ -31,7 +31,7 @@ def notify_new_claims(act: Actor, payload: Mapping[str, Any]) -> None:
     submission_id = payload["submission_id"]
     campaign_id, counts = db.read(_find_new_claims, act, submission_id=submission_id)
     if counts:
-        db.run(_queue_emails, act, submission_id=submission_id, campaign_id=campaign_id, asked=counts)
+        db.run(_queue_emails, act, submission_id=submission_id, campaign_id=campaign_id, counts=counts)
 
 
 def _find_new_claims(session: Session, _act: Actor, *, submission_id: str) -> tuple[str, Mapping[str, int]]:
@@ -55,9 +55,9 @@ def list_answering_people(
 
 
 def _queue_emails(
-    session: Session, act: Actor, *, submission_id: str, campaign_id: str, asked: Mapping[str, int]
+    session: Session, act: Actor, *, submission_id: str, campaign_id: str, counts: Mapping[str, int]
 ) -> None:
-    for member_id, count in asked.items():
+    for member_id, count in counts.items():
         notify_people(
             session,
             act,
@@ -87,8 +87,8 @@ def _count_new_claims(
     keys = {
         claim.key: {
             key
-            for previous_keys in claim.found_by[submission.member_id]
-            for key in split_fingerprint(previous_keys)
+            for fingerprint in claim.found_by[submission.member_id]
+            for key in split_fingerprint(fingerprint)
         }
         for claim in claims
     }
@@ -97,7 +97,7 @@ def _count_new_claims(
     for claim in claims:
         last = max(
             (latest[member_id] for member_id in claim.rows),
-            key=lambda member_id: (member_id.submitted_at, member_id.id),
+            key=lambda view: (view.submitted_at, view.id),
         )
         if (
             last.id == submission.id

@@ -20,11 +20,8 @@ from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.lists.service import load_draft_works
 from portal.works.matching.diff import match_list_versions
 from portal.works.models import ListState, Submission, WorksList
-from portal.works.submissions.service import (
-    get_latest_submissions,
-    load_rows_by_submission,
-    load_submission_rows,
-)
+from portal.works.submissions.latest import get_latest_submissions
+from portal.works.submissions.service import load_rows_by_submission, load_submission_rows
 
 Restrictions = Mapping[str, Mapping[int, frozenset[str]]]
 """By submission ID and work number: `REMOVED`, a narrower `WorkListing`, or the fields to leave blank."""

@@ -331,9 +331,8 @@ def _get_member_claims(session: Session, derived: DerivedClaims, member_id: str)
 def _iter_disclaimed_claims(session: Session, derived: DerivedClaims, member_id: str) -> Iterable[WorkClaim]:
     """Yield a claim for each work that the member has disclaimed and is now alone in listing."""
     answers = {member_id: NOT_OURS}
-    for fingerprint, row in {
-        row_fingerprint(row): row for row in _find_disclaimed_rows(session, derived, member_id).values()
-    }.items():
+    rows = {row_fingerprint(row): row for row in _find_disclaimed_rows(session, derived, member_id).values()}
+    for fingerprint, row in rows.items():
         yield WorkClaim(
             key_hash(fingerprint),
             {member_id: row},

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from fractions import Fraction
 from typing import Final
 
@@ -35,6 +35,7 @@ from portal.works.fields.identifiers import (
     Identifier,
     IdentifierScheme,
     InvalidIdentifierError,
+    dedupe_identifiers,
     parse_identifier,
     parse_prefixed_identifier,
 )
@@ -139,9 +140,9 @@ def parse_cell_text(column: WorkField, cell: str) -> str:
     return cleaned
 
 
-def _is_blank(given: str) -> bool:
+def _is_blank(text: str) -> bool:
     """Return True for an empty cell or a placeholder, in a column in which "NA" cannot be Namibia."""
-    return not given.strip() or given in {"NA", "na"} or is_placeholder(given)
+    return not text.strip() or text in {"NA", "na"} or is_placeholder(text)
 
 
 _URL: Final = re.compile(r"https?://[^\s/?#\"'<>]+[^\s\"'<>]*")
@@ -187,20 +188,17 @@ _WORD_WITH_NOTE: Final = re.compile(r"([^(（]+)[(（]([^()（）]+)[)）]")
 def _find_kind(text: str) -> WorkKind | None:
     """Look up a word, its singular, or either part of a text such as ``Film (short)`` or アニメ（TV）."""
     word = fold_text(text)
-    if (
-        kind := _KINDS.get(word)
-        or _KINDS.get(word.removesuffix("s"))
-        or _KINDS.get(word.removesuffix("作品"))
-    ):
-        return kind
+    for form in (word, word.removesuffix("s"), word.removesuffix("作品")):
+        if form in _KINDS:
+            return _KINDS[form]
     if (match := _WORD_WITH_NOTE.fullmatch(text)) and (kind := _find_kind(match[1])):
         return (_find_kind(match[2]) or kind) if kind is WorkKind.other else kind
     return None
 
 
-def _fold_answer(given: str) -> str:
+def _fold_answer(answer: str) -> str:
     """Fold a yes-or-no answer. Keep the marks that negate or question a word, as in 公開× or "yes?"."""
-    text = given.replace("\ufe0f", "")  # Selects the emoji form of a mark.
+    text = answer.replace("\ufe0f", "")  # Selects the emoji form of a mark.
     has_mark = any(char in "?？" or unicodedata.category(char) in {"Sm", "So"} for char in text)
     return text.strip() if has_mark else fold_text(text)
 
@@ -332,7 +330,7 @@ def parse_ownership_share(given: str, *, percent: bool = False) -> Fraction | No
 # --- Multi-valued cells ---
 
 _SPACES = re.compile(r"\s+")
-_IN_BRACKETS = re.compile(r"(?P<text>.+?)\s*[\[［【](?P<about>[^\[\]［］【】]+)[\]］】]", re.DOTALL)
+_IN_BRACKETS = re.compile(r"(?P<text>.+?)\s*[\[［【](?P<annotations>[^\[\]［］【】]+)[\]］】]", re.DOTALL)
 """Square brackets only: parentheses can be part of a name or title, as in ``Cowboy Bebop (TV)``."""
 _TITLE_SEPARATOR = re.compile(r"(?<!\\)\||\n")
 _NAME_SEPARATOR = re.compile(r"(?<!\\)[|;；]|\n")
@@ -352,19 +350,19 @@ def _split_annotations(entry: str) -> tuple[str, list[str]]:
         return entry, []
     return match["text"], [
         annotation.strip()
-        for annotation in re.split(r"[、，]|(?<![0-9]),|,(?![0-9])", match["about"])
+        for annotation in re.split(r"[、，]|(?<![0-9]),|,(?![0-9])", match["annotations"])
         if annotation.strip()
     ]
 
 
-def _split_names(given: str) -> Iterable[str]:
-    if _is_blank(given):
+def _split_names(text: str) -> Iterable[str]:
+    if _is_blank(text):
         return ()
-    if is_ditto(given):
-        raise CellError(msg("“%(text)s” refers to another row. Enter the names in full.", text=given))
-    if "|" not in given:
-        given = CO_OWNER_SEPARATOR.sub(lambda match: "\n" if match["separator"] else match[0], given)
-    return _split_entries(given, _NAME_SEPARATOR)
+    if is_ditto(text):
+        raise CellError(msg("“%(text)s” refers to another row. Enter the names in full.", text=text))
+    if "|" not in text:
+        text = CO_OWNER_SEPARATOR.sub(lambda match: "\n" if match["separator"] else match[0], text)
+    return _split_entries(text, _NAME_SEPARATOR)
 
 
 def parse_creators(given: str) -> tuple[str, ...]:
@@ -398,13 +396,13 @@ def parse_co_owners(given: str) -> tuple[CoOwner, ...]:
 def _parse_co_owner(entry: str) -> CoOwner:
     """Parse one co-owner. Other bracketed text is part of the name: 霧島映像（旧・霧島映画）."""
     name, annotations = _split_annotations(entry)
-    part, agrees = None, None
+    share, agrees = None, None
     for word in annotations:
         if fold_text(word) in _AGREES:
             agrees = _AGREES[fold_text(word)]
-        elif (part := parse_share(word)) is None:
+        elif (share := parse_share(word)) is None:
             return CoOwner(entry)
-    return CoOwner(name, part, agrees) if annotations else CoOwner(entry)
+    return CoOwner(name, share, agrees) if annotations else CoOwner(entry)
 
 
 _TAG = re.compile(r"([a-z]{2,3})(?:-[a-z0-9]{2,8}){0,3}", re.IGNORECASE)
@@ -500,18 +498,3 @@ _PARTS = re.compile(r"[|;\n；、，]|,(?=\s)|\s/\s")
 _ALL_PARTS = re.compile(r"[|;\n；、，,]|\s/\s")
 _WITH_COMMAS: Final = frozenset({None, IdentifierScheme.doi})
 """Schemes that are not split at every comma, because a DOI can contain commas."""
-
-
-def dedupe_identifiers(found: Iterable[Identifier]) -> tuple[Identifier, ...]:
-    """Remove duplicate identifiers, however they are formatted."""
-    items = tuple(found)
-    if len(items) < 2:
-        return items
-    return tuple(_index_by_key(items).values())
-
-
-def _index_by_key(items: tuple[Identifier, ...]) -> Mapping[str, Identifier]:
-    unique: dict[str, Identifier] = {}
-    for identifier in items:
-        unique.setdefault(identifier.key, identifier)
-    return unique

@@ -3,19 +3,14 @@
 from __future__ import annotations
 
 import tomllib
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import Path
 from typing import Final
 
-from portal.core.i18n.messages import LazyMessage
-from portal.lib.tables.header import HEADER_SEARCH_ROWS, find_header
-from portal.lib.tables.headings import HeadingMatcher
 from portal.lib.tables.headings import normalize_header as normalize_header  # noqa: PLC0414 - re-export
-from portal.lib.tables.mapping import map_columns
 from portal.lib.tables.report import ImportReport
-from portal.lib.tables.schema import TableField, TableSchema
 from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
 
 
@@ -160,52 +155,3 @@ class ColumnMapping:
 
 SavedColumnChoices = Mapping[str, WorkField | None]
 """Saved column choices, keyed by `normalize_header` name. None means that the column is ignored."""
-
-
-# --- Header lookups without values. Importing uses `portal.works.fields.schema.WORKS_SCHEMA` instead. ---
-
-_HEADINGS_SCHEMA: Final = TableSchema(
-    "works",
-    [
-        TableField(
-            column,
-            LazyMessage(column),
-            list_synonyms("columns", column) + list_synonyms("weak_columns", column),
-        )
-        for column in WorkField
-    ],
-    required=[TITLE_FIELDS],
-    max_rows=0,
-    max_bytes=0,
-)
-
-
-def field_for_header(name: str) -> WorkField | None:
-    """Return the field for the header *name*, which may be bilingual (``題名 / Title``), or None."""
-    return map_header_row(0, [name]).columns[0]
-
-
-def find_mapping(
-    rows: Sequence[Sequence[str]], remembered: SavedColumnChoices | None = None
-) -> ColumnMapping | None:
-    """Find the header row among the first 25 and map its columns. Return None if none names a title."""
-    width = max(map(len, rows), default=0)
-    padded = [(*row, *[""] * (width - len(row))) for row in rows[:HEADER_SEARCH_ROWS]]
-    header = find_header(HeadingMatcher(_HEADINGS_SCHEMA, remembered or {}), padded)
-    if header is None:
-        return None
-    index = header.index
-    mapping = map_header_row(index, rows[index], rows[index - 1] if index else (), remembered)
-    return mapping if mapping.has_title else None
-
-
-def map_header_row(
-    number: int, row: Sequence[str], above: Sequence[str] = (), remembered: SavedColumnChoices | None = None
-) -> ColumnMapping:
-    """Map the columns using *row* as the header. An unknown name is retried with the cell *above*."""
-    names = tuple(name.strip() for name in row)
-    upper = [*above, *[""] * len(row)][: len(row)]
-    keys = map_columns(
-        HeadingMatcher(_HEADINGS_SCHEMA, remembered or {}), names, upper, [()] * len(row)
-    ).fields
-    return ColumnMapping(number, names, tuple(WorkField(key) if key else None for key in keys))

@@ -12,8 +12,8 @@ from typing import Final
 
 def detect_scheme(text: str) -> str | None:
     """Return the scheme whose name or URL prefixes *text*, or None."""
-    for scheme, named in _NAME_PREFIXES.items():
-        if named.match(text) or (scheme in _URL_PREFIXES and _URL_PREFIXES[scheme].match(text)):
+    for scheme, prefix in _NAME_PREFIXES.items():
+        if prefix.match(text) or (scheme in _URL_PREFIXES and _URL_PREFIXES[scheme].match(text)):
             return scheme
     bare = _DOI_URL.sub("", text)
     return "eidr" if bare.startswith("10.5240/") else "doi" if bare.startswith("10.") else None
@@ -22,12 +22,12 @@ def detect_scheme(text: str) -> str | None:
 def extract_identifier(scheme: str, text: str) -> str:
     """Normalize *text* to NFKC and strip what precedes and follows the number."""
     text = unicodedata.normalize("NFKC", text).strip()
-    if named := _NAME_PREFIXES[scheme].match(text):
-        text = text[named.end() :]
+    if prefix := _NAME_PREFIXES[scheme].match(text):
+        text = text[prefix.end() :]
     if scheme in {"doi", "eidr"}:
         return _DOI_URL.sub("", text)  # A DOI can contain brackets or any other character.
-    if scheme in _URL_PREFIXES and (address := _URL_PREFIXES[scheme].match(text)):
-        return re.split(r"-00$|[/?#]", text[address.end() :], maxsplit=1)[0]
+    if scheme in _URL_PREFIXES and (url := _URL_PREFIXES[scheme].match(text)):
+        return re.split(r"-00$|[/?#]", text[url.end() :], maxsplit=1)[0]
     text = text.replace("ー", "-") if re.search(r"[0-9A-Z]ー[0-9A-Z]", text) else text  # Typed for a hyphen.
     if scheme == "isbn":
         text = _BOOK_CODE.sub("", text)
@@ -36,9 +36,11 @@ def extract_identifier(scheme: str, text: str) -> str:
     return _NOTE.sub("", text)
 
 
-def _compile_prefix(names: str, about: str = r"code|number|no\.?|id") -> re.Pattern[str]:
+def _compile_prefix(names: str, suffixes: str = r"code|number|no\.?|id") -> re.Pattern[str]:
     """Compile a pattern for a scheme prefix, as in ``ISRC JP-…``, ``JANコード：49…`` or ``urn:isbn:978…``."""
-    return re.compile(rf"(?:urn:)?(?:{names})(?:作品)?(?:コード|番号|\s*(?:{about}))?[\s:=#]*", re.IGNORECASE)
+    return re.compile(
+        rf"(?:urn:)?(?:{names})(?:作品)?(?:コード|番号|\s*(?:{suffixes}))?[\s:=#]*", re.IGNORECASE
+    )
 
 
 _NAME_PREFIXES: Final = {
@@ -62,8 +64,8 @@ _NAME_PREFIXES: Final = {
 }
 _DOI_URL: Final = re.compile(r"^(?:https?://(?:dx\.|www\.)?doi\.org/|doi:\s*)", re.IGNORECASE)
 _URL_PREFIXES: Final = {
-    scheme: re.compile(rf"https?://(?:{place})", re.IGNORECASE)
-    for scheme, place in {
+    scheme: re.compile(rf"https?://(?:{pattern})", re.IGNORECASE)
+    for scheme, pattern in {
         "issn": r"portal\.issn\.org/resource/issn/",
         "isni": r"(?:www\.)?isni\.org/(?:isni/)?",
         "wikidata": r"(?:www\.|m\.)?wikidata\.org/(?:wiki|entity)/",

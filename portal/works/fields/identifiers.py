@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 from types import ModuleType
@@ -192,9 +192,9 @@ def _parse_bare_identifier(scheme: IdentifierScheme, plain: str) -> Identifier:
                 scheme=SCHEME_NAMES[scheme],
             )
         ) from error
+    except InvalidIdentifierError:
+        raise
     except (ValidationError, ValueError) as error:
-        if isinstance(error, InvalidIdentifierError):
-            raise
         raise _format_error(scheme, plain) from error
 
 
@@ -240,12 +240,12 @@ def _checksum_error(scheme: IdentifierScheme, text: str) -> InvalidIdentifierErr
 def _make_stdnum_parser(
     module: ModuleType, *, checked: bool
 ) -> Callable[[IdentifierScheme, str], Identifier]:
-    def check_one(scheme: IdentifierScheme, text: str) -> Identifier:
+    def parse(scheme: IdentifierScheme, text: str) -> Identifier:
         compact: str = module.validate(_compact(text))
         written = module.format(compact) if hasattr(module, "format") else compact
         return Identifier(scheme, written, checked)
 
-    return check_one
+    return parse
 
 
 def _parse_isbn(scheme: IdentifierScheme, text: str) -> Identifier:
@@ -291,7 +291,7 @@ def _parse_iswc(scheme: IdentifierScheme, text: str) -> Identifier:
     if not re.fullmatch(r"T[0-9]{10}", compact):
         raise _format_error(scheme, text)
     digits = [int(c) for c in compact[1:]]
-    total = 1 + sum(place * digit for place, digit in enumerate(digits[:9], start=1))
+    total = 1 + sum(position * digit for position, digit in enumerate(digits[:9], start=1))
     if (10 - total % 10) % 10 != digits[9]:
         raise InvalidChecksum
     n = compact[1:]
@@ -310,13 +310,13 @@ def _make_catalogue_parser(pattern: str) -> Callable[[IdentifierScheme, str], Id
     """Return a parser for catalogue numbers that match *pattern*."""
     form = re.compile(pattern)
 
-    def check_one(scheme: IdentifierScheme, text: str) -> Identifier:
+    def parse(scheme: IdentifierScheme, text: str) -> Identifier:
         compact = _compact(text)
         if not form.fullmatch(compact):
             raise _format_error(scheme, text)
         return Identifier(scheme, compact, checked=False)
 
-    return check_one
+    return parse
 
 
 def _parse_ndl(scheme: IdentifierScheme, text: str) -> Identifier:
@@ -380,3 +380,14 @@ _PARSERS: Final[dict[IdentifierScheme, Callable[[IdentifierScheme, str], Identif
     IdentifierScheme.asin: _parse_asin,
     IdentifierScheme.registration: _parse_registration,
 }
+
+
+def dedupe_identifiers(found: Iterable[Identifier]) -> tuple[Identifier, ...]:
+    """Remove duplicate identifiers, however they are formatted."""
+    identifiers = tuple(found)
+    if len(identifiers) < 2:
+        return identifiers
+    unique: dict[str, Identifier] = {}
+    for identifier in identifiers:
+        unique.setdefault(identifier.key, identifier)
+    return tuple(unique.values())

@@ -17,7 +17,7 @@ from portal.works.fields.columns import load_synonyms
 WORLD: Final = "001"
 """The UN M.49 code for the whole world, as used by CLDR."""
 
-MAX_TERRITORIES: Final = 250
+
 _MAX_EXCEPTIONS: Final = 50
 """A list that lacks at most this many countries is written as "worldwide except …"."""
 

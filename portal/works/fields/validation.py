@@ -17,7 +17,7 @@ from portal.lib.pdf.text.font_fallback import are_chars_printable
 from portal.works.fields import cell_parsers
 from portal.works.fields.cell_parsers import CellError
 from portal.works.fields.columns import TITLE_FIELDS, WorkField
-from portal.works.fields.identifiers import Identifier, IdentifierScheme
+from portal.works.fields.identifiers import Identifier, IdentifierScheme, dedupe_identifiers
 from portal.works.fields.work import WORK_FIELD_NAMES, WorkKind, WorkRow
 
 Value = TypeVar("Value", bound=Hashable)
@@ -112,14 +112,27 @@ def parse_work_columns(
     """
     valid = [True] * len(lines)
 
-    def reject(index: int, column: WorkField, sentence: LazyMessage) -> None:
+    def reject(index: int, column: WorkField, message: LazyMessage) -> None:
         if warn is not None and column not in ESSENTIAL_FIELDS:
-            warn(index, column, sentence)
+            warn(index, column, message)
         else:
             valid[index] = False
-            report(index, column, sentence)
+            report(index, column, message)
 
     texts = {column: _clean_column(column, column_cells, reject) for column, column_cells in cells.items()}
+    works = _build_works(texts, lines, parsers or {}, reject, valid)
+    _validate_cross_fields(works, reject)
+    return works, valid
+
+
+def _build_works(
+    texts: Mapping[WorkField, Sequence[str]],
+    lines: Sequence[int],
+    parsers: Mapping[WorkField, Callable[[str], Any]],
+    reject: CellErrorReporter,
+    valid: Sequence[bool],
+) -> WorkColumns:
+    """Parse the cleaned *texts*. A missing title is reported only for rows that are still *valid*."""
     blanks = [""] * len(lines)
 
     def texts_of(column: WorkField) -> Sequence[str]:
@@ -127,7 +140,7 @@ def parse_work_columns(
 
     def parse_column(column: WorkField, rule: Callable[[str], Value], empty: Value) -> list[Value]:
         return (
-            _parse_column(column, texts_of(column), (parsers or {}).get(column, rule), empty, reject)
+            _parse_column(column, texts_of(column), parsers.get(column, rule), empty, reject)
             if column in texts
             else [empty] * len(lines)
         )
@@ -138,7 +151,7 @@ def parse_work_columns(
         for index, title in enumerate(titles):
             if not title and valid[index]:
                 reject(index, WorkField.title_main, msg("Enter a title."))
-    works = WorkColumns(
+    return WorkColumns(
         {
             "title": titles,
             "title_ja": title_ja,
@@ -167,8 +180,6 @@ def parse_work_columns(
             "creators": parse_column(WorkField.creators, cell_parsers.parse_creators, ()),
         }
     )
-    _validate_cross_fields(works, reject)
-    return works, valid
 
 
 def parse_work_row(
@@ -177,7 +188,7 @@ def parse_work_row(
     """Parse one work from its cells. If any is invalid, pass the errors to *report* and return None."""
     columns = {column: (cell,) for column, cell in cells.items()}
     works, valid = parse_work_columns(
-        columns, (line,), lambda _place, column, sentence: report(column, sentence)
+        columns, (line,), lambda _index, column, message: report(column, message)
     )
     return works[0] if valid[0] else None
 
@@ -250,10 +261,10 @@ def _collect_identifiers(
     if len(columns) == 1:
         return columns[0]
     return [
-        cell_parsers.dedupe_identifiers(
-            identifier for cell_identifiers in of_work for identifier in cell_identifiers
+        dedupe_identifiers(
+            identifier for cell_identifiers in cells_of_work for identifier in cell_identifiers
         )
-        for of_work in zip(*columns, strict=True)
+        for cells_of_work in zip(*columns, strict=True)
     ]
 
 

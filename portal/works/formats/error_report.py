@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import io
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -12,6 +11,7 @@ from portal.core.i18n.messages import msg
 from portal.lib.spreadsheets.formulas import escape_formula
 from portal.lib.spreadsheets.reader import Grid, ReadOptions, open_table
 from portal.works.formats.spreadsheet import MAX_ROWS, RowProblem
+from portal.works.formats.spreadsheet_export import write_safe_csv
 
 ERROR_COLUMN_HEADER: Final = msg("Problems to fix")
 
@@ -52,7 +52,9 @@ def write_error_report(
             "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
             "xlsx",
         )
-    return ErrorReportFile(_write_csv(_annotate_rows(remarks, grid), how.separator or ","), "text/csv", "csv")
+    return ErrorReportFile(
+        write_safe_csv(_annotate_rows(remarks, grid), how.separator or ","), "text/csv", "csv"
+    )
 
 
 def _annotate_rows(remarks: Sequence[str], grid: Grid) -> Iterable[tuple[str, ...]]:
@@ -61,13 +63,6 @@ def _annotate_rows(remarks: Sequence[str], grid: Grid) -> Iterable[tuple[str, ..
     if not grid.lengths:
         return rows
     return (row[: length + 1] for row, length in zip(rows, grid.lengths, strict=True))
-
-
-def _write_csv(rows: Iterable[Sequence[str]], separator: str) -> bytes:
-    text = io.StringIO(newline="")
-    writer = csv.writer(text, delimiter=separator, lineterminator="\r\n")
-    writer.writerows([escape_formula(cell) for cell in row] for row in rows)
-    return b"\xef\xbb\xbf" + text.getvalue().encode()
 
 
 def _write_xlsx(remarks: Sequence[str], grid: Grid) -> bytes:

@@ -11,9 +11,10 @@ from __future__ import annotations
 
 import io
 import re
+import unicodedata
 import zipfile
 import zlib
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import compress
 from statistics import median_low
@@ -25,18 +26,23 @@ from portal.lib.spreadsheets.notices import Notice
 from portal.lib.spreadsheets.reader import MAX_BYTES, ReadError, ReadOptions
 from portal.lib.spreadsheets.table import Grid
 from portal.lib.tables.choices import ImportChoices
-from portal.lib.tables.reader import map_table, open_source
+from portal.lib.tables.headings import Exactness, HeadingMatcher
+from portal.lib.tables.reader import MappedTable, map_table, open_source
 from portal.lib.tables.report import ImportReport
+from portal.lib.tables.values.text import is_negation
+from portal.works.fields.cell_parsers import CellError, parse_listing
 from portal.works.fields.columns import (
     COLUMN_HEADERS,
     ColumnMapping,
     SavedColumnChoices,
     WorkField,
+    load_synonyms,
+    normalize_header,
 )
 from portal.works.fields.schema import MAX_ROWS, WORKS_SCHEMA
 from portal.works.fields.validation import WorkColumns
+from portal.works.fields.work import WorkListing
 from portal.works.formats.column_rules import ResolvedColumns, resolve_columns, restrict_listings
-from portal.works.formats.listing_columns import find_listing_mark, find_restrictions
 from portal.works.formats.progress import RowProgressCallback, ignore_progress, iter_with_progress
 from portal.works.formats.row_validation import (
     MAX_INVALID_ROWS,
@@ -175,8 +181,6 @@ class ReadResult:
 
 VALIDATION_BATCH_SIZE: Final = 10_000
 """Rows validated per batch."""
-RAW_PREVIEW_ROWS: Final = 12
-"""Number of raw rows from the top of a file that the preview shows."""
 
 
 def is_small_file(data: bytes) -> bool:
@@ -199,9 +203,9 @@ def is_small_file(data: bytes) -> bool:
         return True  # The file is unreadable, so report that without starting a task.
 
 
-def _count_sheet_rows(archive: zipfile.ZipFile, name: str, most: int) -> int:
+def _count_sheet_rows(archive: zipfile.ZipFile, name: str, max_size: int) -> int:
     with archive.open(name) as sheet:
-        text = sheet.read(most)
+        text = sheet.read(max_size)
     return text.count(b"<row") + text.count(b"<table:table-row")
 
 
@@ -295,3 +299,55 @@ _CONFIDENTIAL_MARKS: Final = frozenset(
     )
     for spelling in (word, word.capitalize(), word.title(), word.upper())
 )
+
+
+# --- Works that a second listing column restricts, such as "Confidential" beside "Listing" ---
+
+_NEGATED_HEADINGS: Final = tuple(load_synonyms("negated_columns"))
+_CLEAR_HEADINGS: Final = frozenset(load_synonyms("columns")).difference(_NEGATED_HEADINGS)
+_NOT_CONFIDENTIAL: Final = frozenset(
+    {"no", "n", "false", "0", "-", "ー", "×", "✕", "✗", "☐", "いいえ", "public", "公開"}
+)
+"""The answers under "Confidential" that restrict nothing. "x" is absent, because it can be a tick."""
+
+
+def find_restrictions(grid: Grid, table: MappedTable) -> Iterator[tuple[int, WorkListing, str, str]]:
+    """Yield (row index, listing, heading, text) for each restricting cell of an unmapped listing column."""
+    matcher, layout = HeadingMatcher(WORKS_SCHEMA, {}), table.layout
+    for position, (heading, key) in enumerate(zip(layout.headings, layout.fields, strict=True)):
+        matches = [match for match in matcher.match(heading) if match.key == WorkField.consent]
+        if key or not matches:
+            continue
+        name = normalize_header(heading)
+        is_clear = matches[0].exactness < Exactness.weak
+        is_negated = (
+            name not in _CLEAR_HEADINGS
+            and matches[0].exactness is not Exactness.weak
+            and (name.startswith(_NEGATED_HEADINGS) or name.endswith(_NEGATED_HEADINGS))
+        )
+        column = grid.columns[position]
+        listings = {text: _read_cell(text, is_negated=is_negated, is_clear=is_clear) for text in set(column)}
+        texts = dict(zip(grid.lines, column, strict=True))
+        for index, line in enumerate(table.lines):
+            if (listing := listings[texts[line]]) is not WorkListing.public:
+                yield index, listing, heading, texts[line]
+
+
+def find_listing_mark(cells: Sequence[str]) -> str:
+    """Return the first value of a column that holds only a few short answers, such as yes and no."""
+    texts = [text for text in dict.fromkeys(cells) if text.strip()]
+    are_answers = len(texts) <= 4 and all(re.fullmatch(r"[01]|\D{1,5}", text) for text in texts)
+    return texts[0] if texts and are_answers else ""
+
+
+def _read_cell(text: str, *, is_negated: bool, is_clear: bool) -> WorkListing:
+    """Return the widest listing that a cell allows. Unknown words count only under a clear heading."""
+    word = unicodedata.normalize("NFKC", text).casefold().strip()
+    if not word:
+        return WorkListing.public
+    if is_negated:
+        return WorkListing.public if word in _NOT_CONFIDENTIAL or is_negation(text) else WorkListing.withheld
+    try:
+        return parse_listing(word) or WorkListing.public
+    except CellError:
+        return WorkListing.withheld if is_clear else WorkListing.public

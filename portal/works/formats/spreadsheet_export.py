@@ -11,17 +11,20 @@ from typing import Final
 from portal.lib.spreadsheets.formulas import escape_formula
 from portal.lib.spreadsheets.writer import write_workbook
 from portal.works.fields.columns import COLUMN_HEADERS, WorkField
-from portal.works.fields.identifiers import SCHEME_NAMES, IdentifierScheme
+from portal.works.fields.identifiers import IdentifierScheme
 from portal.works.fields.territories import format_territories
 from portal.works.fields.work import WorkRow, escape_cell_entries, format_share
 from portal.works.formats.progress import RowProgressCallback, ignore_progress, iter_with_progress
 
 
-def write_safe_csv(rows: Iterable[Sequence[str | int]]) -> bytes:
+def write_safe_csv(rows: Iterable[Sequence[str | int]], separator: str = ",") -> bytes:
     """Write any table, header row first, as CSV (UTF-8 with BOM, CRLF) with formulas escaped."""
-    return _encode_csv(
+    text = io.StringIO(newline="")
+    writer = csv.writer(text, delimiter=separator, lineterminator="\r\n")
+    writer.writerows(
         [escape_formula(cell) if isinstance(cell, str) else cell for cell in row] for row in rows
     )
+    return text.getvalue().encode("utf-8-sig")
 
 
 EXPORTED_COLUMNS: Final = tuple(
@@ -32,30 +35,27 @@ EXPORTED_COLUMNS: Final = tuple(
 
 def template_csv(language: str) -> bytes:
     """Return an empty works list as CSV, with a UTF-8 BOM so that spreadsheets display it correctly."""
-    return _encode_csv([_header_row(language)])
+    return write_safe_csv([_header_row(language)])
 
 
 def write_csv(rows: Sequence[WorkRow], language: str, told: RowProgressCallback = ignore_progress) -> bytes:
     """Write works as CSV (UTF-8 with BOM, CRLF, formulas escaped) that `read_works_file` can import."""
-    return _encode_csv(
-        chain([_header_row(language)], (_escaped_cells(row) for row in iter_with_progress(rows, told)))
-    )
+    return write_safe_csv(chain([_header_row(language)], map(_list_cells, iter_with_progress(rows, told))))
 
 
 def write_xlsx(rows: Sequence[WorkRow], language: str, told: RowProgressCallback = ignore_progress) -> bytes:
     """Write works as a workbook. Every cell is text, so none can be a formula."""
-    return write_workbook(
-        "works", _header_row(language), (_escaped_cells(row) for row in iter_with_progress(rows, told))
-    )
+    escaped_rows = (list(map(escape_formula, _list_cells(row))) for row in iter_with_progress(rows, told))
+    return write_workbook("works", _header_row(language), escaped_rows)
 
 
 def _header_row(language: str) -> list[str]:
     return [COLUMN_HEADERS[column][1 if language == "ja" else 0] for column in EXPORTED_COLUMNS]
 
 
-def _escaped_cells(row: WorkRow) -> list[str]:
+def _list_cells(row: WorkRow) -> list[str]:
     cells = work_to_cells(row)
-    return [escape_formula(cells[column]) for column in EXPORTED_COLUMNS]
+    return [cells[column] for column in EXPORTED_COLUMNS]
 
 
 def work_to_cells(row: WorkRow) -> Mapping[WorkField, str]:
@@ -84,13 +84,5 @@ def work_to_cells(row: WorkRow) -> Mapping[WorkField, str]:
         WorkField.reserved: {True: "yes", False: "no", None: ""}[row.reserved],
         WorkField.reservation: row.reservation,
         WorkField.creators: " | ".join(escape_cell_entries(row.creators)),
-        WorkField.identifiers: " | ".join(
-            f"{SCHEME_NAMES[identifier.scheme]} {identifier.value}" for identifier in row.identifiers
-        ),
+        WorkField.identifiers: " | ".join(map(str, row.identifiers)),
     }
-
-
-def _encode_csv(rows: Iterable[Sequence[str | int]]) -> bytes:
-    text = io.StringIO(newline="")
-    csv.writer(text, lineterminator="\r\n").writerows(rows)
-    return b"\xef\xbb\xbf" + text.getvalue().encode()

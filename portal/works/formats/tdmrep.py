@@ -70,14 +70,14 @@ def group_by_site(addresses: Iterable[str]) -> tuple[TdmSite, ...]:
     )
 
 
-def _split_url(address: str) -> tuple[str, str, str] | None:
+def _split_url(url: str) -> tuple[str, str, str] | None:
     """Split a URL into scheme, server and path pattern. Return None if it is invalid.
 
     Patterns match by prefix. A URL that ends in a slash covers everything beneath it; any other covers only
     that page, so that ``/works/1`` does not reserve ``/works/12``.
     """
     try:
-        parts = urlsplit(address)
+        parts = urlsplit(url)
         host = (parts.hostname or "").encode("idna").decode("ascii")
         port = parts.port
     except ValueError:  # Includes IDNA encoding errors.
@@ -126,11 +126,11 @@ def build_tdmrep_archive(addresses: Iterable[str], holder: TdmRightsHolder, lang
 def build_reproducible_zip(files: Mapping[str, bytes]) -> bytes:
     """Pack files into a reproducible ZIP archive. All users can read the unpacked files."""
     out = io.BytesIO()
-    with zipfile.ZipFile(out, "w", zipfile.ZIP_DEFLATED) as into:
+    with zipfile.ZipFile(out, "w", zipfile.ZIP_DEFLATED) as archive:
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)
             entry.create_system, entry.external_attr = 3, 0o100644 << 16  # Unix; the default mode is 0600.
-            into.writestr(entry, data, zipfile.ZIP_DEFLATED)
+            archive.writestr(entry, data, zipfile.ZIP_DEFLATED)
     return out.getvalue()
 
 
@@ -139,9 +139,9 @@ def _dump_json(value: Any) -> str:
 
 
 def _build_readme(servers: Sequence[TdmSite], language: str) -> str:
-    addresses = "\n".join(f"{site.origin}/{path}" for site in servers for path in (RULES_PATH, POLICY_PATH))
-    first, where, *others = (paragraph.render(language) for paragraph in _README_PARAGRAPHS)
-    return "\n\n".join((first, where, addresses, *others)) + "\n"
+    urls = "\n".join(f"{site.origin}/{path}" for site in servers for path in (RULES_PATH, POLICY_PATH))
+    first, instruction, *others = (paragraph.render(language) for paragraph in _README_PARAGRAPHS)
+    return "\n\n".join((first, instruction, urls, *others)) + "\n"
 
 
 _README_PARAGRAPHS: Final = (

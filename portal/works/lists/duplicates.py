@@ -21,11 +21,10 @@ from portal.works.fields.work import WorkRow
 from portal.works.lists import undo
 from portal.works.lists.service import (
     count_rows,
-    find_list,
+    find_own_list,
     load_draft_works,
     mark_list_changed,
     open_list_for_editing,
-    require_draft_owner,
 )
 from portal.works.matching import fuzzy
 from portal.works.matching.merge import merge_work_rows
@@ -74,8 +73,7 @@ class DuplicateScanResult:
 
 def list_duplicate_works(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> DuplicatesView:
     """Return possible duplicates in the member's own draft, except pairs marked as distinct."""
-    require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
-    row = find_list(session, campaign_id, member_id)
+    row = find_own_list(session, act, Permission.works_read, campaign_id, member_id)
     if row is None:
         return DuplicatesView((), 0, looked=True, current=True)
     current = True
@@ -97,9 +95,12 @@ def needs_background_scan(session: Session, row: WorksList) -> bool:
 
 
 def _find_pairs(numbers: Sequence[int], works: WorkColumns) -> Iterator[DuplicatePair]:
-    for first, second, score, why in fuzzy.find_duplicate_pairs(works):
+    for first, second, score, reason in fuzzy.find_duplicate_pairs(works):
         yield DuplicatePair(
-            NumberedRow(numbers[first], works[first]), NumberedRow(numbers[second], works[second]), score, why
+            NumberedRow(numbers[first], works[first]),
+            NumberedRow(numbers[second], works[second]),
+            score,
+            reason,
         )
 
 
@@ -127,18 +128,17 @@ def _recheck_pairs(
 
 def pair_digest(one: WorkRow, other: WorkRow) -> str:
     """Return the key of a pair marked as distinct. It changes with any title, kind, year or code."""
-    named = (
+    values = (
         [row.title, row.title_ja, row.title_en, row.kind.value, row.year, row.code] for row in (one, other)
     )
-    return digest_of(sorted(named, key=repr))
+    return digest_of(sorted(values, key=repr))
 
 
 def scan_for_duplicates(
     session: Session, act: Actor, *, campaign_id: str, member_id: str
 ) -> DuplicateScanResult:
     """Scan a long list, for `save_duplicate_scan` to store. This can take many seconds."""
-    require_draft_owner(session, act, Permission.works_edit, campaign_id, member_id)
-    row = find_list(session, campaign_id, member_id)
+    row = find_own_list(session, act, Permission.works_edit, campaign_id, member_id)
     if row is None:
         raise NotFound
     distinct_pairs = _load_distinct_pairs(session, member_id)

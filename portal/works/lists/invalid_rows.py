@@ -30,8 +30,7 @@ def list_invalid_rows(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, page: int = 1
 ) -> tuple[tuple[InvalidRowView, ...], int]:
     """Return a page (one-based) of 50 invalid rows of the member's own draft, and their total."""
-    lists.require_draft_owner(session, act, Permission.works_edit, campaign_id, member_id)
-    row = lists.find_list(session, campaign_id, member_id)
+    row = lists.find_own_list(session, act, Permission.works_edit, campaign_id, member_id)
     if row is None:
         return (), 0
     page_rows = session.scalars(
@@ -50,8 +49,7 @@ def get_invalid_row(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, number: int
 ) -> InvalidRowView:
     """Return an invalid row with the draft's work that it would replace, or raise `NotFound`."""
-    lists.require_draft_owner(session, act, Permission.works_edit, campaign_id, member_id)
-    row = lists.find_list(session, campaign_id, member_id)
+    row = lists.find_own_list(session, act, Permission.works_edit, campaign_id, member_id)
     if row is None:
         raise NotFound
     view = _to_view(lists.load_invalid_row(session, row, number))

@@ -46,8 +46,7 @@ def list_missing_readings(
     session: Session, act: Actor, *, campaign_id: str, member_id: str, after: int = 0
 ) -> MissingReadingsPage:
     """Return the next works without a reading in the member's own draft, after row number *after*."""
-    lists.require_draft_owner(session, act, Permission.works_edit, campaign_id, member_id)
-    draft_list = lists.find_list(session, campaign_id, member_id)
+    draft_list = lists.find_own_list(session, act, Permission.works_edit, campaign_id, member_id)
     if draft_list is None:
         return MissingReadingsPage((), None)
     query = sa.select(DraftWork.number, DraftWork.title, DraftWork.title_ja).where(
@@ -98,10 +97,10 @@ def save_readings(
     return len(numbers)
 
 
-def _validate_readings(given: Mapping[int, str]) -> dict[int, str]:
+def _validate_readings(readings_by_number: Mapping[int, str]) -> dict[int, str]:
     texts: dict[int, str] = {}
     problems: list[FieldError] = []
-    for number, text in given.items():
+    for number, text in readings_by_number.items():
         try:
             texts[number] = cell_parsers.parse_cell_text(WorkField.reading, text)
         except cell_parsers.CellError as error:

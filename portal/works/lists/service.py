@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from datetime import datetime
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -20,7 +19,7 @@ from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.works import remarks
-from portal.works.dto import ListView, NumberedRow, RowsPage, SubmissionView, UploadView
+from portal.works.dto import ListView, NumberedRow, RowsPage, UploadView
 from portal.works.fields.columns import WorkField
 from portal.works.fields.validation import WorkColumns, parse_work_row
 from portal.works.fields.work import WorkListing, WorkRow
@@ -31,14 +30,20 @@ from portal.works.models import (
     DraftWork,
     InvalidRow,
     ListState,
-    Submission,
-    SubmittedText,
-    SubmittedWork,
     UndoRecord,
     Upload,
     WorksList,
 )
-from portal.works.repository import insert_works, raw_work_columns, to_work_row, works_from_raw_rows
+from portal.works.repository import (
+    insert_works,
+    order_by_numbers,
+    primary_key_hint,
+    raw_work_columns,
+    to_work_row,
+    works_from_raw_rows,
+    works_order_by,
+)
+from portal.works.submissions.latest import get_latest_submission
 
 DRAFT_PAGE_SIZE: Final = 50
 DEFAULT_CONSENT: Final = WorkListing.addressee
@@ -50,7 +55,8 @@ DEFAULT_CONSENT: Final = WorkListing.addressee
 
 def get_works_list(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> ListView:
     """Return a member's list. Raise `NotFound` unless the actor belongs to that member or is staff."""
-    _require_reader(session, act, campaign_id, member_id)
+    require_permission(act, Permission.works_read, member_id=member_id)
+    campaigns.get_participant(session, campaign_id, member_id)
     return _load_list_view(session, campaign_id, member_id, for_staff=act.is_staff)
 
 
@@ -170,10 +176,10 @@ def _load_draft_page(
         where.append(DraftWork.kind == kind)
     if only is not None:
         where.append(DraftWork.number.in_(only))
-    keyed = [*where, primary_key_hint(DraftWork)]
+    by_primary_key = [*where, primary_key_hint(DraftWork)]
     is_filtered = len(where) > 1
     if is_filtered:
-        total = session.scalar(sa.select(sa.func.count()).select_from(DraftWork).where(*keyed)) or 0
+        total = session.scalar(sa.select(sa.func.count()).select_from(DraftWork).where(*by_primary_key)) or 0
     else:
         total = _count_draft_works(session, row)
     pages = max(1, -(-total // DRAFT_PAGE_SIZE))
@@ -185,7 +191,9 @@ def _load_draft_page(
         return RowsPage(tuple(map(NumberedRow, (work.number for work in works), rows)), page, pages, total)
     order = works_order_by(DraftWork, DraftWork.sorted_by, sort, descending=descending)
     # Select the numbers first, which are indexed in order or cheap to sort, then load only 50 full rows.
-    query = sa.select(DraftWork.number).where(*(where if sort == "title" else keyed)).order_by(*order)
+    query = (
+        sa.select(DraftWork.number).where(*(where if sort == "title" else by_primary_key)).order_by(*order)
+    )
     numbers = session.scalars(query.limit(DRAFT_PAGE_SIZE).offset(offset)).all()
     chosen = session.scalars(
         sa.select(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number.in_(numbers))
@@ -200,24 +208,9 @@ def _draft_rows_query(list_id: str, offset: int) -> sa.Executable:
     return query.order_by(DraftWork.number).limit(DRAFT_PAGE_SIZE).offset(offset)
 
 
-def primary_key_hint(table: type[DraftWork | SubmittedWork | SubmittedText]) -> sa.ColumnElement[bool]:
-    """Return an always-true condition that makes SQLite scan a list by its primary key.
-
-    Without it, SQLite may choose the title index and look up each row separately. For this package only.
-    """
-    return table.number > 0
-
-
-def order_by_numbers(numbers: Sequence[int], works: Iterable[Any]) -> tuple[NumberedRow, ...]:
-    """Convert stored works to rows in the order of *numbers*. For this package only."""
-    rows = {work.number: to_work_row(work) for work in works}
-    return tuple(NumberedRow(number, rows[number]) for number in numbers if number in rows)
-
-
 def get_row(session: Session, act: Actor, *, campaign_id: str, member_id: str, number: int) -> NumberedRow:
     """Return one row of the member's own draft, or raise `NotFound`."""
-    require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
-    row = find_list(session, campaign_id, member_id)
+    row = find_own_list(session, act, Permission.works_read, campaign_id, member_id)
     work = session.get(DraftWork, (row.id, number)) if row is not None else None
     if work is None:
         raise NotFound
@@ -226,8 +219,7 @@ def get_row(session: Session, act: Actor, *, campaign_id: str, member_id: str, n
 
 def get_draft_works(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorkColumns:
     """Return all rows of the member's own draft in order, for exports."""
-    require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
-    row = find_list(session, campaign_id, member_id)
+    row = find_own_list(session, act, Permission.works_read, campaign_id, member_id)
     return WorkColumns.of(()) if row is None else load_draft_works(session, row.id)[1]
 
 
@@ -355,69 +347,7 @@ def undo_last_change(session: Session, act: Actor, *, campaign_id: str, member_i
     log.append(session, act, "works:list:undone", row.id, {"version": row.version})
 
 
-def works_order_by(
-    table: type[DraftWork | SubmittedWork], sorted_by: Any, sort: str, *, descending: bool
-) -> list[sa.ColumnElement[Any]]:
-    """Return the ORDER BY clauses for works. *sorted_by* is the column that sorts them by reading."""
-    first = {"number": table.number, "title": sorted_by, "kind": table.kind, "year": table.year}[sort]
-    direction = first.desc() if descending else first.asc()
-    # Only the year can be null. NULLS LAST on the other columns would prevent the use of an index.
-    last = table.number.desc() if descending and sort != "year" else table.number.asc()
-    return [sa.nulls_last(direction) if sort == "year" else direction, last]
-
-
 # --- Internals ---
-
-
-def get_latest_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionView | None:
-    """Return the member's latest submission, or None.
-
-    A returned submission keeps that state until the next one is made.
-    """
-    row = db.first_or_none(_latest_submission_query(session, campaign_id, member_id))
-    return None if row is None else to_submission_view(row, row.state or ListState.submitted)
-
-
-def select_latest_submission(campaign_id: str, member_id: sa.ColumnElement[str]) -> sa.Select[int, datetime]:
-    """Select the size and time of the latest submission by the member in column *member_id*, as a subquery.
-
-    An entry that was merged into another still has submissions, but no list, and yields no row.
-    """
-    has_list = sa.exists().where(
-        WorksList.campaign_id == campaign_id, WorksList.member_id == Submission.member_id
-    )
-    return (
-        sa.select(Submission.count, Submission.submitted_at)
-        .where(Submission.campaign_id == campaign_id, Submission.member_id == member_id, has_list)
-        .order_by(Submission.number.desc())
-        .limit(1)
-    )
-
-
-def select_submissions_with_state(campaign_id: str) -> sa.Select[Submission, ListState]:
-    """Select the campaign's submissions, each with its list's state (None if the list is gone)."""
-    same_list = (WorksList.campaign_id == Submission.campaign_id) & (
-        WorksList.member_id == Submission.member_id
-    )
-    return (
-        sa.select(Submission, WorksList.state)
-        .outerjoin(WorksList, same_list)
-        .where(Submission.campaign_id == campaign_id)
-    )
-
-
-@db.prepared_query
-def _latest_submission_query(campaign_id: str, member_id: str) -> sa.Executable:
-    query = select_submissions_with_state(campaign_id).where(Submission.member_id == member_id)
-    return query.order_by(Submission.number.desc()).limit(1)
-
-
-def to_submission_view(row: Submission, state: ListState) -> SubmissionView:
-    """Build the view of a list's latest submission, given the list's *state*."""
-    now = ListState.returned if state is ListState.draft else state
-    return SubmissionView(
-        row.id, row.campaign_id, row.member_id, row.number, row.digest, row.count, now, row.submitted_at
-    )
 
 
 def lock_works_list(session: Session, campaign_id: str, member_id: str) -> WorksList:
@@ -451,8 +381,8 @@ def max_row_number(session: Session, list_id: str) -> int:
 
 def count_invalid_rows(session: Session, list_id: str) -> int:
     """Return the number of invalid rows waiting to be fixed."""
-    waiting = sa.select(sa.func.count()).select_from(InvalidRow).where(InvalidRow.list_id == list_id)
-    return session.scalar(waiting) or 0
+    query = sa.select(sa.func.count()).select_from(InvalidRow).where(InvalidRow.list_id == list_id)
+    return session.scalar(query) or 0
 
 
 def load_invalid_row(session: Session, row: WorksList, number: int) -> InvalidRow:
@@ -461,11 +391,6 @@ def load_invalid_row(session: Session, row: WorksList, number: int) -> InvalidRo
     if invalid_row is None:
         raise NotFound
     return invalid_row
-
-
-def _require_reader(session: Session, act: Actor, campaign_id: str, member_id: str) -> None:
-    require_permission(act, Permission.works_read, member_id=member_id)
-    campaigns.get_participant(session, campaign_id, member_id)
 
 
 def require_draft_owner(
@@ -479,6 +404,14 @@ def require_draft_owner(
     if act.member_id is None and act.person_id is not None:
         raise NotFound
     campaigns.get_participant(session, campaign_id, member_id)
+
+
+def find_own_list(
+    session: Session, act: Actor, permission: Permission, campaign_id: str, member_id: str
+) -> WorksList | None:
+    """Call `require_draft_owner`, and return the list, or None if nothing has been added to it yet."""
+    require_draft_owner(session, act, permission, campaign_id, member_id)
+    return find_list(session, campaign_id, member_id)
 
 
 def open_list_for_editing(

@@ -17,7 +17,7 @@ from portal.works.models import DraftWork, InvalidRow, StagedWork, UndoRecord, W
 
 _STAGED = StagedWork.__table__.columns
 _WORK = DraftWork.__table__.columns
-_COPIED_COLUMNS = [
+COPIED_COLUMNS = [
     column.name for column in _STAGED if column.name not in {"upload_id", "number", "target", "same"}
 ]
 
@@ -41,9 +41,9 @@ def save_undo_point(
     chosen = sa.select(
         sa.literal(snapshot_id, type_=_STAGED["upload_id"].type),
         _WORK["number"],
-        *(_WORK[name] for name in _COPIED_COLUMNS),
+        *(_WORK[name] for name in COPIED_COLUMNS),
     ).where(_WORK["list_id"] == row.id, taken)
-    session.execute(sa.insert(StagedWork).from_select(["upload_id", "number", *_COPIED_COLUMNS], chosen))
+    session.execute(sa.insert(StagedWork).from_select(["upload_id", "number", *COPIED_COLUMNS], chosen))
     session.add(
         UndoRecord(
             list_id=row.id,
@@ -92,13 +92,13 @@ def restore_undo_point(session: Session, row: WorksList) -> None:
     chosen = sa.select(
         sa.literal(row.id, type_=_WORK["list_id"].type),
         _STAGED["number"],
-        *(_STAGED[n] for n in _COPIED_COLUMNS),
+        *(_STAGED[n] for n in COPIED_COLUMNS),
     ).where(_STAGED["upload_id"] == last.kept_id)
     restored_numbers = sa.select(_STAGED["number"]).where(_STAGED["upload_id"] == last.kept_id)
     session.execute(
         sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number.in_(restored_numbers))
     )
-    session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *_COPIED_COLUMNS], chosen))
+    session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *COPIED_COLUMNS], chosen))
     if last.added_from == 1:
         remarks.clear_remark_positions(session, row)
     if last.to_mend is not None:

@@ -48,12 +48,12 @@ from portal.works.lists import undo
 from portal.works.lists.service import (
     count_rows,
     find_list,
+    find_own_list,
     load_draft_works,
     lock_or_create_list,
     mark_list_changed,
     max_row_number,
     open_list_for_editing,
-    require_draft_owner,
     require_list_capacity,
     to_upload_view,
 )
@@ -194,8 +194,7 @@ def get_upload_preview(
 
     Raise `NotFound` if no upload is pending.
     """
-    require_draft_owner(session, act, Permission.works_upload, campaign_id, member_id)
-    row, upload = _get_pending_upload(session, campaign_id, member_id)
+    row, upload = _get_pending_upload(session, act, campaign_id, member_id)
     content = _unpack_content(upload)
     sample = sa.select(StagedWork).where(StagedWork.upload_id == upload.upload_id)
     return UploadPreview(
@@ -227,8 +226,7 @@ def get_upload_file(
     session: Session, act: Actor, *, campaign_id: str, member_id: str
 ) -> tuple[UploadView, bytes | None]:
     """Return the pending upload and its bytes, which are None if it is in the temporary file store."""
-    require_draft_owner(session, act, Permission.works_upload, campaign_id, member_id)
-    _row, upload = _get_pending_upload(session, campaign_id, member_id)
+    _row, upload = _get_pending_upload(session, act, campaign_id, member_id)
     return to_upload_view(upload), upload.file
 
 
@@ -269,7 +267,7 @@ def confirm_upload(
     """
     require_permission(act, Permission.works_upload, member_id=member_id)
     row = open_list_for_editing(session, act, campaign_id, member_id)
-    _row, upload = _get_pending_upload(session, campaign_id, member_id)
+    _row, upload = _get_pending_upload(session, act, campaign_id, member_id)
     if upload.upload_id != shown:
         raise StaleDataError(msg("The preview has changed. Review it before you confirm."))
     if upload.version != row.version and count_rows(session, row.id):
@@ -308,25 +306,25 @@ def confirm_upload(
 def _copy_staged_rows(session: Session, upload_id: str, list_id: str, before: int, *, add: bool) -> None:
     """Copy the staged rows into the list, within the database."""
     work, staged = DraftWork.__table__.columns, StagedWork.__table__.columns
-    same = [column.name for column in staged if column.name not in {"upload_id", "number", "target", "same"}]
+
     number = staged["number"] + before
     chosen = sa.select(
         sa.literal(list_id, type_=work["list_id"].type),
         sa.func.coalesce(staged["target"], number) if add else number,
-        *(staged[name] for name in same),
+        *(staged[name] for name in undo.COPIED_COLUMNS),
     ).where(staged["upload_id"] == upload_id)
     if add:
         chosen = chosen.where(~staged["same"])
-    session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *same], chosen))
+    session.execute(sa.insert(DraftWork).from_select(["list_id", "number", *undo.COPIED_COLUMNS], chosen))
 
 
 def _delete_superseded_invalid_rows(
     session: Session, row: WorksList, upload: Upload, unread: Sequence[Mapping[str, Any]] | None
 ) -> None:
     """Delete earlier invalid rows that the new file has again, valid or not; all if *unread* is None."""
-    waiting = session.scalars(sa.select(InvalidRow).where(InvalidRow.list_id == row.id)).all()
-    if unread is not None and waiting:
-        names = {_raw_row_key(invalid_row.cells) for invalid_row in waiting}
+    invalid_rows = session.scalars(sa.select(InvalidRow).where(InvalidRow.list_id == row.id)).all()
+    if unread is not None and invalid_rows:
+        names = {_raw_row_key(invalid_row.cells) for invalid_row in invalid_rows}
         staged = sa.select(StagedWork.code, StagedWork.title).where(
             StagedWork.upload_id == upload.upload_id,
             sa.or_(StagedWork.code.in_(names), StagedWork.title.in_(names)),
@@ -334,8 +332,10 @@ def _delete_superseded_invalid_rows(
         resubmitted = {name for staged_row in session.execute(staged) for name in staged_row} | {
             _raw_row_key(entry["cells"]) for entry in unread
         }
-        waiting = [invalid_row for invalid_row in waiting if _raw_row_key(invalid_row.cells) in resubmitted]
-    for invalid_row in waiting:
+        invalid_rows = [
+            invalid_row for invalid_row in invalid_rows if _raw_row_key(invalid_row.cells) in resubmitted
+        ]
+    for invalid_row in invalid_rows:
         session.delete(invalid_row)
     session.flush()
 
@@ -357,8 +357,7 @@ def _store_invalid_rows(session: Session, row: WorksList, unread: Sequence[Mappi
 
 def discard_upload(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> None:
     """Discard the pending upload, leaving the list unchanged."""
-    require_draft_owner(session, act, Permission.works_upload, campaign_id, member_id)
-    row = find_list(session, campaign_id, member_id)
+    row = find_own_list(session, act, Permission.works_upload, campaign_id, member_id)
     if row is not None:
         _delete_upload(session, row)
 
@@ -452,8 +451,10 @@ def _mapping_from_json(value: Sequence[Any]) -> ColumnMapping:
     )
 
 
-def _get_pending_upload(session: Session, campaign_id: str, member_id: str) -> tuple[WorksList, Upload]:
-    row = find_list(session, campaign_id, member_id)
+def _get_pending_upload(
+    session: Session, act: Actor, campaign_id: str, member_id: str
+) -> tuple[WorksList, Upload]:
+    row = find_own_list(session, act, Permission.works_upload, campaign_id, member_id)
     upload = session.get(Upload, row.id) if row is not None else None
     if row is None or upload is None:
         raise NotFound(msg("No uploaded file is awaiting confirmation."))

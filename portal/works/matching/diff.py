@@ -8,9 +8,8 @@ from dataclasses import dataclass
 from difflib import SequenceMatcher
 from typing import Any, Final
 
-from portal.works.fields.cell_parsers import dedupe_identifiers
 from portal.works.fields.columns import WorkField
-from portal.works.fields.identifiers import IdentifierScheme
+from portal.works.fields.identifiers import IdentifierScheme, dedupe_identifiers
 from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WORK_FIELD_NAMES, WorkKind, WorkRow
 from portal.works.matching.keys import are_certainly_different, build_match_keys
@@ -65,7 +64,7 @@ def match_imported_works(
     """
     if not there or not given:
         return ImportMatches(given, (None,) * len(given), (False,) * len(given))
-    matches = _match_identical(
+    matches = match_identical(
         there, given, [name for name in COMPARED_FIELDS if _specifies_field(name, columns)]
     )
     by_title = not {WorkField.kind, WorkField.published} <= columns
@@ -102,16 +101,16 @@ def _match_remaining(
     by_title: bool,
 ) -> None:
     """Match by key those of the imported works at *indexes* that have no entry in *matches* yet."""
-    left = sorted(set(range(len(existing))) - set(matches))
+    unmatched = sorted(set(range(len(existing))) - set(matches))
     new = [index for index in indexes if matches[index] is None]
-    if left and new:
+    if unmatched and new:
         positions = _match_by_keys(
-            WorkColumns.of(existing[position] for position in left),
+            WorkColumns.of(existing[position] for position in unmatched),
             WorkColumns.of(imported[index] for index in new),
             by_title=by_title,
         )
         for index, position in zip(new, positions, strict=True):
-            matches[index] = None if position is None else left[position]
+            matches[index] = None if position is None else unmatched[position]
 
 
 def _match_completed(existing: WorkColumns, imported: WorkColumns, matches: list[int | None]) -> None:
@@ -153,7 +152,7 @@ def _restore_ignored_cells(
     return WorkColumns(fields)
 
 
-def _match_identical(existing: WorkColumns, imported: WorkColumns, names: Sequence[str]) -> list[int | None]:
+def match_identical(existing: WorkColumns, imported: WorkColumns, names: Sequence[str]) -> list[int | None]:
     """Return, for each imported work, the index of an unused existing work equal in these fields."""
     indexes_by_values: dict[tuple[Any, ...], list[int]] = {}
     for index, row in enumerate(zip(*(existing.fields[name] for name in names), strict=True)):
@@ -258,12 +257,12 @@ def changed_fields(before: WorkRow, after: WorkRow) -> tuple[str, ...]:
 def diff_works(before: WorkColumns, after: WorkColumns) -> tuple[WorkDifference, ...]:
     """Return the differences between two versions of a list: changed and new works, then removed ones."""
     targets = match_list_versions(before, after)
-    same = [before.fields[name] for name in COMPARED_FIELDS], [after.fields[name] for name in COMPARED_FIELDS]
+    columns = [(before.fields[name], after.fields[name]) for name in COMPARED_FIELDS]
     changes = []
     for position, target in enumerate(targets):
         if target is None:
             changes.append(WorkDifference(None, after[position]))
-        elif any(old[target] != new[position] for old, new in zip(*same, strict=True)):
+        elif any(old[target] != new[position] for old, new in columns):
             old, row = before[target], after[position]
             changes.append(WorkDifference(old, row, changed_fields(old, row)))
     matched = set(targets)
@@ -280,54 +279,54 @@ def match_list_versions(before: WorkColumns, after: WorkColumns) -> list[int | N
     year was corrected is matched by title, and one whose title was corrected by position and title
     similarity.
     """
-    targets = _match_identical(before, after, COMPARED_FIELDS)  # This usually matches nearly all works.
-    left = sorted(set(range(len(before))) - set(targets))
+    targets = match_identical(before, after, COMPARED_FIELDS)  # This usually matches nearly all works.
+    unmatched = sorted(set(range(len(before))) - set(targets))
     new = [position for position, target in enumerate(targets) if target is None]
-    if left and new:
+    if unmatched and new:
         unmatched_before, unmatched_after = (
-            WorkColumns.of(before[index] for index in left),
+            WorkColumns.of(before[index] for index in unmatched),
             WorkColumns.of(after[position] for position in new),
         )
         for position, target in zip(
-            new, match_imported_works(unmatched_before, left, unmatched_after).targets, strict=True
+            new, match_imported_works(unmatched_before, unmatched, unmatched_after).targets, strict=True
         ):
             targets[position] = target
-        _match_leniently(before, after, targets, set(left) - set(targets))
+        _match_leniently(before, after, targets, set(unmatched) - set(targets))
     return targets
 
 
 def _match_leniently(
-    before: WorkColumns, after: WorkColumns, targets: list[int | None], gone: set[int]
+    before: WorkColumns, after: WorkColumns, targets: list[int | None], unmatched: set[int]
 ) -> None:
-    """Match works that share no key with their old version. *gone* holds the unmatched old indexes."""
+    """Match works that share no key with their old version. *unmatched* holds the old indexes left."""
     by_title: dict[str, list[int]] = {}
-    for index in sorted(gone):
+    for index in sorted(unmatched):
         by_title.setdefault(title_key(before.fields["title"][index]), []).append(index)
     for position, target in enumerate(targets):
         if target is None:
-            alike = by_title.get(title_key(after.fields["title"][position]), [])
+            same_title = by_title.get(title_key(after.fields["title"][position]), [])
             match = next(
                 (
                     index
-                    for index in alike
-                    if index in gone and not are_distinct_works(before[index], after[position])
+                    for index in same_title
+                    if index in unmatched and not are_distinct_works(before[index], after[position])
                 ),
                 None,
             )
             if match is None:
-                match = _match_by_position(before, after, targets, gone, position)
+                match = _match_by_position(before, after, targets, unmatched, position)
             if match is not None:
                 targets[position] = match
-                gone.discard(match)
+                unmatched.discard(match)
 
 
 def _match_by_position(
-    before: WorkColumns, after: WorkColumns, targets: Sequence[int | None], gone: set[int], place: int
+    before: WorkColumns, after: WorkColumns, targets: Sequence[int | None], unmatched: set[int], position: int
 ) -> int | None:
     """Return the old work that followed the same neighbour, if it could be this work."""
-    neighbour = targets[place - 1] if place else -1
-    at = None if neighbour is None else neighbour + 1
-    return at if at in gone and is_title_correction(before[at], after[place]) else None
+    neighbour = targets[position - 1] if position else -1
+    index = None if neighbour is None else neighbour + 1
+    return index if index in unmatched and is_title_correction(before[index], after[position]) else None
 
 
 def is_title_correction(before: WorkRow, after: WorkRow) -> bool:

@@ -48,12 +48,12 @@ class SimilarPair(NamedTuple):
 def find_duplicate_pairs(works: WorkColumns) -> tuple[SimilarPair, ...]:
     """Return likely duplicates: certain ones in list order, then the others by decreasing similarity."""
     keys = build_match_keys(works)
-    sure = {}
+    certain = {}
     for pair in find_repeated_rows(works):
         common = next(key for key in keys[pair[0]] if key in keys[pair[1]])
-        if why := _describe_shared_key(common, works[pair[0]], works[pair[1]]):
-            sure[pair] = SimilarPair(*pair, 100, why)
-    return (*sure.values(), *find_similar_titles(works, besides=sure.keys()))
+        if reason := _describe_shared_key(common, works[pair[0]], works[pair[1]]):
+            certain[pair] = SimilarPair(*pair, 100, reason)
+    return (*certain.values(), *find_similar_titles(works, besides=certain.keys()))
 
 
 def score_similarity(one: WorkRow, other: WorkRow) -> tuple[int, LazyMessage] | None:
@@ -143,16 +143,20 @@ _STOPWORDS: Final = frozenset(("a", "an", "and", "of", "the", "to", "in", "on", 
 
 def _iter_similar_titles(titles: dict[str, set[int]]) -> Iterator[tuple[str, str, int]]:
     """Yield title pairs that reach `MIN_TITLE_SIMILARITY`, and pair each repeated title with itself."""
-    named = {
-        title: title.replace(" ", "") for title, places in titles.items() if len(places) <= MAX_ROWS_PER_TITLE
+    unspaced = {
+        title: title.replace(" ", "")
+        for title, positions in titles.items()
+        if len(positions) <= MAX_ROWS_PER_TITLE
     }
-    yield from ((title, title, 100) for title in named if len(titles[title]) > 1)
-    if len(named) < 2:
+    yield from ((title, title, 100) for title in unspaced if len(titles[title]) > 1)
+    if len(unspaced) < 2:
         return
-    grams = {title: {text[n : n + 2] for n in range(max(1, len(text) - 1))} for title, text in named.items()}
+    grams = {
+        title: {text[n : n + 2] for n in range(max(1, len(text) - 1))} for title, text in unspaced.items()
+    }
     count = Counter(chain.from_iterable(grams.values()))
     index: dict[str, list[str]] = defaultdict(list)
-    for title, text in named.items():
+    for title, text in unspaced.items():
         for gram in sorted(grams[title], key=lambda bigram: (count[bigram], bigram))[
             : _bigrams_needed(len(text))
         ]:
@@ -162,7 +166,7 @@ def _iter_similar_titles(titles: dict[str, set[int]]) -> Iterator[tuple[str, str
         for pair in combinations(candidates, 2) if len(candidates) <= MAX_TITLES_PER_BIGRAM else ():
             if pair not in seen:
                 seen.add(pair)
-                score = ratio(named[pair[0]], named[pair[1]], score_cutoff=MIN_TITLE_SIMILARITY)
+                score = ratio(unspaced[pair[0]], unspaced[pair[1]], score_cutoff=MIN_TITLE_SIMILARITY)
                 if score and _is_typo(*pair):
                     yield *pair, int(score)
 
@@ -170,8 +174,10 @@ def _iter_similar_titles(titles: dict[str, set[int]]) -> Iterator[tuple[str, str
 def _is_typo(first: str, second: str) -> bool:
     """Return True if titles differ only within words. An extra or different word means another work."""
     words = [first.split(), second.split()]
-    left = ["".join(w for w in words[n] if w not in words[1 - n] and w not in _STOPWORDS) for n in (0, 1)]
-    return left == ["", ""] or ratio(*left) >= MIN_WORD_SIMILARITY
+    differing = [
+        "".join(w for w in words[n] if w not in words[1 - n] and w not in _STOPWORDS) for n in (0, 1)
+    ]
+    return differing == ["", ""] or ratio(*differing) >= MIN_WORD_SIMILARITY
 
 
 def _bigrams_needed(length: int) -> int:
@@ -180,13 +186,13 @@ def _bigrams_needed(length: int) -> int:
     With S = `MIN_TITLE_SIMILARITY`, a similar title is at most (200 - S) / S times as long, and each inserted
     or deleted character destroys two bigrams.
     """
-    spoilt = (
+    max_edits = (
         (100 - MIN_TITLE_SIMILARITY)
         / 100
         * length
         * (1 + (200 - MIN_TITLE_SIMILARITY) / MIN_TITLE_SIMILARITY)
     )
-    return 2 * int(spoilt) + 1
+    return 2 * int(max_edits) + 1
 
 
 def _iter_index_pairs(titles: dict[str, set[int]], first: str, second: str) -> Iterator[tuple[int, int]]:

@@ -211,8 +211,8 @@ def _have_different_seasons(first: WorkRow, second: WorkRow) -> bool:
 _SEASON: Final = re.compile("第[0-9]+[期部]")
 
 
-def _get_host(address: str) -> str:
-    return re.split(r"[/?]", address, maxsplit=1)[0]
+def _get_host(url_key: str) -> str:
+    return re.split(r"[/?]", url_key, maxsplit=1)[0]
 
 
 # --- Matching ---
@@ -236,41 +236,52 @@ def find_shared_works(
     index = _index_rows_by_key(rows, keys_per_work, told)
     parent = list(range(len(rows)))
     shared_keys: dict[int, list[str]] = defaultdict(list)
-    for key, places in index.items():
-        for first, second in _iter_matching_pairs(rows, key, places) if len(places) > 1 else ():
+    for key, row_positions in index.items():
+        for first, second in _iter_matching_pairs(rows, key, row_positions) if len(row_positions) > 1 else ():
             _union_groups(parent, first, second)
             shared_keys[first].append(key)
     groups: dict[int, list[int]] = defaultdict(list)
     keys: dict[int, list[str]] = defaultdict(list)
-    for place in {place for positions in index.values() if len(positions) > 1 for place in positions}:
-        groups[_find_root(parent, place)].append(place)
-    for place, found_keys in shared_keys.items():
-        keys[_find_root(parent, place)] += found_keys
+    for position in {
+        position for positions in index.values() if len(positions) > 1 for position in positions
+    }:
+        groups[_find_root(parent, position)].append(position)
+    for position, found_keys in shared_keys.items():
+        keys[_find_root(parent, position)] += found_keys
     shared_groups = [groups[root] for root in sorted(keys)]  # A group's root is its first row.
     names = _name_groups(
         [min(keys[root], key=_reliability_order) for root in sorted(keys)], shared_groups, keys_per_work
     )
     return tuple(
         SharedWork(
-            name, tuple(sorted((rows[p] for p in places), key=lambda entry: (entry.member_id, entry.number)))
+            name,
+            tuple(
+                sorted((rows[p] for p in row_positions), key=lambda entry: (entry.member_id, entry.number))
+            ),
         )
-        for name, places in zip(names, shared_groups, strict=True)
+        for name, row_positions in zip(names, shared_groups, strict=True)
     )
 
 
 def _index_rows_by_key(
-    rows: list[ListedWork], keys_per_work: list[tuple[str, ...]], told: Mapping[str, Collection[int]] | None
+    rows: list[ListedWork],
+    keys_per_work: list[tuple[str, ...]],
+    distinctive_keys: Mapping[str, Collection[int]] | None,
 ) -> dict[str, list[int]]:
-    """Return the positions of the rows that have each repeated key. *told* is as in `find_shared_works`."""
+    """Return the positions of the rows with each repeated key. See *told* in `find_shared_works`."""
     index: dict[str, list[int]] = defaultdict(list)
-    for place, work_keys in enumerate(keys_per_work):
+    for position, work_keys in enumerate(keys_per_work):
         for key in work_keys:
-            index[key].append(place)
-    repeated = {key: places for key, places in index.items() if len(places) > 1}
-    if told is not None:
-        for key, places in repeated.items():
+            index[key].append(position)
+    repeated = {key: row_positions for key, row_positions in index.items() if len(row_positions) > 1}
+    if distinctive_keys is not None:
+        for key, row_positions in repeated.items():
             stored_key = int.from_bytes(_hash_key(key), "little", signed=True)
-            places[:] = [place for place in places if stored_key in told[rows[place].member_id]]
+            row_positions[:] = [
+                position
+                for position in row_positions
+                if stored_key in distinctive_keys[rows[position].member_id]
+            ]
     return repeated
 
 
@@ -279,31 +290,37 @@ def _name_groups(
 ) -> Iterator[str]:
     """Yield each group's key. If groups share a key, append all the keys of their rows."""
     count = Counter(keys)
-    for key, places in zip(keys, groups, strict=True):
+    for key, row_positions in zip(keys, groups, strict=True):
         all_keys = (
-            sorted({row_key for place in places for row_key in keys_per_work[place]})
+            sorted({row_key for position in row_positions for row_key in keys_per_work[position]})
             if count[key] > 1
             else ()
         )
         yield "\n".join((key, *all_keys))
 
 
-def _iter_matching_pairs(rows: list[ListedWork], key: str, places: list[int]) -> Iterator[tuple[int, int]]:
+def _iter_matching_pairs(
+    rows: list[ListedWork], key: str, row_positions: list[int]
+) -> Iterator[tuple[int, int]]:
     """Yield enough pairs of different members' rows that match on *key* to connect all that do."""
-    count = Counter(rows[place].member_id for place in places)
-    places = [place for place in places if count[rows[place].member_id] <= _max_rows_for_key(key)]
-    if len({rows[place].member_id for place in places}) < 2:
+    count = Counter(rows[position].member_id for position in row_positions)
+    row_positions = [
+        position for position in row_positions if count[rows[position].member_id] <= _max_rows_for_key(key)
+    ]
+    if len({rows[position].member_id for position in row_positions}) < 2:
         return
     if not key.startswith("title:"):
         # All of these are one work. Join other members' rows to the first row, and the first member's
         # remaining rows to one of those.
-        first = places[0]
-        other = next(place for place in places if rows[place].member_id != rows[first].member_id)
-        for place in places[1:]:
-            yield (other if rows[place].member_id == rows[first].member_id else first), place
+        first = row_positions[0]
+        other = next(
+            position for position in row_positions if rows[position].member_id != rows[first].member_id
+        )
+        for position in row_positions[1:]:
+            yield (other if rows[position].member_id == rows[first].member_id else first), position
         return
-    for at, first in enumerate(places):
-        for second in places[at + 1 :]:
+    for at, first in enumerate(row_positions):
+        for second in row_positions[at + 1 :]:
             first_entry, second_entry = rows[first], rows[second]
             if first_entry.member_id != second_entry.member_id and not are_certainly_different(
                 first_entry.row, second_entry.row
@@ -311,11 +328,11 @@ def _iter_matching_pairs(rows: list[ListedWork], key: str, places: list[int]) ->
                 yield first, second
 
 
-def _find_root(parent: list[int], place: int) -> int:
-    while parent[place] != place:
-        parent[place] = parent[parent[place]]
-        place = parent[place]
-    return place
+def _find_root(parent: list[int], position: int) -> int:
+    while parent[position] != position:
+        parent[position] = parent[parent[position]]
+        position = parent[position]
+    return position
 
 
 def _union_groups(parent: list[int], first: int, second: int) -> None:
@@ -338,11 +355,11 @@ def find_repeated_rows(rows: Iterable[WorkRow]) -> tuple[tuple[int, int], ...]:
     repeated_keys = {key for key, number in Counter(chain.from_iterable(keys)).items() if number > 1}
     first_index: dict[str, int] = {}
     pairs: list[tuple[int, int]] = []
-    for place in (at for at, work_keys in enumerate(keys) if not repeated_keys.isdisjoint(work_keys)):
-        earlier = {first_index.setdefault(key, place) for key in keys[place]} - {place}
+    for position in (at for at, work_keys in enumerate(keys) if not repeated_keys.isdisjoint(work_keys)):
+        earlier = {first_index.setdefault(key, position) for key in keys[position]} - {position}
         if earlier:
-            row = works[place]
+            row = works[position]
             same = (at for at in sorted(earlier) if not are_certainly_different(works[at], row))
             if (first := next(same, None)) is not None:
-                pairs.append((first, place))
+                pairs.append((first, position))
     return tuple(pairs)

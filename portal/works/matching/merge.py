@@ -7,7 +7,8 @@ from dataclasses import replace
 from fractions import Fraction
 from typing import Any, Final
 
-from portal.works.fields.cell_parsers import MAX_CO_OWNERS, MAX_CREATORS, MAX_TITLES, dedupe_identifiers
+from portal.works.fields.cell_parsers import MAX_CO_OWNERS, MAX_CREATORS, MAX_TITLES
+from portal.works.fields.identifiers import dedupe_identifiers
 from portal.works.fields.territories import normalize_territories
 from portal.works.fields.work import CoOwner, OtherTitle, WorkKind, WorkListing, WorkRow
 from portal.works.matching.titles import title_key
@@ -65,12 +66,12 @@ def _merge_other_titles(row: WorkRow, second: WorkRow) -> tuple[OtherTitle, ...]
         OtherTitle(second.title_en, language="en"),
         OtherTitle(second.romanised),
     )
-    have = {row.title, row.title_ja, row.title_en, row.romanised, ""}
+    seen = {row.title, row.title_ja, row.title_en, row.romanised, ""}
     titles = dict.fromkeys(row.other_titles)
-    have |= {title.text for title in titles}
+    seen |= {title.text for title in titles}
     for title in (*second.other_titles, *lost):
-        if title.text not in have:
-            have.add(title.text)
+        if title.text not in seen:
+            seen.add(title.text)
             titles[title] = None
     return tuple(titles)[:MAX_TITLES]
 
@@ -80,14 +81,16 @@ def _merge_co_owners(
 ) -> tuple[CoOwner, ...]:
     """Merge co-owners by name. Take a share from the second row only if the total stays within 100%."""
     owners = {owner.name: owner for owner in first}
-    left = 1 - (share or 0) - sum(owner.share or 0 for owner in owners.values())
+    unallocated = 1 - (share or 0) - sum(owner.share or 0 for owner in owners.values())
     for owner in second:
         existing = owners.get(owner.name, CoOwner(owner.name))
-        more = owner.share if existing.share is None and owner.share and owner.share <= left else None
-        left -= more or 0
+        added_share = (
+            owner.share if existing.share is None and owner.share and owner.share <= unallocated else None
+        )
+        unallocated -= added_share or 0
         owners[owner.name] = CoOwner(
             owner.name,
-            existing.share if more is None else more,
+            existing.share if added_share is None else added_share,
             owner.agrees if existing.agrees is None else existing.agrees,
         )
     return tuple(owners.values())[:MAX_CO_OWNERS]

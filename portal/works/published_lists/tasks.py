@@ -22,7 +22,8 @@ from portal.works.fields.work import WorkRow
 from portal.works.published_lists import service
 from portal.works.published_lists.matching import Match, MatchKind, compare
 from portal.works.published_lists.reading import read_list
-from portal.works.submissions.service import get_latest_submissions, load_rows_by_submission
+from portal.works.submissions.latest import get_latest_submissions
+from portal.works.submissions.service import load_rows_by_submission
 
 CHECK_TASK: Final = "works.check"
 

@@ -118,8 +118,8 @@ def _search_own_lists(
     total = len(texts)
     if total == MAX_RANKED_WORKS:
         total = session.scalar(sa.select(sa.func.count()).select_from(DraftWork).where(*where)) or 0
-    places = _rank_and_slice(texts, words, first, number)
-    page_keys = _keys_as_table(places)
+    row_keys = _rank_and_slice(texts, words, first, number)
+    page_keys = _keys_as_table(row_keys)
     rows = session.execute(
         sa.select(WorksList.campaign_id, DraftWork)
         .join(
@@ -129,9 +129,9 @@ def _search_own_lists(
     )
     works = {
         (work.list_id, work.number): WorkSearchHit(campaign_id, member_id, work.number, to_work_row(work))
-        for campaign_id, work in (rows if places else ())
+        for campaign_id, work in (rows if row_keys else ())
     }
-    return WorkSearchResults(tuple(works[place] for place in places if place in works), total, more=False)
+    return WorkSearchResults(tuple(works[key] for key in row_keys if key in works), total, more=False)
 
 
 def _search_submissions(session: Session, words: SearchTerms, first: int, number: int) -> WorkSearchResults:
@@ -152,8 +152,8 @@ def _search_submissions(session: Session, words: SearchTerms, first: int, number
         ][:MAX_RANKED_WORKS]
         texts = bigram_index.filter_true_matches(_load_texts(session, inspected), words)
         total = total if exact else len(texts)
-    places = _rank_and_slice(texts, words, first, number)
-    page_keys = _keys_as_table(places)
+    row_keys = _rank_and_slice(texts, words, first, number)
+    page_keys = _keys_as_table(row_keys)
     rows = session.execute(
         sa.select(Submission.campaign_id, Submission.member_id, SubmittedWork)
         .join(Submission, Submission.id == SubmittedWork.submission_id)
@@ -168,10 +168,10 @@ def _search_submissions(session: Session, words: SearchTerms, first: int, number
         (work.submission_id, work.number): WorkSearchHit(
             campaign_id, member_id, work.number, to_work_row(work)
         )
-        for campaign_id, member_id, work in (rows if places else ())
+        for campaign_id, member_id, work in (rows if row_keys else ())
     }
     return WorkSearchResults(
-        tuple(works[place] for place in places if place in works),
+        tuple(works[key] for key in row_keys if key in works),
         total,
         more=total == MAX_RANKED_WORKS and not exact,
     )
@@ -193,9 +193,9 @@ def _find_candidates(session: Session, words: SearchTerms) -> dict[str, int]:
     return {submission_id: bitmap for submission_id, bitmap in bitmaps.items() if bitmap}
 
 
-def _load_texts(session: Session, places: Sequence[WorkRowKey]) -> Iterable[tuple[WorkRowKey, str]]:
-    for start in range(0, len(places), 1_000):  # SQLite allows 32,766 bound parameters.
-        batch_keys = _keys_as_table(places[start : start + 1_000])
+def _load_texts(session: Session, row_keys: Sequence[WorkRowKey]) -> Iterable[tuple[WorkRowKey, str]]:
+    for start in range(0, len(row_keys), 1_000):  # SQLite allows 32,766 bound parameters.
+        batch_keys = _keys_as_table(row_keys[start : start + 1_000])
         query = sa.select(SubmittedText.submission_id, SubmittedText.number, SubmittedText.text).join(
             batch_keys,
             sa.and_(
@@ -212,10 +212,10 @@ def _rank_and_slice(
     in_order = sorted(
         texts, key=lambda match: (rank_search_match(match[1], words), len(match[1]), match[1], match[0])
     )
-    return [place for place, _ in in_order[first : first + number]]
+    return [key for key, _ in in_order[first : first + number]]
 
 
-def _keys_as_table(places: Sequence[WorkRowKey]) -> Any:
+def _keys_as_table(row_keys: Sequence[WorkRowKey]) -> Any:
     """Return the row keys as a VALUES table, which both databases join by primary key."""
     columns = sa.values(sa.column("owner", sa.String), sa.column("number", sa.Integer), name="wanted")
-    return columns.data(list(places) or [("", 0)]).cte("wanted")
+    return columns.data(list(row_keys) or [("", 0)]).cte("wanted")

@@ -16,7 +16,7 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.core.actor import Actor
 from portal.core.errors import NotFound
-from portal.core.i18n.messages import LazyMessage, msg, msg_plural
+from portal.core.i18n.messages import msg, msg_plural
 from portal.core.permissions import Permission
 from portal.tasks import service as tasks
 from portal.tasks.service import (
@@ -84,8 +84,7 @@ def _find_previous(
     scope = {"campaign_id": campaign_id, "member_id": member_id}
     query = sa.select(Submission).filter_by(**scope).order_by(Submission.number.desc()).limit(1)
     if submission_id is None:
-        lists.require_draft_owner(session, act, Permission.works_read, campaign_id, member_id)
-        row = lists.find_list(session, campaign_id, member_id)
+        row = lists.find_own_list(session, act, Permission.works_read, campaign_id, member_id)
         return session.scalars(query).first(), lists.count_rows(session, row.id) if row else 0
     current = submissions.get_readable_submission(session, act, **scope, submission_id=submission_id)
     return session.scalars(query.where(Submission.number < current.number)).first(), current.count
@@ -171,7 +170,7 @@ def make_changes_export_handler(files: TempFileStore) -> TaskHandler:
         listed = diff_works(before, after)
         progress(len(after), len(after))
         data = write_changes_csv(listed, act.language)
-        message = _summary_message(len(listed))
+        message = msg_plural("%(n)s work has changed.", "%(n)s works have changed.", len(listed))
         return TaskResult(
             lambda _session, _act: message, TaskFile(files.put(data), "changes.csv", "text/csv", len(data))
         )
@@ -187,7 +186,3 @@ def _load_for_comparison(
     if earlier is None:
         raise NotFound
     return _load_both_lists(session, earlier, submission_id)
-
-
-def _summary_message(count: int) -> LazyMessage:
-    return msg_plural("%(n)s work has changed.", "%(n)s works have changed.", count)

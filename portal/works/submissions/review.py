@@ -19,15 +19,11 @@ from portal.core.state_machine import transition
 from portal.members import service as members
 from portal.works import remarks
 from portal.works.dto import NumberedRow, SubmissionView
-from portal.works.lists.service import (
-    get_latest_submission,
-    lock_works_list,
-    read_list,
-    to_submission_view,
-)
+from portal.works.lists.service import lock_works_list, read_list
 from portal.works.models import LIST_TRANSITIONS, ListState, Submission, SubmittedWork, WorkRemark, WorksList
 from portal.works.remarks import Remark
 from portal.works.repository import to_work_row
+from portal.works.submissions.latest import get_latest_submission, to_submission_view
 from portal.works.submissions.service import get_readable_submission
 
 MAX_REMARK: Final = 1_000
@@ -218,5 +214,6 @@ def list_own_remarks(session: Session, act: Actor, *, campaign_id: str, member_i
     require_permission(act, Permission.works_read, member_id=member_id)
     campaigns.get_participant(session, campaign_id, member_id)
     row = read_list(session, campaign_id, member_id)
-    open_ = row is not None and row.state in {ListState.draft, ListState.returned}
-    return remarks.list_draft_remarks(session, row) if row is not None and open_ and not act.is_staff else ()
+    if row is None or act.is_staff or row.state not in {ListState.draft, ListState.returned}:
+        return ()
+    return remarks.list_draft_remarks(session, row)

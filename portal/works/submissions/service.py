@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from hashlib import sha256
@@ -18,7 +19,7 @@ from portal.campaigns import service as campaigns
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import FieldError, NotFound, StaleDataError, ValidationError
-from portal.core.i18n.messages import LazyMessage, msg, msg_plural
+from portal.core.i18n.messages import msg, msg_plural
 from portal.core.ids import new_id
 from portal.core.normalization import SearchTerms
 from portal.core.permissions import Permission
@@ -30,16 +31,7 @@ from portal.works.fields.validation import WorkColumns
 from portal.works.fields.work import WorkListing, WorkRow
 from portal.works.formats.spreadsheet import SMALL_ROWS
 from portal.works.lists import totals
-from portal.works.lists.service import (
-    count_invalid_rows,
-    find_list,
-    lock_works_list,
-    order_by_numbers,
-    primary_key_hint,
-    select_submissions_with_state,
-    to_submission_view,
-    works_order_by,
-)
+from portal.works.lists.service import count_invalid_rows, find_list, lock_works_list
 from portal.works.models import (
     LIST_TRANSITIONS,
     DraftWork,
@@ -52,11 +44,16 @@ from portal.works.models import (
 from portal.works.repository import (
     STORED_COLUMNS,
     iter_canonical_rows,
+    order_by_numbers,
+    primary_key_hint,
     raw_work_columns,
     to_stored_columns,
+    to_work_row,
     works_from_raw_rows,
+    works_order_by,
 )
 from portal.works.search.service import INDEX_SUBMISSION_JOB, index_submission
+from portal.works.submissions.latest import to_submission_view
 from portal.works.submissions.overlaps import store_match_keys
 from portal.works.submissions.title_index import store_title_index
 
@@ -139,11 +136,17 @@ def submit_list(
     row = lock_works_list(session, campaign_id, member_id)
     if shown is not None and row.version != shown:
         raise StaleDataError(msg("The list has changed since you opened it. Review it before you submit."))
-    row.state = _reopen_if_returned(row.state)
+    if row.state is ListState.returned:  # It can be resubmitted even if it needed no change.
+        row.state = transition(LIST_TRANSITIONS, row.state, ListState.draft, msg("The works list"))
     row.state = transition(LIST_TRANSITIONS, row.state, ListState.submitted, msg("The works list"))
     row.consent, row.reason, row.changed_at = WorkListing(consent), None, act.at
-    if waiting := count_invalid_rows(session, row.id):
-        raise ValidationError([FieldError("list", _invalid_rows_message(waiting))])
+    if invalid_count := count_invalid_rows(session, row.id):
+        message = msg_plural(
+            "%(n)s row has errors. Fix or remove it before you submit.",
+            "%(n)s rows have errors. Fix or remove them before you submit.",
+            invalid_count,
+        )
+        raise ValidationError([FieldError("list", message)])
     columns = _fill_default_consent(_load_draft_columns(session, row), row.consent)
     if not columns["title"]:
         raise ValidationError(
@@ -164,33 +167,11 @@ def submit_list(
             "works": submission.count,
         },
     )
-    queue.enqueue_job(
-        session,
-        NOTIFY_CLAIMS_JOB,
-        f"{NOTIFY_CLAIMS_JOB}:{submission.id}",
-        {"submission_id": submission.id},
-        act.at,
-    )
+    payload = {"submission_id": submission.id}
+    queue.enqueue_job(session, NOTIFY_CLAIMS_JOB, f"{NOTIFY_CLAIMS_JOB}:{submission.id}", payload, act.at)
     scope = {"campaign_id": campaign_id, "member_id": member_id}
     queue.enqueue_job(session, LIST_SUBMITTED_JOB, f"{LIST_SUBMITTED_JOB}:{submission.id}", scope, act.at)
     return to_submission_view(submission, row.state)
-
-
-def _reopen_if_returned(state: ListState) -> ListState:
-    """Move a returned list to draft, so that it can be resubmitted even if it needed no change."""
-    return (
-        transition(LIST_TRANSITIONS, state, ListState.draft, msg("The works list"))
-        if state is ListState.returned
-        else state
-    )
-
-
-def _invalid_rows_message(waiting: int) -> LazyMessage:
-    return msg_plural(
-        "%(n)s row has errors. Fix or remove it before you submit.",
-        "%(n)s rows have errors. Fix or remove them before you submit.",
-        waiting,
-    )
 
 
 def _create_submission(
@@ -255,19 +236,6 @@ def _copy_draft_rows(session: Session, submission: Submission, row: WorksList) -
 
 
 @db.cached_query
-def get_latest_submissions(session: Session, campaign_id: str) -> Mapping[str, SubmissionView]:
-    """Return each member's latest submission in the campaign, by member ID. The caller checks access."""
-    return _latest_by_member(_campaign_submissions_query(session, campaign_id))
-
-
-def get_latest_submissions_for(
-    session: Session, campaign_id: str, member_ids: Iterable[str]
-) -> Mapping[str, SubmissionView]:
-    """Return `get_latest_submissions` for these members only."""
-    return _latest_by_member(_member_submissions_query(session, campaign_id, tuple(member_ids)))
-
-
-@db.cached_query
 def count_unreviewed(session: Session, campaign_id: str) -> int:
     """Count the submitted lists that are not yet accepted or returned. The caller checks access."""
     return session.scalar(select_unreviewed_count(campaign_id)) or 0
@@ -277,25 +245,6 @@ def select_unreviewed_count(campaign_id: str) -> sa.Select[int]:
     """Build the query of `count_unreviewed`."""
     waiting = WorksList.campaign_id == campaign_id, WorksList.state == ListState.submitted
     return sa.select(sa.func.count()).where(*waiting)
-
-
-def _latest_by_member(rows: Iterable[Any]) -> Mapping[str, SubmissionView]:
-    # An entry that was merged into another still has submissions, but no list.
-    return {row.member_id: to_submission_view(row, row.state) for row in rows if row.state is not None}
-
-
-@db.prepared_query
-def _campaign_submissions_query(campaign_id: str) -> sa.Executable:
-    return select_submissions_with_state(campaign_id).order_by(Submission.number)
-
-
-@db.prepared_query
-def _member_submissions_query(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
-    return (
-        select_submissions_with_state(campaign_id)
-        .where(Submission.member_id.in_(member_ids))
-        .order_by(Submission.number)
-    )
 
 
 def list_submission_history(
@@ -440,8 +389,8 @@ def get_submitted_range(
     query = sa.select(SubmittedWork).where(
         SubmittedWork.submission_id == submission_id, SubmittedWork.number >= first
     )
-    works = session.scalars(query.order_by(SubmittedWork.number).limit(limit)).all()
-    return order_by_numbers([work.number for work in works], works)
+    works = session.scalars(query.order_by(SubmittedWork.number).limit(limit))
+    return tuple(NumberedRow(work.number, to_work_row(work)) for work in works)
 
 
 def get_readable_submission(
@@ -456,3 +405,45 @@ def get_readable_submission(
     if row is None or (row.campaign_id, row.member_id) != (campaign_id, member_id):
         raise NotFound
     return row
+
+
+# --- Lookup by title or number ---
+
+_TITLES: Final = ("title", "title_ja", "title_en", "romanised")
+_BATCH_SIZE: Final = 500
+"""Names per query. Each is bound four times, and SQLite allows 32,766 parameters."""
+
+
+def find_works_by_name(
+    session: Session,
+    act: Actor,
+    *,
+    campaign_id: str,
+    member_id: str,
+    submission_id: str,
+    names: Collection[str],
+) -> Mapping[str, tuple[NumberedRow, ...]]:
+    """Map each of *names* to the works with that title or, failing that, the work with that number.
+
+    Raise `NotFound` unless the actor belongs to the submission's member or is staff.
+    """
+    get_readable_submission(
+        session, act, campaign_id=campaign_id, member_id=member_id, submission_id=submission_id
+    )
+    matches: dict[str, list[NumberedRow]] = {name: [] for name in names}
+    unique_names = list(matches)
+    for start in range(0, len(unique_names), _BATCH_SIZE):
+        batch = unique_names[start : start + _BATCH_SIZE]
+        query = sa.select(SubmittedWork).where(
+            SubmittedWork.submission_id == submission_id,
+            sa.or_(*(getattr(SubmittedWork, title).in_(batch) for title in _TITLES)),
+        )
+        for work in session.scalars(query.order_by(SubmittedWork.number)):
+            for name in {getattr(work, title) for title in _TITLES}.intersection(batch):
+                matches[name].append(NumberedRow(work.number, to_work_row(work)))
+    for name, works in matches.items():
+        if not works and re.fullmatch("[0-9]{1,7}", name):
+            numbered = session.get(SubmittedWork, (submission_id, int(name)))
+            if numbered is not None:
+                works.append(NumberedRow(numbered.number, to_work_row(numbered)))
+    return {name: tuple(works) for name, works in matches.items()}

@@ -1,7 +1,6 @@
 """Pages for works lists. Importing a module adds its routes to the blueprint."""
 
 from portal.works.views import (
-    changes,
     claims,
     duplicates,
     exports,
@@ -16,7 +15,6 @@ from portal.works.views.base import bp
 
 __all__ = [
     "bp",
-    "changes",
     "claims",
     "duplicates",
     "exports",

@@ -11,12 +11,14 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.errors import Conflict, FieldError, NotFound, PortalError, ValidationError
+from portal.core.errors import Conflict, NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.members import service as members
 from portal.web.access import route
 from portal.web.context import current_actor
+from portal.web.form_errors import to_form_errors
+from portal.web.parameters import get_int_parameter
 from portal.web.responses import flash_and_redirect
 from portal.works import service
 from portal.works.claim_rules import NOT_OURS, ClaimState, MemberClaimStatus
@@ -64,7 +66,7 @@ def claims(campaign_id: str) -> ResponseReturnValue:
 def _paginate(items: Sequence[ItemT]) -> dict[str, Any]:
     """Return the template context for the requested page of claims."""
     pages = max(1, -(-len(items) // CLAIMS_PAGE_SIZE))
-    page = min(max(1, request.args.get("page", 1, type=int)), pages)
+    page = min(get_int_parameter("page", 1), pages)
     return {
         "claims": items[(page - 1) * CLAIMS_PAGE_SIZE : page * CLAIMS_PAGE_SIZE],
         "page": page,
@@ -146,15 +148,9 @@ def _render_claim(
         campaign_id,
         claim=own_claim,
         form=form,
-        problems=_to_field_errors(error),
+        problems=to_form_errors(error) if error else (),
         **_LABEL_CONTEXT,
     ), status
-
-
-def _to_field_errors(error: PortalError | None) -> tuple[FieldError, ...]:
-    if isinstance(error, ValidationError):
-        return error.problems
-    return () if error is None else (FieldError("", error.sentence),)
 
 
 # --- For staff ---
@@ -174,7 +170,7 @@ def _render_staff_claims(
         **context,
         names=names,
         form=form,
-        problems=_to_field_errors(error),
+        problems=to_form_errors(error) if error else (),
         **_LABEL_CONTEXT,
     ), status
 

@@ -250,9 +250,8 @@ def submit(campaign_id: str) -> ResponseReturnValue:
         submission = db.run(service.submit_list, act, **scope, **arguments)
         return flash_and_redirect(tasks.submission_message(submission), ".show", campaign_id=campaign_id)
     digests: Mapping[service.WorkListing, str] = {}
-    if (
-        view.count <= spreadsheet.SMALL_ROWS
-    ):  # A long list's digest takes seconds, so it is shown only after submitting.
+    # A long list's digest takes seconds, so it is shown only after submitting.
+    if view.count <= spreadsheet.SMALL_ROWS:
         digests, _count = db.read(service.preview_submission_digests, act, **scope)
     changes = db.read(service.get_list_changes, act, **scope)
     page = render_page("submit", act, campaign_id, form=form, list=view, digests=digests, changes=changes)

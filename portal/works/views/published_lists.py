@@ -25,7 +25,7 @@ from portal.works.fields.columns import WorkField
 from portal.works.formats.spreadsheet_export import work_to_cells, write_safe_csv
 from portal.works.forms import PublishedListForm
 from portal.works.published_lists import reading, service, tasks
-from portal.works.published_lists.results import Outcome, Result, list_results
+from portal.works.published_lists.service import Outcome, Result, list_results
 from portal.works.views.base import (
     bp,
     get_temp_file_store,

@@ -33,13 +33,7 @@ def staff(campaign_id: str, member_id: str) -> ResponseReturnValue:
     return _render_review(campaign_id, member_id, ReturnListForm())
 
 
-def _render_review(
-    campaign_id: str,
-    member_id: str,
-    form: ReturnListForm,
-    status: int = 200,
-    problems: tuple[FieldError, ...] = (),
-) -> ResponseReturnValue:
+def _render_review(campaign_id: str, member_id: str, form: ReturnListForm) -> ResponseReturnValue:
     act = current_actor()
     scope: dict[str, Any] = {"campaign_id": campaign_id, "member_id": member_id}
     view = db.read(service.get_works_list, act, **scope)
@@ -63,11 +57,11 @@ def _render_review(
         chosen=chosen,
         names=names,
         form=form,
-        problems=problems,
+        problems=form.problems,
         member_id=member_id,
         **context,
     )
-    return page, status
+    return page, form.status_code
 
 
 def _submission_context(act: Actor, scope: dict[str, Any], chosen: service.SubmissionView) -> dict[str, Any]:
@@ -194,13 +188,17 @@ def accept_several(campaign_id: str) -> ResponseReturnValue:
 def return_(campaign_id: str, member_id: str) -> ResponseReturnValue:
     """Return the submission that the reviewer saw to its member, with a reason or remarks."""
     form, scope = ReturnListForm(), {"campaign_id": campaign_id, "member_id": member_id}
-    if not form.validate_on_submit():
-        return _render_review(campaign_id, member_id, form, 422)
-    submission_id, reason = request.form.get("submission", ""), form.reason.data or ""
-    try:
-        db.run(
-            service.return_submission, current_actor(), **scope, submission_id=submission_id, reason=reason
-        )
-    except ValidationError as error:
-        return _render_review(campaign_id, member_id, form, 422, error.problems)
-    return flash_and_redirect(msg("Works list returned. The member will be notified."), ".staff", **scope)
+    if form.validate_on_submit():
+        submission_id, reason = request.form.get("submission", ""), form.reason.data or ""
+        with form.catch_errors(ValidationError, inline=False):
+            db.run(
+                service.return_submission,
+                current_actor(),
+                **scope,
+                submission_id=submission_id,
+                reason=reason,
+            )
+            return flash_and_redirect(
+                msg("Works list returned. The member will be notified."), ".staff", **scope
+            )
+    return _render_review(campaign_id, member_id, form)

@@ -15,7 +15,7 @@ from portal import db
 from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import FieldError, ValidationError
-from portal.core.i18n.messages import msg, msg_plural
+from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
@@ -72,14 +72,14 @@ def upload(campaign_id: str) -> ResponseReturnValue:
 def paste(campaign_id: str) -> ResponseReturnValue:
     """Import a table pasted from a spreadsheet as if it were a file."""
     act, form = current_actor(), PasteForm()
-    refused = None
+    read_error = None
     if form.validate_on_submit():
         try:
             return start_import(act, campaign_id, gettext("pasted table"), form.table.data.encode())
         except ReadError as error:
-            refused = error
-    page = render_page("paste", act, campaign_id, form=form, refused=refused)
-    return page, 422 if form.errors or refused else 200
+            read_error = error
+    page = render_page("paste", act, campaign_id, form=form, refused=read_error)
+    return page, 422 if form.errors or read_error else 200
 
 
 def start_import(
@@ -186,7 +186,7 @@ def read_again(campaign_id: str) -> ResponseReturnValue:
 
 
 def _reread_upload(
-    act: Actor, campaign_id: str, wanted: WorksImportOptions, column_choices: Mapping[str, WorkField | None]
+    act: Actor, campaign_id: str, options: WorksImportOptions, column_choices: Mapping[str, WorkField | None]
 ) -> ResponseReturnValue:
     """Read the file again. Save the column choices in the same transaction as the upload or task."""
     scope = member_scope(act, campaign_id)
@@ -198,14 +198,14 @@ def _reread_upload(
 
     if data is None:
         return redirect_to_task(
-            db.run(with_columns, act, tasks.enqueue_read_upload, given=upload.file_digest, wanted=wanted)
+            db.run(with_columns, act, tasks.enqueue_read_upload, given=upload.file_digest, wanted=options)
         )
     saved_columns = dict(db.read(service.get_column_choices, act, member_id=scope["member_id"]))
     saved_columns |= {
         normalize_header(name): column for name, column in column_choices.items() if normalize_header(name)
     }
     try:
-        result = spreadsheet.read_works_file(data, wanted=replace(wanted, remembered=saved_columns))
+        result = spreadsheet.read_works_file(data, wanted=replace(options, remembered=saved_columns))
     except ReadError as error:
         return _render_preview(act, campaign_id, (FieldError("", error.sentence),))
     compared = db.read(uploads.compare_upload, act, **scope, result=result)
@@ -257,7 +257,4 @@ def confirm(campaign_id: str) -> ResponseReturnValue:
     if (task_id := db.run(tasks.enqueue_confirm_upload, act, **scope, shown=upload_id, add=add)) is not None:
         return redirect_to_task(task_id)
     number = db.run(service.confirm_upload, act, **scope, shown=upload_id, add=add)
-    message = msg_plural("Your list now has %(n)s work.", "Your list now has %(n)s works.", number)
-    if add:
-        message = msg_plural("%(n)s work added or updated.", "%(n)s works added or updated.", number)
-    return redirect_to_list_with_undo(message, act, campaign_id)
+    return redirect_to_list_with_undo(tasks.import_message(number, add=add), act, campaign_id)

@@ -4,9 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from portal._deprecated.works import field_for_header
 from portal.works.fields import cell_parsers
 from portal.works.fields.cell_parsers import CellError
-from portal.works.fields.columns import WorkField, field_for_header
+from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import IdentifierScheme, parse_identifier
 from portal.works.fields.work import WorkRow
 from tests.application.html_checks import page, text_of

@@ -4,10 +4,10 @@ from fractions import Fraction
 
 import pytest
 
-from portal.works.fields.columns import ColumnMapping, WorkField, find_mapping
+from portal._deprecated.works import find_mapping, guess_columns, guess_headerless_mapping
+from portal.works.fields.columns import ColumnMapping, WorkField
 from portal.works.fields.validation import parse_work_row
 from portal.works.fields.work import WorkRow
-from portal.works.formats.column_detection import guess_columns, guess_headerless_mapping
 from portal.works.formats.column_rules import MAX_QUESTIONS_PER_COLUMN
 from portal.works.formats.spreadsheet import (
     WorksImportOptions,

@@ -8,10 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from portal._deprecated.works import field_for_header
 from portal.lib.pdf.text.font_fallback import find_unprintable_char
 from portal.lib.spreadsheets.formulas import escape_formula
 from portal.lib.tables.values.text import is_ditto, is_placeholder
-from portal.works.fields.columns import WorkField, field_for_header
+from portal.works.fields.columns import WorkField
 from portal.works.fields.identifiers import parse_identifier
 from portal.works.fields.work import (
     CoOwner,

@@ -1,0 +1,108 @@
+"""Query the members' latest submissions. The caller checks access."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from datetime import datetime
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.works.dto import SubmissionView
+from portal.works.models import (
+    ListState,
+    Submission,
+    WorksList,
+)
+
+
+def get_latest_submission(session: Session, campaign_id: str, member_id: str) -> SubmissionView | None:
+    """Return the member's latest submission, or None.
+
+    A returned submission keeps that state until the next one is made.
+    """
+    row = db.first_or_none(_latest_submission_query(session, campaign_id, member_id))
+    return None if row is None else to_submission_view(row, row.state or ListState.submitted)
+
+
+def select_latest_submission(campaign_id: str, member_id: sa.ColumnElement[str]) -> sa.Select[int, datetime]:
+    """Select the size and time of the latest submission by the member in column *member_id*, as a subquery.
+
+    An entry that was merged into another still has submissions, but no list, and yields no row.
+    """
+    has_list = sa.exists().where(
+        WorksList.campaign_id == campaign_id, WorksList.member_id == Submission.member_id
+    )
+    return (
+        sa.select(Submission.count, Submission.submitted_at)
+        .where(Submission.campaign_id == campaign_id, Submission.member_id == member_id, has_list)
+        .order_by(Submission.number.desc())
+        .limit(1)
+    )
+
+
+def select_submissions_with_state(campaign_id: str) -> sa.Select[Submission, ListState]:
+    """Select the campaign's submissions, each with its list's state (None if the list is gone)."""
+    same_list = (WorksList.campaign_id == Submission.campaign_id) & (
+        WorksList.member_id == Submission.member_id
+    )
+    return (
+        sa.select(Submission, WorksList.state)
+        .outerjoin(WorksList, same_list)
+        .where(Submission.campaign_id == campaign_id)
+    )
+
+
+@db.prepared_query
+def _latest_submission_query(campaign_id: str, member_id: str) -> sa.Executable:
+    query = select_submissions_with_state(campaign_id).where(Submission.member_id == member_id)
+    return query.order_by(Submission.number.desc()).limit(1)
+
+
+def to_submission_view(row: Submission, state: ListState) -> SubmissionView:
+    """Build the view of a list's latest submission, given the list's *state*."""
+    submission_state = ListState.returned if state is ListState.draft else state
+    return SubmissionView(
+        row.id,
+        row.campaign_id,
+        row.member_id,
+        row.number,
+        row.digest,
+        row.count,
+        submission_state,
+        row.submitted_at,
+    )
+
+
+@db.cached_query
+def get_latest_submissions(session: Session, campaign_id: str) -> Mapping[str, SubmissionView]:
+    """Return each member's latest submission in the campaign, by member ID. The caller checks access."""
+    return _latest_by_member(_campaign_submissions_query(session, campaign_id))
+
+
+def get_latest_submissions_for(
+    session: Session, campaign_id: str, member_ids: Iterable[str]
+) -> Mapping[str, SubmissionView]:
+    """Return `get_latest_submissions` for these members only."""
+    return _latest_by_member(_member_submissions_query(session, campaign_id, tuple(member_ids)))
+
+
+def _latest_by_member(rows: Iterable[Any]) -> Mapping[str, SubmissionView]:
+    # An entry that was merged into another still has submissions, but no list.
+    return {row.member_id: to_submission_view(row, row.state) for row in rows if row.state is not None}
+
+
+@db.prepared_query
+def _campaign_submissions_query(campaign_id: str) -> sa.Executable:
+    return select_submissions_with_state(campaign_id).order_by(Submission.number)
+
+
+@db.prepared_query
+def _member_submissions_query(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Executable:
+    return (
+        select_submissions_with_state(campaign_id)
+        .where(Submission.member_id.in_(member_ids))
+        .order_by(Submission.number)
+    )
