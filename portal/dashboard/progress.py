@@ -29,7 +29,7 @@ from portal.signoffs import service as signoffs
 from portal.signoffs import tally
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.quorum.evaluation import Verdict, VoteChoice
-from portal.signoffs.requests.circulation import Circulation, find_circulation
+from portal.signoffs.requests.stage import Circulation, find_circulation
 from portal.signoffs.rounds.progress import is_finished
 from portal.signoffs.vote_groups import AnswerReader
 from portal.works import service as works

@@ -156,17 +156,6 @@ def digest_consent_texts(texts: Mapping[str, Any]) -> str:
     return digest_of(texts)
 
 
-def describe_naming(naming: Naming) -> LazyMessage:
-    """Return a message that explains the effect of a naming choice on the letter."""
-    return {
-        Naming.public: msg("Named in both the recipient and public editions."),
-        Naming.addressee: msg(
-            "Named in the recipient edition. Included in the total, but not named, in the public edition."
-        ),
-        Naming.unnamed: msg("Included in the total, but not named in either edition."),
-    }[naming]
-
-
 def describe_listing(listing: Listing) -> LazyMessage:
     """Return a message that explains the effect of a listing choice on the schedule of works."""
     return {

@@ -5,7 +5,7 @@ from __future__ import annotations
 import secrets
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -33,7 +33,7 @@ from portal.signoffs.models import (
     Round,
     SnapshotEvent,
 )
-from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
+from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.rounds import separation_of_duties
 from portal.signoffs.rounds.closing import refuse_countersigning, take_snapshot
@@ -41,8 +41,6 @@ from portal.signoffs.rounds.queries import build_round_view, get_countersigning,
 from portal.signoffs.schedule.changes import require_changes_seen
 from portal.signoffs.seat_check import require_live_seat
 from portal.signoffs.signatures import Signature, find_own_signature
-
-MAX_REASON: Final = 2_000
 
 
 @dataclass(frozen=True)
@@ -187,10 +185,12 @@ def _get_countersigning(session: Session, row: Round) -> Countersigning:
     return countersigning
 
 
-def _require_countersignable(session: Session, act: Actor, view: RoundView, part: Countersigning) -> None:
-    if part.state is CountersigningState.refused:
+def _require_countersignable(
+    session: Session, act: Actor, view: RoundView, countersigning: Countersigning
+) -> None:
+    if countersigning.state is CountersigningState.refused:
         raise Conflict(msg("The letter was sent back to drafting, so it cannot be countersigned."))
-    if part.state is CountersigningState.complete:
+    if countersigning.state is CountersigningState.complete:
         raise Conflict(msg("The letter already has all required countersignatures."))
     if view.superseded:
         raise Conflict(
@@ -238,19 +238,21 @@ def _get_printed_name_and_title(
     }
 
 
-def _complete_if_fully_signed(session: Session, act: Actor, row: Round, part: Countersigning) -> bool:
+def _complete_if_fully_signed(
+    session: Session, act: Actor, row: Round, countersigning: Countersigning
+) -> bool:
     """Complete the countersigning and return True if enough officers have signed."""
     query = sa.select(sa.func.count()).select_from(Countersignature)
     signed = session.scalar(query.where(Countersignature.round_id == row.id)) or 0
     if signed < row.officers_needed:
         return False
-    part.state = transition(
+    countersigning.state = transition(
         COUNTERSIGNING_TRANSITIONS,
-        part.state,
+        countersigning.state,
         CountersigningState.complete,
         msg("The countersigning process"),
     )
-    part.closed_at, part.closed_by = act.at, act.person_id
+    countersigning.closed_at, countersigning.closed_by = act.at, act.person_id
     session.flush()
     log.append(session, act, "signoffs:countersigning:completed", row.id, {"signatures": signed})
     return True

@@ -14,6 +14,7 @@ from portal.drafting.text.document import Document
 from portal.signoffs.amendment_rules import AmendmentView
 from portal.signoffs.consents import Consents, Naming
 from portal.signoffs.models import (
+    APPROVALS,
     SUPPORTER_KIND,
     CloseCode,
     CountersigningState,
@@ -149,7 +150,7 @@ class SignoffView:
 
     @property
     def approves(self) -> bool:
-        return self.decision in {Decision.approve, Decision.approve_with_reservation}
+        return self.decision in APPROVALS
 
     @property
     def is_public(self) -> bool:

@@ -127,7 +127,9 @@ def build_link_secret(session: Session, act: Actor, recipient: _Reader) -> dict[
 
 def build_link_secrets(session: Session, act: Actor, readers: Iterable[_Reader]) -> dict[str, dict[str, str]]:
     """Return `build_link_secret` for each requested signer among the readers, by id, in one statement."""
-    ids = [one.id for one in readers if isinstance(one, RequestedSigner) and one.id != _CONTACT_ID]
+    ids = [
+        reader.id for reader in readers if isinstance(reader, RequestedSigner) and reader.id != _CONTACT_ID
+    ]
     return {
         request_id: {outbox.PERSONAL_LINK_KEY: link.path}
         for request_id, link in zip(ids, tokens.create_links(session, act, ids), strict=True)

@@ -1,4 +1,4 @@
-"""Decide who may see an image in the body of a letter: whoever may read a letter that shows it."""
+"""Decide who may see an image in the body of a letter: any user who may read a letter that shows it."""
 
 from __future__ import annotations
 

@@ -60,6 +60,10 @@ class Decision(StrEnum):
     withdraw = "withdraw"
 
 
+APPROVALS: Final = frozenset({Decision.approve, Decision.approve_with_reservation})
+"""The decisions that are signatures."""
+
+
 class ReservationState(StrEnum):
     """The state of a reservation."""
 

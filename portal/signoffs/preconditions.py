@@ -17,7 +17,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.drafting import service as drafting
 from portal.drafting.text.document import check_text
 from portal.signoffs.consents import Consents, Naming, fit_consents, parse_consents
-from portal.signoffs.dto import RoundView
+from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.models import Decision, RollEntry, Round, RoundState
 from portal.signoffs.receipts.document import DisplayedDigests
 from portal.signoffs.rounds.frame import has_schedule, list_issuer_ids
@@ -62,9 +62,14 @@ WITHDRAWAL_CHANGED_MESSAGE: Final = msg(
 class SubmissionRef:
     """The works submission that an answer covers. ``id`` is None if there is none."""
 
-    id: str | None
-    digest: str | None
-    works: int
+    id: str | None = None
+    digest: str | None = None
+    works: int = 0
+
+    @classmethod
+    def from_signoff(cls, signoff: SignoffView) -> SubmissionRef:
+        """Return the submission that a recorded sign-off covers."""
+        return cls(signoff.submission_id, signoff.submission_digest, signoff.works)
 
     def as_json(self) -> dict[str, Any] | None:
         """Return the submission as recorded in a sign-off, or None if there is none."""
@@ -91,6 +96,13 @@ def parse_decision(value: Decision | str) -> Decision:
     raise ValidationError([FieldError("decision", msg("Select your company’s answer."))])
 
 
+def validate_reason(text: str, *, field: str = "reason", required: bool = True) -> None:
+    """Raise `ValidationError` if a reason is invalid, or is *required* and blank."""
+    text = " ".join(text.split())
+    if (text or required) and (error := check_text(text, MAX_REASON)) is not None:
+        raise ValidationError([FieldError(field, error)])
+
+
 def require_open(view: RoundView, act: Actor) -> None:
     """Raise `Conflict` if the round no longer accepts answers, or `StaleDataError` if superseded."""
     if view.superseded and view.state is RoundState.open:
@@ -103,7 +115,7 @@ def get_current_submission(session: Session, campaign_id: str, member_id: str) -
     """Return the member's current works submission, or an empty one if it is missing or returned."""
     latest = works.get_latest_submission(session, campaign_id, member_id)
     if latest is None or latest.state == "returned":
-        return SubmissionRef(None, None, 0)
+        return SubmissionRef()
     return SubmissionRef(latest.id, latest.digest, latest.count)
 
 

@@ -273,13 +273,13 @@ def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot
     )
 
 
-def _is_stale(session: Session, act: Actor, view: RoundView, stands: SignoffView) -> bool:
+def _is_stale(session: Session, act: Actor, view: RoundView, signoff: SignoffView) -> bool:
     validities = (
-        signoff_tally.get_answer_validities(session, view.id, {stands.member_id: stands}, act.at)
+        signoff_tally.get_answer_validities(session, view.id, {signoff.member_id: signoff}, act.at)
         if view.amendments
         else {}
     )
-    return validities.get(stands.member_id) is AnswerValidity.stale
+    return validities.get(signoff.member_id) is AnswerValidity.stale
 
 
 def get_last_approved_revision(session: Session, act: Actor, *, letter_id: str) -> str | None:
@@ -333,19 +333,22 @@ def get_round_receipts(
     require_permission(act, Permission.board_read)
     view, query = get_round_unchecked(session, round_id), sa.select(Signoff).filter_by(round_id=round_id)
     receipts = [build_receipt_view(session, row, view) for row in session.scalars(query).all()]
-    return {one.signoff.id: one.document for one in receipts} | _build_proofs(session, receipts, vkey)
+    return {receipt.signoff.id: receipt.document for receipt in receipts} | _build_proofs(
+        session, receipts, vkey
+    )
 
 
 def _build_proofs(
     session: Session, receipts: list[ReceiptView], vkey: str, voiding: Mapping[str, Any] | None = None
 ) -> dict[str, Mapping[str, Any]]:
     """Return the proof documents of the receipts that can be proved, by id. *voiding* is for a single one."""
-    by_id = {one.signoff.id: one for one in receipts}
+    by_id = {receipt.signoff.id: receipt for receipt in receipts}
+    signed = {(receipt.signoff.act["round"]["letter"], receipt.signoff.text) for receipt in receipts}
     texts = {
         digest: drafting.load_revision(
             session, get_revision_by_digest(session, letter_id, digest).id
         ).document.as_json()
-        for letter_id, digest in {(one.signoff.act["round"]["letter"], one.signoff.text) for one in receipts}
+        for letter_id, digest in signed
     }
     return {
         key: document.build_proof_document(
@@ -411,13 +414,13 @@ def list_open_rounds(session: Session, member_id: str) -> tuple[RoundView, ...]:
 
 
 def _query_member_rounds(
-    session: Session, member_id: str, *which: sa.ColumnElement[bool]
+    session: Session, member_id: str, *conditions: sa.ColumnElement[bool]
 ) -> tuple[RoundView, ...]:
     """Return the member's view of the matching rounds whose roll it is on, earliest deadline first."""
     rows = session.scalars(
         sa.select(Round)
         .join(RollEntry, RollEntry.round_id == Round.id)
-        .where(RollEntry.member_id == member_id, *which)
+        .where(RollEntry.member_id == member_id, *conditions)
         .order_by(Round.deadline)
     )
     return tuple(build_round_view(session, row, reader=member_id) for row in rows)

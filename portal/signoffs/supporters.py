@@ -28,7 +28,7 @@ from portal.identity.people.email_addresses import address_key
 from portal.members.registry.supporters import create_supporters
 from portal.signoffs import tally
 from portal.signoffs.answers.entry import describe_printed
-from portal.signoffs.answers.service import build_signoff_row, insert_signoff, store_signoffs
+from portal.signoffs.answers.service import NewSignoff, build_signoff_row, record_signoff, store_signoffs
 from portal.signoffs.consents import Consents, Listing, Naming
 from portal.signoffs.dto import RollLine, RoundView, SignoffView
 from portal.signoffs.models import SUPPORTER_KIND, Decision, RollEntry, Round
@@ -114,10 +114,8 @@ def accept_answers(
         line = RollLine(member_id, SUPPORTER_KIND, own, answer.language, "", "", "", 0, None, None, 0, act.at)
         lines.append({"round_id": round_id, **serialize_roll_line(line), "location": answer.location})
         requests.append(request := _build_request(act, view, member_id, answer))
-        signer, details = _describe_answer(
-            session, act, texts[answer.shown], member_id, answer, request["id"]
-        )
-        rows.append(build_signoff_row(signer, line=line, sequence=1, **details))
+        signer, new = _describe_answer(session, act, texts[answer.shown], line, answer, request["id"])
+        rows.append(build_signoff_row(signer, new, sequence=1))
     db.bulk_insert(session, RollEntry.__table__, lines)
     db.bulk_insert(session, SignatureRequest.__table__, requests)
     store_signoffs(session, act, rows)
@@ -149,9 +147,9 @@ def accept_as_member(
         raise Conflict(msg("This member has already answered."))
     signed = _require_signed_text(session, view, answer.shown)
     request = _build_request(act, view, member_id, answer)
-    signer, details = _describe_answer(session, act, signed, member_id, answer, request["id"])
     line = session.get_one(RollEntry, (round_id, member_id))
-    receipt = insert_signoff(session, signer, line=line, **details)
+    signer, new = _describe_answer(session, act, signed, line, answer, request["id"])
+    receipt = record_signoff(session, signer, new)
     if any(not row.for_works for row in dispatch.lock_current(session, view.letter_id, [member_id])):
         return AcceptedAnswer(member_id, receipt.signoff.id, None)
     db.bulk_insert(session, SignatureRequest.__table__, [request])
@@ -218,11 +216,17 @@ def _build_request(act: Actor, view: RoundView, member_id: str, answer: SignOnAn
 
 
 def _describe_answer(
-    session: Session, act: Actor, view: RoundView, member_id: str, answer: SignOnAnswer, request_id: str
-) -> tuple[Actor, dict[str, Any]]:
-    """Return the visitor as an actor, and the arguments that record the answer which *act* accepts."""
+    session: Session,
+    act: Actor,
+    view: RoundView,
+    line: RollEntry | RollLine,
+    answer: SignOnAnswer,
+    request_id: str,
+) -> tuple[Actor, NewSignoff]:
+    """Return the visitor as an actor, and the sign-off for the answer that *act* accepts."""
+    member_id = line.member_id
     choices = Consents(True, True, answer.naming, Listing.withheld, answer.corrections).as_json()
-    given, _ = validate_answer_content(
+    consents, _ = validate_answer_content(
         session, view, Decision.approve, choices, "", None, member_id=member_id
     )
     signer = Actor(
@@ -252,14 +256,13 @@ def _describe_answer(
     printed = describe_printed(
         view.frame, member_id, answer.name, {answer.language: answer.title}, answer.logo
     )
-    return signer, {
-        "view": view,
-        "decision": Decision.approve,
-        "given": given,
-        "reason": "",
-        "objection": None,
-        "submission": SubmissionRef(None, None, 0),
-        "key": request_id,
-        "authority": {"basis": answer.title, "signature_request": request},
-        "printed": None if answer.naming is Naming.unnamed else printed,
-    }
+    return signer, NewSignoff(
+        round=view,
+        line=line,
+        decision=Decision.approve,
+        key=request_id,
+        submission=SubmissionRef(),
+        consents=consents,
+        authority={"basis": answer.title, "signature_request": request},
+        evidence={"printed": None if answer.naming is Naming.unnamed else printed},
+    )

@@ -63,9 +63,11 @@ def _query_member_signoffs(round_id: str, member_id: str) -> sa.Select[Signoff]:
 def _query_latest_signoffs(round_id: str, supporters: bool) -> sa.Select[Signoff]:
     """Select each member's latest sign-off by index lookup, even if the planner thinks the table is empty."""
     own = aliased(Signoff)
-    acts = sa.select(own.id).where(own.round_id == RollEntry.round_id, own.member_id == RollEntry.member_id)
-    acts = acts.where(vote_groups.is_before_numbering(own))
-    latest = acts.order_by(own.sequence.desc()).limit(1).correlate(RollEntry).scalar_subquery()
+    signoffs = sa.select(own.id).where(
+        own.round_id == RollEntry.round_id, own.member_id == RollEntry.member_id
+    )
+    signoffs = signoffs.where(vote_groups.is_before_numbering(own))
+    latest = signoffs.order_by(own.sequence.desc()).limit(1).correlate(RollEntry).scalar_subquery()
     query = sa.select(Signoff).join_from(RollEntry, Signoff, Signoff.id == latest)
     query = query.where(RollEntry.round_id == round_id, (RollEntry.kind == SUPPORTER_KIND) == supporters)
     return query.order_by(RollEntry.member_id)
@@ -148,8 +150,8 @@ def get_latest_answers(
     Use `get_answer_validities` to find out whether each still counts. Withdrawals made after the letter
     received its number are ignored.
     """
-    acts = to_signoff_views(session, _query_latest_signoffs(session, round_id, supporters))
-    return {signoff.member_id: signoff for signoff in acts if signoff.voice is not None}
+    signoffs = to_signoff_views(session, _query_latest_signoffs(session, round_id, supporters))
+    return {signoff.member_id: signoff for signoff in signoffs if signoff.voice is not None}
 
 
 def list_supporter_signoffs(session: Session, round_id: str, at: datetime) -> tuple[SignoffView, ...]:

@@ -20,6 +20,7 @@ from portal.signoffs.amendment_rules import AmendmentView, AnswerTerms, AnswerVa
 from portal.signoffs.corrections.models import Amendment, Objection
 from portal.signoffs.dto import get_vote_choice
 from portal.signoffs.models import (
+    APPROVALS,
     IS_MEMBER,
     Decision,
     Reservation,
@@ -178,8 +179,7 @@ def list_approval_events(
     session: Session, round_id: str, reader: AnswerReader
 ) -> list[tuple[datetime, str, AnswerTerms | None]]:
     """Return the round's sign-offs as `amendment_rules.compute_approval_timeline` takes them."""
-    approvals = {Decision.approve, Decision.approve_with_reservation}
     return [
-        (row.at, row.member_id, reader.get_terms(row) if row.decision in approvals else None)
+        (row.at, row.member_id, reader.get_terms(row) if row.decision in APPROVALS else None)
         for row in _query_history(session, round_id)
     ]

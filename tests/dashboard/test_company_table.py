@@ -20,7 +20,7 @@ from portal.sending.signers import parse_signers
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.models import SignatureRequest
-from portal.signoffs.rounds import follow_up
+from portal.signoffs.rounds.reminders import send_link
 from portal.web.components.tables import parse_table_query
 from tests.bench.query_counter import count_queries
 from tests.sending.conftest import LINES, Office, app, office, office_on_each_database
@@ -212,7 +212,7 @@ def test_link_is_not_sent_to_a_disabled_account(app, office):
     Visitor(app).start_session()
     execute(sa.text("UPDATE person SET disabled_at = created_at WHERE email = :to").bindparams(to=JANE))
     with pytest.raises(Conflict, match="account is disabled"):
-        db.run(follow_up.send_link, office.staff, letter_id=office.letter.id, member_id=office.members[ACME])
+        db.run(send_link, office.staff, letter_id=office.letter.id, member_id=office.members[ACME])
 
 
 def test_export_rejects_a_round_of_another_letter(app, office):
@@ -243,7 +243,7 @@ def test_default_pages_equal_the_fully_sorted_table(office_on_each_database):
 
     order, rows = db.read(list_names, office.staff)
     assert order == list("1560234")
-    db.run(follow_up.send_link, office.staff, letter_id=office.letter.id, member_id=rows[0].member_id)
+    db.run(send_link, office.staff, letter_id=office.letter.id, member_id=rows[0].member_id)
     assert db.read(list_names, office.staff)[0] == list("5601234")
 
 

@@ -165,15 +165,15 @@ class Paused:
 @pytest.fixture
 def paused(scenario, monkeypatch):
     scenario.open()
-    insert_signoff = answers.insert_signoff
+    record_signoff = answers.record_signoff
 
     def place(*args, **kw):
         if not pause.inside.is_set():
             pause.inside.set()
             pause.resume.wait(60)
-        return insert_signoff(*args, **kw)
+        return record_signoff(*args, **kw)
 
-    monkeypatch.setattr(answers, "insert_signoff", place)
+    monkeypatch.setattr(answers, "record_signoff", place)
     with ThreadPoolExecutor(3) as pool:
         pause = Paused(scenario, pool)
         first = pool.submit(scenario.sign, 0)

@@ -27,10 +27,11 @@ from portal.letters.issuance.service import SEAL_JOB, get_seal_job_key
 from portal.letters.models import TRANSITIONS, Embargo, Issue, IssueState
 from portal.letters.service import build_issue_view
 from portal.members import service as members
+from portal.signoffs import preconditions
 from portal.signoffs.rounds import closing
 from portal.tasks import service as tasks
 
-MAX_REASON: Final = closing.MAX_REASON
+MAX_REASON: Final = preconditions.MAX_REASON
 
 
 def cancel_issue(session: Session, act: Actor, *, issue_id: str, reason: str) -> IssueView:

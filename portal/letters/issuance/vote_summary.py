@@ -28,7 +28,7 @@ from portal.signoffs.quorum.rules import NO_MINIMUM
 from portal.signoffs.receipts import labels
 from portal.signoffs.rounds.frame import get_assurance, has_schedule
 from portal.signoffs.supporters import Supporter
-from portal.signoffs.voiding.review import list_voided_approvals
+from portal.signoffs.voiding.service import list_voided_approvals
 from portal.works.stats import submission_works_stats
 
 

@@ -24,13 +24,12 @@ from portal.signoffs.answers.service import is_answer_recorded, submit_signoff
 from portal.signoffs.answers.signing_page import may_have_signed
 from portal.signoffs.consents import narrow_consents
 from portal.signoffs.dto import ReceiptView, RoundView
-from portal.signoffs.models import Decision, Round
+from portal.signoffs.models import APPROVALS, Round
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.grants import declare_authority
 from portal.signoffs.rounds.queries import build_round_view
 
 UNSEEN: Final = "unseen"
-_APPROVALS: Final = frozenset({Decision.approve, Decision.approve_with_reservation})
 
 
 class ConfirmationRequiredError(Conflict):
@@ -54,9 +53,10 @@ def check_link_answer(
     if is_answer_recorded(session, view.id, link.member_id, key):
         return  # The response was lost. Lead to the receipt, even if this answer closed the round.
     preconditions.require_open(view, act)
-    no_list = preconditions.SubmissionRef(None, None, 0)
-    preconditions.require_current(view, no_list, replace(answer["shown"], submission=None))
-    approves = answer["decision"] in _APPROVALS
+    preconditions.require_current(
+        view, preconditions.SubmissionRef(), replace(answer["shown"], submission=None)
+    )
+    approves = answer["decision"] in APPROVALS
     if approves and not may_have_signed(view, is_supporter=link.for_supporter) and not title.strip():
         raise ValidationError([FieldError("title", msg("Enter your job title."))])
     preconditions.validate_answer_content(
@@ -80,7 +80,7 @@ def submit_answer(
     A link's form may leave *title* empty to keep the one declared before. *earlier* is empty for a client
     that chooses every consent itself. Raises `ConfirmationRequiredError`, and the errors of `submit_signoff`.
     """
-    approves = answer["decision"] in _APPROVALS
+    approves = answer["decision"] in APPROVALS
     if approves and earlier == UNSEEN:
         title = title.strip() or act.authority
     if approves and earlier:

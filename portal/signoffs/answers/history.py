@@ -6,7 +6,7 @@ The functions share one query, so a page that calls them all runs it once.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -16,10 +16,8 @@ from portal.drafting import service as drafting
 from portal.signoffs import tally
 from portal.signoffs.consents import fit_consents, narrow_consents
 from portal.signoffs.dto import RoundView, SignoffView
-from portal.signoffs.models import Decision, Round, Signoff
+from portal.signoffs.models import APPROVALS, Round, Signoff
 from portal.signoffs.rounds.queries import get_revision_by_digest
-
-_APPROVALS: Final = (Decision.approve, Decision.approve_with_reservation)
 
 
 @db.prepared_query
@@ -45,7 +43,7 @@ def find_last_approved_revision(
         if round_number is None or row.round_number < round_number
     ]
     voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
-    signed = next((row for row in rows if row.decision in _APPROVALS and row.id not in voided), None)
+    signed = next((row for row in rows if row.decision in APPROVALS and row.id not in voided), None)
     if signed is None:
         return None
     return get_revision_by_digest(session, letter_id, signed.act["shown"]["revision"]).id
@@ -60,7 +58,7 @@ def get_last_consents(session: Session, letter_id: str, member_id: str) -> Mappi
     voided = {row.act["voided"]["id"] for row in rows if "voided" in row.act}
     last: Mapping[str, Any] | None = None
     for row in rows:
-        if row.decision in _APPROVALS:
+        if row.decision in APPROVALS:
             last = narrow_consents(last or row.consents, row.consents)
             if row.id not in voided:
                 break

@@ -1,8 +1,9 @@
-"""What a member can do before it answers: take part, and submit or replace its works list."""
+"""What a member can see and do before it answers: comment, take part, and submit its works list."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -12,10 +13,17 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
 from portal.core.permissions import Permission
-from portal.signoffs import tally
+from portal.drafting import service as drafting
+from portal.drafting.discussion import comments
+from portal.drafting.text.alignment import PassageLocation
+from portal.drafting.visibility import Audience
+from portal.members import service as members
+from portal.signoffs import emails, tally
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry, Round, RoundState
 from portal.signoffs.preconditions import lock_roll_entry, require_open
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.service import LinkView, SignatureRequestView
 from portal.signoffs.requests.stage import Stage, build_round_stage, get_stage
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 from portal.signoffs.schedule import confirmation
@@ -131,4 +139,73 @@ def _open_rounds_query(member_id: str) -> sa.Select[Round]:
         .join(RollEntry, RollEntry.round_id == Round.id)
         .where(RollEntry.member_id == member_id, Round.state == RoundState.open)
         .order_by(Round.id.desc())
+    )
+
+
+@dataclass(frozen=True)
+class DraftPage:
+    """The letter and the request. ``has_joined`` and ``submission`` need a code, and are empty without."""
+
+    stage: Stage
+    revision: drafting.RevisionView
+    request: LinkView | SignatureRequestView
+    sender: Mapping[str, str]
+    recipients: list[dict[str, str] | str]
+    is_numbered: bool
+    is_open: bool
+    has_joined: bool = False
+    submission: works.SubmissionView | None = None
+
+
+def get_link_page(session: Session, act: Actor, *, link: LinkView) -> DraftPage:
+    """Return the page for a link without a code, which is the same whatever the company has done."""
+    return _build_draft_page(session, act, get_stage(session, link.letter_id, link.member_id), link)
+
+
+def get_own_page(session: Session, act: Actor, *, letter_id: str) -> DraftPage:
+    """Return the page for an actor whose role comes from a request for this letter."""
+    assert act.grant is not None
+    stage, member_id = get_own_stage(session, act, letter_id=letter_id), act.member_id or ""
+    by_member = requests.list_letter_requests(
+        session, act, letter_id=letter_id, for_works=act.grant.for_works
+    )
+    submission = works.get_latest_submission(session, stage.campaign_id, member_id)
+    return replace(
+        _build_draft_page(session, act, stage, by_member[member_id]),
+        has_joined=campaigns.has_joined(session, stage.campaign_id, member_id),
+        submission=submission if submission and submission.state != "returned" else None,
+    )
+
+
+def _build_draft_page(
+    session: Session, act: Actor, stage: Stage, request: LinkView | SignatureRequestView
+) -> DraftPage:
+    campaign = campaigns.load_campaign(session, stage.campaign_id)
+    return DraftPage(
+        stage=stage,
+        revision=drafting.load_revision(session, stage.revision_id),
+        request=request,
+        sender=members.get_association(session).names,
+        recipients=emails.list_recipients(
+            stage.round.frame["addressee"] if stage.round else campaign.addressee
+        ),
+        is_numbered=campaign.letter_options.numbered,
+        is_open=stage.is_open(act.at),
+    )
+
+
+def comment_on_letter(
+    session: Session, act: Actor, *, revision_id: str, language: str, place: PassageLocation, text: str
+) -> comments.CommentView:
+    """Join the campaign if necessary, and add a comment that only staff and the member can see."""
+    join_letter(session, act, letter_id=drafting.load_revision(session, revision_id).letter_id)
+    return comments.add_comment(
+        session,
+        act,
+        revision_id=revision_id,
+        language=language,
+        place=place,
+        quote="",
+        text=text,
+        audience=Audience.staff,
     )

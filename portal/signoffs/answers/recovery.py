@@ -7,7 +7,6 @@ from datetime import datetime
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from portal.audit import log
 from portal.audit.recovery import CHECKING_PERIOD
 from portal.core.actor import Actor, require_permission
 from portal.core.i18n.messages import msg
@@ -17,12 +16,12 @@ from portal.members import service as members
 from portal.notifications import outbox
 from portal.signoffs import emails
 from portal.signoffs.dto import RoundView
-from portal.signoffs.models import DeadlineChange, RollEntry, Round, RoundState
+from portal.signoffs.models import RollEntry, Round, RoundState
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import links
 from portal.signoffs.requests.models import SignatureRequest
 from portal.signoffs.requests.recipients import RequestedSigner, list_round_recipients
-from portal.signoffs.rounds.extension import get_deadline_extensions
+from portal.signoffs.rounds.extension import store_extension
 from portal.signoffs.rounds.queries import build_round_view
 
 
@@ -37,23 +36,11 @@ def resume_open_rounds(session: Session, act: Actor, *, backup_at: datetime) -> 
     rows = [row for row in session.scalars(query).all() if not build_round_view(session, row).superseded]
     for row in rows:
         if row.deadline < act.at + CHECKING_PERIOD:
-            _extend_deadline(session, act, row)
+            language = members.get_association(session).language
+            reason = msg("The system was restored from a backup.").render(language)
+            store_extension(session, act, row, act.at + CHECKING_PERIOD, reason)
         _ask_to_check(session, act, build_round_view(session, row), backup_at)
     return len(rows)
-
-
-def _extend_deadline(session: Session, act: Actor, row: Round) -> None:
-    deadline = act.at + CHECKING_PERIOD
-    reason = msg("The system was restored from a backup.").render(members.get_association(session).language)
-    number = len(get_deadline_extensions(session, [row.id]).get(row.id, ())) + 1
-    session.add(
-        DeadlineChange(
-            round_id=row.id, number=number, earlier=row.deadline, later=deadline, reason=reason, at=act.at
-        )
-    )
-    row.deadline = deadline
-    session.flush()
-    log.append(session, act, "signoffs:round:extended", row.id, {"deadline": format_evidence_time(deadline)})
 
 
 def _ask_to_check(session: Session, act: Actor, view: RoundView, backup_at: datetime) -> None:

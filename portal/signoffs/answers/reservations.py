@@ -9,13 +9,12 @@ from sqlalchemy.orm import Session
 from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission, step_up_binding
-from portal.core.errors import Conflict, FieldError, NotFound, StaleDataError, ValidationError
+from portal.core.errors import Conflict, NotFound, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission, Role
 from portal.core.state_machine import transition
-from portal.drafting.text.document import check_text
 from portal.signoffs import emails, tally
-from portal.signoffs.dto import ReservationView
+from portal.signoffs.dto import ReservationView, RoundView
 from portal.signoffs.models import (
     RESERVATION_TRANSITIONS,
     Reservation,
@@ -24,7 +23,7 @@ from portal.signoffs.models import (
     Signoff,
 )
 from portal.signoffs.preconditions import (
-    MAX_REASON,
+    validate_reason,
 )
 from portal.signoffs.rounds.closing import close_if_past_deadline
 from portal.signoffs.rounds.queries import build_round_view
@@ -42,22 +41,13 @@ def answer_reservation(
     """
     require_permission(act, Permission.reservation_answer)
     reservation, signoff = _lock_reservation(session, reservation_id, round_id)
-    row = session.get_one(Round, signoff.round_id)
-    close_if_past_deadline(session, act, row)
-    view = build_round_view(session, row)
-    if not view.settles:
-        raise Conflict(msg("Signing has ended, so the reservation cannot be changed."))
-    error = check_text(" ".join(answer.split()), MAX_REASON)
-    if error is not None:
-        raise ValidationError([FieldError("answer", error)])
+    view = _require_unsettled(session, act, signoff.round_id)
+    validate_reason(answer, field="answer")
     reservation.state = transition(
         RESERVATION_TRANSITIONS, reservation.state, ReservationState.answered, msg("The reservation")
     )
-    reservation.answer, reservation.answered_at, reservation.answered_by = (
-        answer.strip(),
-        act.at,
-        act.person_id,
-    )
+    reservation.answer = answer.strip()
+    reservation.answered_at, reservation.answered_by = act.at, act.person_id
     session.flush()
     log.append(session, act, "signoffs:reservation:answered", reservation.id, {"round": signoff.round_id})
     emails.notify_members(
@@ -86,10 +76,7 @@ def lift_reservation(
     reservation, signoff = _lock_reservation(session, reservation_id, round_id)
     require_permission(act, Permission.reservation_lift, member_id=signoff.member_id, about=about)
     require_live_seat(session, act, Permission.reservation_lift)
-    row = session.get_one(Round, signoff.round_id)
-    close_if_past_deadline(session, act, row)
-    if not build_round_view(session, row).settles:
-        raise Conflict(msg("Signing has ended, so the reservation cannot be changed."))
+    _require_unsettled(session, act, signoff.round_id)
     current = tally.get_latest_answers_for(session, signoff.round_id, [signoff.member_id]).get(
         signoff.member_id
     )
@@ -120,3 +107,13 @@ def _lock_reservation(
     db.lock_row(session, Round, signoff.round_id)
     session.refresh(reservation)
     return reservation, signoff
+
+
+def _require_unsettled(session: Session, act: Actor, round_id: str) -> RoundView:
+    """Return the locked round. Raises `Conflict` if its reservations can no longer change."""
+    row = session.get_one(Round, round_id)
+    close_if_past_deadline(session, act, row)
+    view = build_round_view(session, row)
+    if not view.settles:
+        raise Conflict(msg("Signing has ended, so the reservation cannot be changed."))
+    return view

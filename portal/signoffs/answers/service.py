@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
 
@@ -20,13 +21,13 @@ from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
 from portal.drafting import read_confirmations
-from portal.drafting.text.document import check_text
 from portal.signoffs import emails, tally
 from portal.signoffs.answers import merged_entries, preparation
 from portal.signoffs.answers.entry import add_latin_name, confirm_entry
 from portal.signoffs.consents import Consents, fit_consents, parse_consents
 from portal.signoffs.dto import ReceiptView, RollLine, RoundView, SignoffView
 from portal.signoffs.models import (
+    APPROVALS,
     SUPPORTER_DECISIONS,
     SUPPORTER_KIND,
     Decision,
@@ -38,7 +39,6 @@ from portal.signoffs.models import (
     Signoff,
 )
 from portal.signoffs.preconditions import (
-    MAX_REASON,
     WITHDRAWAL_CHANGED_MESSAGE,
     SubmissionRef,
     get_current_digests,
@@ -49,6 +49,7 @@ from portal.signoffs.preconditions import (
     require_current,
     require_open,
     validate_answer_content,
+    validate_reason,
 )
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import DisplayedDigests
@@ -56,6 +57,26 @@ from portal.signoffs.rounds.closing import close_if_past_deadline, return_if_quo
 from portal.signoffs.rounds.frame import redact_frame, restrict_to_supporter
 from portal.signoffs.rounds.queries import build_round_view, get_revision_by_digest, get_round_row
 from portal.signoffs.seat_check import require_live_seat
+
+
+@dataclass(frozen=True, kw_only=True)
+class NewSignoff:
+    """A validated answer or withdrawal that is ready to be stored. Package-internal.
+
+    ``authority`` comes from `require_live_seat`. ``evidence`` holds any of the optional arguments of
+    `build_signoff_document`: ``prepared``, ``recorded``, ``after_number``, ``printed`` and ``voided``.
+    """
+
+    round: RoundView
+    line: RollEntry | RollLine
+    decision: Decision
+    key: str
+    submission: SubmissionRef
+    consents: Consents | None = None
+    reason: str = ""
+    reservation: Mapping[str, str] | None = None
+    authority: Mapping[str, Any] | None = None
+    evidence: Mapping[str, Any] = field(default_factory=dict)
 
 
 def submit_signoff(
@@ -96,50 +117,55 @@ def submit_signoff(
         fitted = fit_consents(consents or {}, row.frame["addressee"])
         _require_same_answer(repeated.signoff, decision, fitted, reason, reservation)
         return repeated
-    approves = decision in {Decision.approve, Decision.approve_with_reservation}
-    authority = require_live_seat(session, act, Permission.signoff_place, binding=approves)
+    authority = require_live_seat(session, act, Permission.signoff_place, binding=decision in APPROVALS)
     view = build_round_view(session, row)
     view = restrict_to_supporter(view) if line.kind == SUPPORTER_KIND else view
-    require_open(view, act)
-    if line.kind == SUPPORTER_KIND and decision not in SUPPORTER_DECISIONS:
-        raise ValidationError([FieldError("decision", msg("A supporter can only sign or decline."))])
-    submission = SubmissionRef(None, None, 0)
-    if approves or shown.submission:  # Other answers do not cover the list, so need not have shown it.
-        submission = get_current_submission(session, view.campaign_id, line.member_id)
-    require_current(view, submission, shown)
+    submission = _require_answerable(session, act, view, line, decision, shown)
     parsed_consents, objection = validate_answer_content(
         session, view, decision, consents, reason, reservation, member_id=line.member_id
     )
-    # Discard a reason left over from a different choice.
-    reason = reason if decision is Decision.decline else ""
+    content = preparation.serialize_answer(decision, parsed_consents, reason, objection)
     prepared = preparation.check_two_person_rule(
-        session,
-        act,
-        round_id=round_id,
-        member_id=line.member_id,
-        shown=shown,
-        says=preparation.serialize_answer(decision, parsed_consents, reason, objection),
+        session, act, round_id=round_id, member_id=line.member_id, shown=shown, says=content
     )
     printed = confirm_entry(session, act, view.frame, entry, parsed_consents, authority)
-    return insert_signoff(
-        session,
-        act,
-        view=view,
+    printed = add_latin_name(session, view, line.member_id, printed, latin_name)
+    new = NewSignoff(
+        round=view,
         line=line,
         decision=decision,
-        given=parsed_consents,
-        reason=reason,
-        prepared=prepared,
-        objection=objection,
-        submission=submission,
         key=key,
+        submission=submission,
+        consents=parsed_consents,
+        reason=reason if decision is Decision.decline else "",  # It may be left over from another choice.
+        reservation=objection,
         authority=authority,
-        printed=add_latin_name(session, view, line.member_id, printed, latin_name),
+        evidence={"prepared": prepared, "printed": printed},
     )
+    return record_signoff(session, act, new)
+
+
+def _require_answerable(
+    session: Session,
+    act: Actor,
+    view: RoundView,
+    line: RollEntry,
+    decision: Decision,
+    shown: DisplayedDigests,
+) -> SubmissionRef:
+    """Raise an error unless the round takes this decision about *shown*. Return the list that it covers."""
+    require_open(view, act)
+    if line.kind == SUPPORTER_KIND and decision not in SUPPORTER_DECISIONS:
+        raise ValidationError([FieldError("decision", msg("A supporter can only sign or decline."))])
+    submission = SubmissionRef()
+    if decision in APPROVALS or shown.submission:  # Other answers do not cover the list, so need not show it.
+        submission = get_current_submission(session, view.campaign_id, line.member_id)
+    require_current(view, submission, shown)
+    return submission
 
 
 def _require_same_answer(
-    placed: SignoffView,
+    recorded: SignoffView,
     decision: Decision,
     consents: Mapping[str, Any] | None,
     reason: str,
@@ -150,13 +176,13 @@ def _require_same_answer(
     if decision is Decision.approve_with_reservation:
         objection = {name: " ".join(text.split()) for name, text in (reservation or {}).items()}
     parsed_consents = (
-        parse_consents(consents or {}, with_listing=placed.consents.listing is not None)
-        if placed.consents is not None and placed.decision is decision
+        parse_consents(consents or {}, with_listing=recorded.consents.listing is not None)
+        if recorded.consents is not None and recorded.decision is decision
         else None
     )
     resubmitted = preparation.serialize_answer(decision, parsed_consents, reason, objection)
     original = preparation.serialize_answer(
-        placed.decision, placed.consents, placed.act["reason"], placed.act["reservation"]
+        recorded.decision, recorded.consents, recorded.act["reason"], recorded.act["reservation"]
     )
     if resubmitted != original:
         raise StaleDataError(
@@ -189,8 +215,7 @@ def withdraw_signoff(
     if repeated is not None:
         return repeated
     authority = require_live_seat(session, act, Permission.signoff_withdraw)
-    if reason.strip() and (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise ValidationError([FieldError("reason", error)])
+    validate_reason(reason, required=False)
     close_if_past_deadline(session, act, row)
     view = build_round_view(session, row)
     if view.state not in {RoundState.open, RoundState.carried}:
@@ -237,20 +262,17 @@ def _insert_withdrawal(
 ) -> ReceiptView:
     """Withdraw one entry's *current* answer, and notify staff if the letter has its number."""
     issued = view.frozen_at is not None
-    new = insert_signoff(
-        session,
-        act,
-        view=view,
+    withdrawal = NewSignoff(
+        round=view,
         line=line,
         decision=Decision.withdraw,
-        given=None,
-        reason=reason,
-        objection=None,
-        submission=SubmissionRef(current.submission_id, current.submission_digest, current.works),
         key=key,
+        submission=SubmissionRef.from_signoff(current),
+        reason=reason,
         authority=authority,
-        after_number=issued,
+        evidence={"after_number": issued},
     )
+    new = record_signoff(session, act, withdrawal)
     if issued:
         emails.notify_staff(
             session,
@@ -313,91 +335,44 @@ def _query_last_sequence(round_id: str, member_id: str) -> sa.Executable:
     return query.order_by(Signoff.sequence.desc()).limit(1)
 
 
-def insert_signoff(
-    session: Session,
-    act: Actor,
-    *,
-    view: RoundView,
-    line: RollEntry,
-    decision: Decision,
-    given: Consents | None,
-    reason: str,
-    objection: Mapping[str, str] | None,
-    submission: SubmissionRef,
-    key: str,
-    authority: Mapping[str, Any] | None,
-    prepared: Mapping[str, Any] | None = None,
-    recorded: Mapping[str, Any] | None = None,
-    after_number: bool = False,
-    printed: Mapping[str, Any] | None = None,
-    voided: Mapping[str, str] | None = None,
-) -> ReceiptView:
+def record_signoff(session: Session, act: Actor, new: NewSignoff) -> ReceiptView:
     """Insert the member's next sign-off, log it and email the receipt. Package-internal.
 
-    Answering implies taking part in the campaign.
-    *recorded* is set by `portal.signoffs.offline.service`, which sends its own notification to the member.
-    So does `portal.signoffs.voiding.service`, which sets *voided*.
+    Answering implies taking part in the campaign. If staff record or void an answer, the caller notifies the
+    member instead.
     """
-    if line.kind == SUPPORTER_KIND:
-        view = restrict_to_supporter(view)
-    elif decision is not Decision.withdraw or not act.is_staff:  # Also possible after the member has left.
-        campaigns.ensure_joined(session, act, view.campaign_id, line.member_id)
-    last = db.first_or_none(_query_last_sequence(session, view.id, line.member_id))
-    columns = build_signoff_row(
-        act,
-        view=view,
-        line=line,
-        sequence=last.sequence + 1 if last else 1,
-        decision=decision,
-        given=given,
-        reason=reason,
-        objection=objection,
-        submission=submission,
-        key=key,
-        authority=authority,
-        printed=printed,
-        read_at=read_confirmations.get_read_time(session, act, revision_id=view.revision_id),
-        prepared=prepared,
-        recorded=recorded,
-        after_number=after_number,
-        voided=voided,
-    )
+    member_id = new.line.member_id
+    if new.line.kind == SUPPORTER_KIND:
+        new = replace(new, round=restrict_to_supporter(new.round))
+    elif (
+        new.decision is not Decision.withdraw or not act.is_staff
+    ):  # Also possible after the member has left.
+        campaigns.ensure_joined(session, act, new.round.campaign_id, member_id)
+    last = db.first_or_none(_query_last_sequence(session, new.round.id, member_id))
+    read_at = read_confirmations.get_read_time(session, act, revision_id=new.round.revision_id)
+    columns = build_signoff_row(act, new, sequence=last.sequence + 1 if last else 1, read_at=read_at)
     store_signoffs(session, act, [columns])
     row = Signoff(**columns)
-    if objection is not None:
-        _create_reservation(session, act, view, row, objection)
+    if new.reservation is not None:
+        _create_reservation(session, act, new.round, row, new.reservation)
     email_context = {
-        "decision": decision.value,
+        "decision": new.decision.value,
         "digest": row.digest,
         "signoff_id": row.id,
         "person": act.person_name,
         "at": receipt_document.format_evidence_time(act.at),
         "authority": row.act["evidence"]["authority"],
     }
-    emails.queue_receipt_emails(session, act, round_=view, signoff_id=row.id, context=email_context)
-    return build_receipt_view(session, row, view)
+    emails.queue_receipt_emails(session, act, round_=new.round, signoff_id=row.id, context=email_context)
+    return build_receipt_view(session, row, new.round)
 
 
 def build_signoff_row(
-    act: Actor,
-    *,
-    view: RoundView,
-    line: RollEntry | RollLine,
-    sequence: int,
-    decision: Decision,
-    given: Consents | None,
-    reason: str,
-    objection: Mapping[str, str] | None,
-    submission: SubmissionRef,
-    key: str,
-    authority: Mapping[str, Any] | None,
-    printed: Mapping[str, Any] | None,
-    read_at: datetime | None = None,
-    **details: Any,
+    act: Actor, new: NewSignoff, *, sequence: int, read_at: datetime | None = None
 ) -> dict[str, Any]:
-    """Return the columns of a `Signoff`. *details* go to `build_signoff_document`. Package-internal."""
-    signoff_id = new_id()
-    consents = None if given is None else given.as_json()
+    """Return the columns of a `Signoff`, with its evidence document. Package-internal."""
+    signoff_id, view, line, submission = new_id(), new.round, new.line, new.submission
+    consents = None if new.consents is None else new.consents.as_json()
     document = receipt_document.build_signoff_document(
         act,
         signoff_id=signoff_id,
@@ -413,16 +388,15 @@ def build_signoff_row(
         },
         member={"id": line.member_id, "names": dict(line.names)},
         sequence=sequence,
-        decision=decision.value,
-        reason=reason.strip(),
+        decision=new.decision.value,
+        reason=new.reason.strip(),
         consents=consents,
-        reservation=objection,
+        reservation=new.reservation,
         shown=get_current_digests(view, submission.digest),
         submission=submission.as_json(),
         read_at=read_at,
-        authority=authority,
-        printed=printed,
-        **details,
+        authority=new.authority,
+        **new.evidence,
     )
     if act.member_id not in (None, line.member_id):
         document["merged_into"] = act.member_id  # The member whose authority the evidence records.
@@ -433,13 +407,13 @@ def build_signoff_row(
         "round_id": view.id,
         "member_id": line.member_id,
         "sequence": sequence,
-        "key": key,
-        "decision": decision,
+        "key": new.key,
+        "decision": new.decision,
         "consents": consents,
         "submission_id": submission.id,
         "submission_digest": submission.digest,
         "works": submission.works,
-        "logo": (printed or {}).get("logo"),
+        "logo": document.get("printed", {}).get("logo"),
         "act": document,
         "digest": digest_of(document),
         "person_id": act.person_id,
@@ -479,17 +453,17 @@ def build_receipt_view(session: Session, row: Signoff, view: RoundView | None = 
     """Return a sign-off's receipt. Pass the round's *view* if already loaded. Package-internal."""
     view = view or build_round_view(session, get_round_row(session, row.round_id))
     view = restrict_to_supporter(view) if row.act.get("supporter") else view
-    about = row.act["round"]
-    if "subject" not in about:  # Early sign-offs stored only the letter's id.
+    signed = row.act["round"]
+    if "subject" not in signed:  # Early sign-offs stored only the letter's id.
         text = get_revision_by_digest(session, view.letter_id, row.act["shown"]["revision"])
-        about = {"subject": text.subject, "revision": text.number}
+        signed = {"subject": text.subject, "revision": text.number}
     signoff_document = row.act
 
     def document() -> dict[str, Any]:
         return receipt_document.build_receipt_document(
             signoff_document,
-            subject=about["subject"],
-            revision_number=about["revision"],
+            subject=signed["subject"],
+            revision_number=signed["revision"],
             consent_texts=view.consent_texts,
             frame=redact_frame(view.frame),
         )

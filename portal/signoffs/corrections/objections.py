@@ -16,17 +16,16 @@ from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission, step_up_binding
 from portal.core.digest import digest_of
-from portal.core.errors import Conflict, FieldError, StaleDataError, ValidationError
+from portal.core.errors import Conflict, StaleDataError
 from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission, Role
-from portal.drafting.text.document import check_text
 from portal.signoffs import emails, tally
 from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity, list_amendments_since
 from portal.signoffs.corrections.models import Objection
 from portal.signoffs.dto import SignoffView
 from portal.signoffs.models import RollEntry, Round, RoundState
-from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES, lock_roll_entry
+from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, lock_roll_entry, validate_reason
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.rounds.queries import build_round_view, get_revision_by_digest, list_amendments
 from portal.signoffs.seat_check import require_live_seat
@@ -102,8 +101,8 @@ def object_to_amendments(
     row = db.lock_row(session, Round, round_id)
     line = lock_roll_entry(session, act, row)
     authority = require_live_seat(session, act, Permission.amendment_object)
-    if (reason := reason.strip()) and (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise ValidationError([FieldError("reason", error)])
+    reason = reason.strip()
+    validate_reason(reason, required=False)
     view = build_round_view(session, row)
     status = get_amended_answer_status(session, act, round_id=round_id, member_id=line.member_id)
     if status is not None and _has_objected(session, status, line.member_id):

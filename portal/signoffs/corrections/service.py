@@ -27,7 +27,7 @@ from portal.drafting import corrections as draft_corrections
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.text import redline
-from portal.drafting.text.document import Document, check_text, document_from_json
+from portal.drafting.text.document import Document, document_from_json
 from portal.identity import service as identity
 from portal.signoffs import emails, tally
 from portal.signoffs.amendment_rules import AmendmentView, AnswerValidity
@@ -41,7 +41,7 @@ from portal.signoffs.corrections.models import Amendment, Correction
 from portal.signoffs.corrections.pending import find_pending_correction
 from portal.signoffs.dto import RoundView
 from portal.signoffs.models import Round
-from portal.signoffs.preconditions import MAX_REASON, STALE_CONTENT_MESSAGES
+from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, validate_reason
 from portal.signoffs.receipts import document as receipt_document
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.rounds.extension import extend_round
@@ -154,8 +154,7 @@ def _store_proposal(
         raise Conflict(
             msg("Another correction is awaiting confirmation. Confirm or withdraw that correction first.")
         )
-    if (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise ValidationError([FieldError("reason", error)])
+    validate_reason(reason)
     old = drafting.load_revision(session, view.revision_id)
     if document.digest == old.digest:
         raise Conflict(msg("You have not changed the text."))
@@ -218,8 +217,7 @@ def discard_correction(
     row = find_pending_correction(session, round_id)
     if row is None or row.id != correction_id:
         raise StaleDataError(NOT_PENDING_MESSAGE)
-    if (error := check_text(" ".join(reason.split()), MAX_REASON)) is not None:
-        raise ValidationError([FieldError("reason", error)])
+    validate_reason(reason)
     row.ended_at, row.ended_by, row.end_reason = act.at, _require_person_id(act), reason.strip()
     session.flush()
     unwanted = document_from_json(row.document)

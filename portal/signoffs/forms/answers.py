@@ -24,7 +24,7 @@ from portal.core.permissions import Permission
 from portal.core.statements import is_statement
 from portal.signoffs.answers.confirmation import UNSEEN
 from portal.signoffs.consents import fit_consents, narrow_consents
-from portal.signoffs.models import CloseCode, Decision, RoundState, Visibility
+from portal.signoffs.models import APPROVALS, CloseCode, Decision, RoundState, Visibility
 from portal.signoffs.receipts.document import DisplayedDigests, build_signoff_binding
 from portal.signoffs.receipts.labels import ANSWER_LABELS
 from portal.signoffs.requests.grants import MAX_TITLE
@@ -150,7 +150,7 @@ class SignoffForm(StepUpForm):
     @property
     def approves(self) -> bool:
         """Whether the selected decision is an approval."""
-        return self.decision.data in {Decision.approve, Decision.approve_with_reservation}
+        return self.decision.data in APPROVALS
 
     @property
     def entered_latin_name(self) -> str | None:
@@ -229,32 +229,29 @@ class SignoffForm(StepUpForm):
         }
 
 
-class WithdrawSignoffForm(StepUpForm):
+class DisplayBoundForm(StepUpForm):
+    """A form whose step-up proof is also bound to ``shown``, which identifies what the page displayed."""
+
+    shown = HiddenField()
+
+    @property
+    def about(self) -> str:
+        """The step-up binding: the action's object and what was displayed."""
+        return step_up_binding(*self.parts, self.shown.data or "")
+
+
+class WithdrawSignoffForm(DisplayBoundForm):
     """Withdrawal of an answer. ``shown`` is the `WithdrawalEffect` that the page described."""
 
     permission = Permission.signoff_withdraw
-
     key = HiddenField()
-    shown = HiddenField()
     reason = TextAreaField(_l("Reason (optional)"), validators=[Optional(), Length(max=2_000)])
 
-    @property
-    def about(self) -> str:
-        """The step-up binding: the round and the displayed effect of withdrawing."""
-        return step_up_binding(*self.parts, self.shown.data or "")
 
-
-class LiftReservationForm(StepUpForm):
-    """Confirmation that a member lifts its reservation."""
+class LiftReservationForm(DisplayBoundForm):
+    """Confirmation that a member lifts its reservation. ``shown`` is the digest of staff's reply."""
 
     permission = Permission.reservation_lift
-
-    shown = HiddenField()
-
-    @property
-    def about(self) -> str:
-        """The step-up binding: the reservation and the displayed answer to it."""
-        return step_up_binding(*self.parts, self.shown.data or "")
 
 
 class ReservationAnswerForm(Form):

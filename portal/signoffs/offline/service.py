@@ -12,7 +12,8 @@ to any approval, is bound to that approval instead of the text, and is possible 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from datetime import datetime
 from typing import Any, Final
 
@@ -31,7 +32,12 @@ from portal.members.authority_rules import is_same_person_name
 from portal.members.seats.authority import EvidenceStore
 from portal.signoffs import tally
 from portal.signoffs.answers import preparation
-from portal.signoffs.answers.service import build_receipt_view, find_receipt_by_key, insert_signoff
+from portal.signoffs.answers.service import (
+    NewSignoff,
+    build_receipt_view,
+    find_receipt_by_key,
+    record_signoff,
+)
 from portal.signoffs.consents import parse_stored_consents
 from portal.signoffs.dto import ReceiptView, RoundView
 from portal.signoffs.models import SUPPORTER_KIND, Decision, RollEntry, Round, Signoff
@@ -105,7 +111,6 @@ def record_offline_answer(
     if existing is not None:
         return to_offline_view(session, existing)
     _require_independent(session, act, member_id, heard.name)
-    view = build_round_view(session, row)
     if decision == Decision.withdraw:
         close_if_past_deadline(session, act, row)
         view = build_round_view(session, row)
@@ -114,19 +119,14 @@ def record_offline_answer(
         )
     else:
         assert shown is not None
+        view = build_round_view(session, row)
         _require_recordable(session, act, view, member_id, heard, shown)
-        content = _validate_content(
-            session,
-            act,
-            view=view,
-            member_id=member_id,
-            heard=heard,
-            uploads=uploads,
-            decision=decision,
-            consents=consents,
-            reason=reason,
-            reservation=reservation,
-        )
+        with _report_with_source_errors(act, view, heard, uploads):
+            decision, consents = parse_decision(decision), apply_consent_defaults(consents or {})
+            parsed_consents, objection = validate_answer_content(
+                session, view, decision, consents, reason, reservation, member_id=member_id
+            )
+        content = preparation.serialize_answer(decision, parsed_consents, reason, objection)
     new = OfflineAnswer(
         id=new_id(),
         round_id=round_id,
@@ -166,43 +166,21 @@ def _require_recordable(
         )
 
 
-def _validate_content(
-    session: Session,
-    act: Actor,
-    *,
-    view: RoundView,
-    member_id: str,
-    heard: OfflineAnswerSource,
-    uploads: Sequence[members.EvidenceUpload],
-    decision: Decision | str,
-    consents: Mapping[str, Any] | None,
-    reason: str,
-    reservation: Mapping[str, str] | None,
-) -> dict[str, Any]:
-    """Validate the answer and return it as from `serialize_answer`.
-
-    Raises a single `ValidationError` with all the problems.
-    """
+@contextmanager
+def _report_with_source_errors(
+    act: Actor, view: RoundView, heard: OfflineAnswerSource, uploads: Sequence[members.EvidenceUpload]
+) -> Iterator[None]:
+    """Raise a single `ValidationError` with the block's problems and those of the source and evidence."""
     problems = [
         *validate_answer_source(heard, opened_at=view.opened_at, now=act.at),
         *validate_evidence_files([(upload.name, upload.data) for upload in uploads]),
     ]
     try:
-        chosen = parse_decision(decision)
-        parsed_consents, objection = validate_answer_content(
-            session,
-            view,
-            chosen,
-            apply_consent_defaults(consents or {}),
-            reason,
-            reservation,
-            member_id=member_id,
-        )
+        yield
     except ValidationError as error:
         raise ValidationError([*error.problems, *problems]) from error
     if problems:
         raise ValidationError(problems)
-    return preparation.serialize_answer(chosen, parsed_consents, reason, objection)
 
 
 def _serialize_source(heard: OfflineAnswerSource) -> dict[str, str]:
@@ -226,27 +204,27 @@ def _store_evidence_file(upload: members.EvidenceUpload, files: EvidenceStore) -
     }
 
 
-def _require_independent(session: Session, act: Actor, member_id: str, said_by: str) -> None:
+def _require_independent(session: Session, act: Actor, member_id: str, answered_by: str) -> None:
     """Raise `Forbidden` if the actor has a seat at the member or is the person who gave the answer."""
     if any(seat.person_id == act.person_id for seat in members.list_active_seats(session, member_id)):
         raise Forbidden(
             msg("You cannot record this company’s answer because you are one of its users. Ask a colleague.")
         )
-    if is_same_person_name(act.person_name, said_by):
+    if is_same_person_name(act.person_name, answered_by):
         raise Forbidden(msg("You cannot record your own answer. Ask a colleague."))
 
 
-def _require_nothing_newer(session: Session, round_id: str, member_id: str, said_at: datetime) -> None:
+def _require_nothing_newer(session: Session, round_id: str, member_id: str, answered_at: datetime) -> None:
     """Raise `Conflict` if the member has answered directly or has given a later answer.
 
     Neither a voided approval nor its voiding is an answer of the member.
     """
-    acts = tally.list_signoff_history(session, round_id, member_id)
-    if acts and acts[-1].recorded is None and acts[-1].voice is not None:
+    history = tally.list_signoff_history(session, round_id, member_id)
+    if history and history[-1].recorded is None and history[-1].voice is not None:
         raise Conflict(ANSWERED_DIRECTLY_MESSAGE)
-    voided = {signoff.voided["id"] for signoff in acts if signoff.voided}
-    own = [signoff for signoff in acts if not signoff.voided and signoff.id not in voided]
-    if own and said_at < own[-1].answered_at:
+    voided = {signoff.voided["id"] for signoff in history if signoff.voided}
+    own = [signoff for signoff in history if not signoff.voided and signoff.id not in voided]
+    if own and answered_at < own[-1].answered_at:
         raise Conflict(withdrawals.NEWER_ANSWER_MESSAGE)
 
 
@@ -268,24 +246,24 @@ def confirm_offline_answer(session: Session, act: Actor, *, heard_id: str, shown
         raise Conflict(msg("This answer was sent back. Record it again."))
     if view.signoff_id is not None:
         return build_receipt_view(session, session.get_one(Signoff, view.signoff_id))
-    _require_second_person(session, act, view)
+    _require_second_person(session, act, row, view)
     require_live_seat(session, act, Permission.answer_confirm)
     if view.is_withdrawal:
         close_if_past_deadline(session, act, row)
     round_ = build_round_view(session, row)
     submission = _require_confirmable(session, act, round_, view)
-    placed = _create_signoff(session, act, round_, view, submission)
-    _insert_outcome(session, act, view, signoff_id=placed.signoff.id)
-    payload = {"round": row.id, "act": placed.signoff.digest}
-    log.append(session, act, OFFLINE_LOG_KIND, placed.signoff.id, payload)
+    receipt = _create_signoff(session, act, round_, view, submission)
+    _insert_outcome(session, act, view, signoff_id=receipt.signoff.id)
+    payload = {"round": row.id, "act": receipt.signoff.digest}
+    log.append(session, act, OFFLINE_LOG_KIND, receipt.signoff.id, payload)
     if view.is_withdrawal:
-        withdrawals.notify_recorded(session, act, round_=round_, heard=view.heard, signoff=placed.signoff)
+        withdrawals.notify_recorded(session, act, round_=round_, heard=view.heard, signoff=receipt.signoff)
         return_if_quorum_lost(session, act, row)
     else:
         emails.notify_offline_answer_recorded(
-            session, act, round_=round_, heard=view.heard, signoff=placed.signoff
+            session, act, round_=round_, heard=view.heard, signoff=receipt.signoff
         )
-    return placed
+    return receipt
 
 
 def _require_confirmable(
@@ -296,7 +274,7 @@ def _require_confirmable(
         approval = withdrawals.get_withdrawable_approval(session, round_, view.member_id)
         if approval.id != view.content["withdraws"]:
             raise Conflict(withdrawals.NEWER_ANSWER_MESSAGE)
-        return SubmissionRef(approval.submission_id, approval.submission_digest, approval.works)
+        return SubmissionRef.from_signoff(approval)
     require_open(round_, act)
     submission = get_current_submission(session, round_.campaign_id, view.member_id)
     require_current(round_, submission, DisplayedDigests(**session.get_one(OfflineAnswer, view.id).shown))
@@ -309,7 +287,7 @@ def reject_offline_answer(
 ) -> OfflineAnswerView:
     """Reject a pending offline answer, with a reason. The user who entered it may also do this."""
     require_permission(act, Permission.answer_record)
-    _row, answer, view = _lock_offline_answer(session, heard_id, shown)
+    row, answer, view = _lock_offline_answer(session, heard_id, shown)
     if view.state != "waiting":
         raise Conflict(msg("This answer has already been processed."))
     if not reason.strip():
@@ -321,7 +299,7 @@ def reject_offline_answer(
     _insert_outcome(session, act, view, reason=reason.strip())
     log.append(session, act, "signoffs:answer:returned", heard_id, {"round": view.round_id})
     decided = to_offline_view(session, answer)
-    round_ = build_round_view(session, session.get_one(Round, view.round_id))
+    round_ = build_round_view(session, row)
     emails.notify_offline_answer_rejected(
         session, act, round_=round_, heard_id=heard_id, to=view.person_id, reason=decided.reason
     )
@@ -342,11 +320,10 @@ def _lock_offline_answer(
     return row, answer, view
 
 
-def _require_second_person(session: Session, act: Actor, view: OfflineAnswerView) -> None:
+def _require_second_person(session: Session, act: Actor, row: Round, view: OfflineAnswerView) -> None:
     """Enforce the two-person rule, treating accounts with the same name as one person."""
-    frame = session.get_one(Round, view.round_id).frame
     if is_same_person(act, view.person_id, view.person_name) and needs_second_person(
-        session, act, frame, Permission.answer_confirm
+        session, act, row.frame, Permission.answer_confirm
     ):
         raise Forbidden(msg("You cannot confirm an answer that you recorded. Ask a colleague."))
     _require_independent(session, act, view.member_id, view.heard["name"])
@@ -356,22 +333,18 @@ def _create_signoff(
     session: Session, act: Actor, round_: RoundView, view: OfflineAnswerView, submission: SubmissionRef
 ) -> ReceiptView:
     line = session.get_one(RollEntry, (round_.id, view.member_id))
-    key = f"heard-{view.id}"
-    content = view.content
-    return find_receipt_by_key(session, line, key) or insert_signoff(
-        session,
-        act,
-        view=round_,
+    new = NewSignoff(
+        round=round_,
         line=line,
-        decision=Decision(content["decision"]),
-        given=parse_stored_consents(content["consents"]),
-        reason=content["reason"],
-        objection=content["reservation"],
+        decision=Decision(view.content["decision"]),
+        key=f"heard-{view.id}",
         submission=submission,
-        key=key,
-        authority=None,
-        recorded=_build_provenance(act, view),
+        consents=parse_stored_consents(view.content["consents"]),
+        reason=view.content["reason"],
+        reservation=view.content["reservation"],
+        evidence={"recorded": _build_provenance(act, view)},
     )
+    return find_receipt_by_key(session, line, new.key) or record_signoff(session, act, new)
 
 
 def _build_provenance(act: Actor, view: OfflineAnswerView) -> dict[str, Any]:

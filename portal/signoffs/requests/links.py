@@ -22,13 +22,12 @@ from portal.members import service as members
 from portal.members.invitations import signers
 from portal.notifications import outbox
 from portal.signoffs import emails
-from portal.signoffs.dto import RoundView
 from portal.signoffs.models import RollEntry
 from portal.signoffs.receipts.document import format_evidence_time
 from portal.signoffs.requests import tokens
 from portal.signoffs.requests.dto import LinkView
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest
-from portal.signoffs.requests.stage import Stage, build_round_stage, get_request_stage
+from portal.signoffs.requests.stage import Stage, get_request_stage
 from portal.signoffs.rounds.frame import list_issuer_ids
 
 VALID_AFTER_DEADLINE: Final = timedelta(days=30)
@@ -110,18 +109,8 @@ def load_request(
     return row, stage
 
 
-def needs_sign_in(session: Session, row: SignatureRequest) -> bool:
-    """Return True if an emailed code would bypass a stronger way of signing in that applies to the signer."""
-    return bool(list_needing_sign_in(session, [row], get_request_stage(session, row)))
-
-
-def find_needing_sign_in(session: Session, rows: Sequence[SignatureRequest], view: RoundView) -> set[str]:
-    """Return the ids of those of a round's requests for which `needs_sign_in` is True."""
-    return list_needing_sign_in(session, rows, build_round_stage(view))
-
-
 def list_needing_sign_in(session: Session, rows: Sequence[SignatureRequest], stage: Stage) -> set[str]:
-    """Return the ids of those requests at one stage for which `needs_sign_in` is True."""
+    """Return the ids of the requests for which an emailed code would bypass a stronger way of signing in."""
     must_all = stage.assurance is Assurance.strict or needs_second_factor(session, stage)
     return {row.id for row in rows if must_all or _has_stronger_sign_in(session, row)}
 
@@ -177,13 +166,8 @@ def mask_email(email: str) -> str:
     return f"{local_part[:1]}•••@{domain}"
 
 
-def get_member_names(session: Session, row: SignatureRequest) -> dict[str, str]:
-    """Return the member's names as they are on the current roll or, before a vote, in the registry."""
-    return get_stage_names(session, get_request_stage(session, row), row.member_id)
-
-
 def get_stage_names(session: Session, stage: Stage, member_id: str) -> dict[str, str]:
-    """Like `get_member_names`, for a stage that is already loaded."""
+    """Return the member's names as they are on the stage's roll or, before a vote, in the registry."""
     entry = db.get_row(session, RollEntry, stage.round.id, member_id) if stage.round else None
     return dict(entry.names) if entry else _get_names(session, None, [member_id])[member_id]
 
@@ -215,28 +199,6 @@ def _create_links(session: Session, act: Actor, rows: Sequence[SignatureRequest]
     for row, link in zip(rows, created, strict=True):
         signers.attach_token(session, act, row.invitation_id, link.token)
     return [(link.id, link.path) for link in created]
-
-
-def send_link(
-    session: Session, act: Actor, row: SignatureRequest, view: RoundView, *, reminder: bool = False
-) -> None:
-    """Create a link for the request and queue the email that contains it."""
-    signing_in = find_needing_sign_in(session, [row], view)
-    send_links(session, act, [row], view, signing_in=signing_in, reminder=reminder)
-
-
-def send_links(
-    session: Session,
-    act: Actor,
-    rows: Sequence[SignatureRequest],
-    view: RoundView,
-    *,
-    signing_in: Collection[str],
-    reminder: bool = False,
-) -> None:
-    """Do `send_link` for several requests of one round. *signing_in* comes from `find_needing_sign_in`."""
-    purpose = Purpose.remind if reminder else Purpose.ask
-    queue_request_emails(session, act, rows, build_round_stage(view), signing_in=signing_in, purpose=purpose)
 
 
 def queue_request_emails(

@@ -1,8 +1,9 @@
-"""Send, resend and revoke requests to comment, to sign or to provide a works list."""
+"""Send, resend, renew and revoke requests to comment, to sign or to provide a works list."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
@@ -11,7 +12,7 @@ from sqlalchemy.orm import Session, aliased
 
 from portal import db
 from portal.audit import log
-from portal.core.actor import Actor, require_permission
+from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.assurance import Assurance
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import msg
@@ -30,7 +31,13 @@ from portal.signoffs.requests.dto import LinkView, SignatureRequestView
 from portal.signoffs.requests.grants import declare_authority, lock_granted_request
 from portal.signoffs.requests.links import open_link
 from portal.signoffs.requests.models import SignatureRequest, is_for_letter, is_for_round
-from portal.signoffs.requests.stage import Stage, build_draft_stage, build_round_stage, lock_stage
+from portal.signoffs.requests.stage import (
+    Stage,
+    build_draft_stage,
+    build_round_stage,
+    get_letter_id,
+    lock_stage,
+)
 from portal.signoffs.rounds.frame import get_campaign_assurance
 from portal.signoffs.rounds.queries import build_round_view, get_round_row
 
@@ -40,11 +47,13 @@ __all__ = [
     "SignatureRequestView",
     "declare_authority",
     "get_latest_signers",
+    "get_renewal",
     "list_letter_requests",
     "list_requests",
     "needs_step_up",
     "open_link",
     "remind_request",
+    "renew_link",
     "request_comments",
     "request_signature",
     "request_signatures",
@@ -102,7 +111,7 @@ def request_signatures(
     else replaces the member's signer, as in `request_signature`.
     """
     require_permission(act, Permission.round_remind)
-    # The exclusive lock on the round stands in for a lock on each roll entry.
+    # The exclusive lock on the round replaces a lock on each roll entry.
     stage = build_round_stage(build_round_view(session, db.lock_row(session, Round, round_id)))
     _require_open(stage, act)
     roll = session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id))
@@ -335,3 +344,47 @@ def _to_views(session: Session, rows: Iterable[SignatureRequest]) -> dict[str, S
         )
         for member_id, row in latest.items()
     }
+
+
+@dataclass(frozen=True)
+class Renewal:
+    """Where a new link would be sent, and in which language."""
+
+    masked_email: str
+    language: str
+
+
+def get_renewal(session: Session, _act: Actor, *, token: str) -> Renewal:
+    """Return the offer of a new link. Raises `NotFound` if it is unknown or its holder has been replaced."""
+    row = _get_current_request(session, token)
+    return Renewal(links.mask_email(row.email), row.language)
+
+
+def renew_link(session: Session, act: Actor, *, token: str) -> None:
+    """Email a new link to the person that *token* was sent to. The old link does not come back to life.
+
+    A signer whom staff chose, and who has come to need an account, is invited. Needs no permission. Raises
+    `NotFound` if there is no offer, and `RateLimitExceeded`.
+    """
+    row = _get_current_request(session, token)
+    stage = lock_stage(session, get_letter_id(session, row), row.member_id)
+    if row not in dispatch.lock_current(session, stage.letter_id, [row.member_id]):
+        raise NotFound
+    limits = rate_limits.get_rate_limits("link-email", act, request=row.id)
+    rate_limits.count_attempt(session, act, limits=limits)
+    if row.sent_by_staff:
+        accounts.invite_if_stranded(session, system_actor(act.at, act.language), row, stage)
+    dispatch.email_requests(session, act, [row], stage, dispatch.choose_purpose(session, act, row, stage))
+    log.append(session, act, "signoffs:request:resent", row.id, {"round": stage.round_id})
+
+
+def _get_current_request(session: Session, token: str) -> SignatureRequest:
+    """Return the current request of the person that the token was sent to, in the same role and letter."""
+    request_id = links.find_request_id(session, token)
+    old = session.get(SignatureRequest, request_id) if request_id else None
+    if old is not None and signers.is_current_member(session, old.member_id):
+        current = session.scalars(dispatch.select_current(get_letter_id(session, old), [old.member_id]))
+        for row in reversed(current.all()):
+            if row.for_works == old.for_works and dispatch.is_same_person(row, old):
+                return row
+    raise NotFound

@@ -31,7 +31,7 @@ from portal.signoffs.rounds.queries import build_round_view, get_round_row, list
 
 @dataclass(frozen=True)
 class Stage:
-    """Where a letter stands for one company. ``round`` is None while the draft is out for comments."""
+    """A letter's current stage for one company. ``round`` is None while the draft is out for comments."""
 
     letter_id: str
     campaign_id: str
@@ -150,11 +150,31 @@ def _query_latest_round(letter_id: str, member_id: str) -> sa.Executable:
 
 def _is_circulated(session: Session, view: RoundView, member_id: str) -> bool:
     """Return True if a newer revision has been published, or comments requested, since the round opened."""
-    asked = sa.exists().where(
+    is_requested = sa.exists().where(
         is_for_letter(view.letter_id),
         SignatureRequest.member_id == member_id,
         SignatureRequest.round_id.is_(None),
         SignatureRequest.revoked_at.is_(None),
         SignatureRequest.sent_at >= view.opened_at,
     )
-    return view.superseded or bool(session.scalar(sa.select(asked)))
+    return view.superseded or bool(session.scalar(sa.select(is_requested)))
+
+
+@dataclass(frozen=True)
+class Circulation:
+    """A request for comments. ``due`` is None if staff gave no date."""
+
+    due: datetime | None = None
+
+
+def find_circulation(session: Session, letter_id: str, *, since: datetime) -> Circulation | None:
+    """Return the letter's latest request for comments from *since* on. The caller checks access."""
+    query = sa.select(SignatureRequest.comments_due).where(
+        SignatureRequest.letter_id == letter_id,
+        SignatureRequest.round_id.is_(None),
+        SignatureRequest.revoked_at.is_(None),
+        ~SignatureRequest.for_works,
+        SignatureRequest.sent_at >= since,
+    )
+    row = session.execute(query.order_by(SignatureRequest.sent_at.desc()).limit(1)).first()
+    return None if row is None else Circulation(row.comments_due)

@@ -6,9 +6,7 @@ take locks in the order campaign, round, letter.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from datetime import datetime
-from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -29,17 +27,16 @@ from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.dto import IssuanceSnapshot, RoundView
 from portal.signoffs.models import (
     COUNTERSIGNING_TRANSITIONS,
-    IS_MEMBER,
     ROUND_TRANSITIONS,
     CloseCode,
     Countersigning,
     CountersigningState,
-    RollEntry,
     Round,
     RoundState,
     SnapshotEvent,
 )
 from portal.signoffs.offline.queries import require_no_pending_withdrawal
+from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.quorum.evaluation import Verdict
 from portal.signoffs.rounds import progress
 from portal.signoffs.rounds.queries import (
@@ -48,15 +45,9 @@ from portal.signoffs.rounds.queries import (
     get_countersigning,
     get_roll,
     get_round_row,
+    list_roll_member_ids,
 )
 from portal.signoffs.schedule import changes, snapshots
-
-MAX_OFFICERS: Final = 20
-MAX_REASON: Final = 2_000
-"""Maximum length of a reason, in characters."""
-
-Rule = str | Mapping[str, Any]
-
 
 # --- Closing ---
 
@@ -94,14 +85,10 @@ def close_round(session: Session, act: Actor, *, round_id: str) -> RoundView:
 
 def _require_objection_period_over(session: Session, act: Actor, view: RoundView) -> None:
     """Raise `Conflict` while an approval awaits the end of an objection period: closing would drop it."""
-    if view.state is RoundState.open and view.amendments:
-        validities = tally.get_answer_validities(
-            session, view.id, tally.get_latest_answers(session, view.id), act.at
+    if view.state is RoundState.open and tally.get_pending_approvals(session, view.id, act.at):
+        raise Conflict(
+            msg("Companies can still object to a correction. Close signing after the objection period.")
         )
-        if AnswerValidity.waits in validities.values():
-            raise Conflict(
-                msg("Companies can still object to a correction. Close signing after the objection period.")
-            )
 
 
 def cancel_round(session: Session, act: Actor, *, round_id: str, reason: str) -> RoundView:
@@ -169,7 +156,11 @@ def _close_if_due(session: Session, act: Actor, row: Round, *, notify: bool = Tr
     if view.is_gathering:  # Nobody signed, and the letter itself is unaffected.
         return view
     emails.notify_members(
-        session, act, template="signoffs/lapsed", round_=view, member_ids=_list_member_ids(session, row)
+        session,
+        act,
+        template="signoffs/lapsed",
+        round_=view,
+        member_ids=list_roll_member_ids(session, row.id),
     )
     emails.notify_staff(
         session, act, template="signoffs/lapsed_staff", round_=view, roles=(Role.case_manager,)
@@ -195,7 +186,7 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
         act,
         template="signoffs/carried",
         round_=view,
-        member_ids=() if view.is_gathering else _list_member_ids(session, row),
+        member_ids=() if view.is_gathering else list_roll_member_ids(session, row.id),
         with_requested=False,  # The issued letter follows, often within minutes.
     )
     emails.notify_staff(
@@ -210,11 +201,11 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
 
 
 def _mark_cancelled(
-    session: Session, act: Actor, row: Round, why: str | CloseCode, *, notify: bool = True
+    session: Session, act: Actor, row: Round, cause: str | CloseCode, *, notify: bool = True
 ) -> RoundView:
-    """Cancel the round. *why* is staff's free text, or a code that is translated for each reader."""
+    """Cancel the round. *cause* is staff's free text, or a code that is translated for each reader."""
     _set_closed_state(row, act, RoundState.cancelled)
-    code, reason = (why, None) if isinstance(why, CloseCode) else (None, why)
+    code, reason = (cause, None) if isinstance(cause, CloseCode) else (None, cause)
     row.close_code, row.close_reason = code, reason
     session.flush()
     view = build_round_view(session, row)
@@ -224,7 +215,7 @@ def _mark_cancelled(
         act,
         template="signoffs/cancelled",
         round_=view,
-        member_ids=_list_member_ids(session, row) if notify else (),
+        member_ids=list_roll_member_ids(session, row.id) if notify else (),
         context={"reason": reason, "code": code and code.value},
     )
     return view
@@ -264,12 +255,6 @@ def take_snapshot(session: Session, act: Actor, row: Round, event: SnapshotEvent
 def _set_closed_state(row: Round, act: Actor, state: RoundState) -> None:
     row.state = transition(ROUND_TRANSITIONS, row.state, state, msg("This signing round"))
     row.closed_at, row.closed_by = act.at, act.person_id
-
-
-def _list_member_ids(session: Session, row: Round) -> list[str]:
-    return list(
-        session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id, IS_MEMBER))
-    )
 
 
 def list_due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
@@ -319,7 +304,7 @@ def refuse_countersigning(
         act,
         template="signoffs/sent_back",
         round_=view,
-        member_ids=_list_member_ids(session, row),
+        member_ids=list_roll_member_ids(session, row.id),
         context={"quorum_lost": quorum_lost},
     )
 
@@ -343,9 +328,8 @@ def freeze_for_issue(
     *changes_digest* is as in `changes.require_changes_seen`.
     """
     letter = drafting.load_letter(session, letter_id)
-    campaigns.lock_campaign(
-        session, letter.campaign_id
-    )  # Locked first, as in `open_round`, because the issue's row references the campaign.
+    # Lock the campaign first, as in `open_round`, because the issue's row references it.
+    campaigns.lock_campaign(session, letter.campaign_id)
     carried = find_carried_row(session, letter_id)
     if carried is None:
         raise Conflict(msg("The letter has not been approved, or an officer has returned it to drafting."))
@@ -406,7 +390,7 @@ def release_cancelled_round(
         act,
         template="signoffs/sent_back",
         round_=view,
-        member_ids=members.include_merge_targets(session, _list_member_ids(session, row)),
+        member_ids=members.include_merge_targets(session, list_roll_member_ids(session, row.id)),
         context={"quorum_lost": False, "void_reference": reference},
     )
 
@@ -434,8 +418,7 @@ def preview_issuance(session: Session, act: Actor, *, round_id: str) -> Issuance
     view = build_round_view(session, row)
     if row.frozen_at is not None:
         raise Conflict(msg("The letter already has a reference number, so the draft is no longer available."))
-    sent_back = view.countersigning is not None and view.countersigning.state is CountersigningState.refused
-    if view.state not in {RoundState.open, RoundState.carried} or view.superseded or sent_back:
+    if not view.leads_to_letter:
         raise Conflict(msg("This revision will not be issued. See the latest revision."))
     return _build_snapshot(session, act.at, row, view, tally.get_verdict(session, row.id, act.at))
 
@@ -446,7 +429,6 @@ def _build_snapshot(
     lines, signoffs = get_roll(session, row.id), tally.current_signoffs(session, row.id, at)
     revision = drafting.load_revision(session, view.revision_id)
     mandate = row.consent_texts["texts"]["mandate"]
-    countersigning = get_countersigning(session, row)
     return IssuanceSnapshot(
         round_id=row.id,
         letter_id=row.letter_id,
@@ -460,7 +442,7 @@ def _build_snapshot(
         verdict=verdict,
         roll=lines,
         signoffs=tally.filter_approvals(row.rule, signoffs),
-        countersignatures=countersigning.signatures if countersigning else (),
+        countersignatures=view.countersigning.signatures if view.countersigning else (),
         mandate={"text": dict(mandate), "digest": digest_of(mandate)},
         frame=row.frame,
         frame_digest=row.frame_digest,

@@ -21,10 +21,10 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.signoffs import emails
 from portal.signoffs.dto import DeadlineExtension, RoundView
-from portal.signoffs.models import IS_MEMBER, DeadlineChange, RollEntry, Round, RoundState, Visibility
+from portal.signoffs.models import DeadlineChange, Round, RoundState, Visibility
+from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.receipts.document import format_evidence_time
-from portal.signoffs.rounds.closing import MAX_REASON
-from portal.signoffs.rounds.queries import build_round_view, get_round_row
+from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_roll_member_ids
 
 VISIBILITY_ORDER: Final = (Visibility.names, Visibility.counts, Visibility.nothing)
 """Visibility levels, from least to most restrictive."""
@@ -51,6 +51,24 @@ def extend_round(
         )
     deadline, reason = deadline.astimezone(UTC), reason.strip()
     _validate_extension(row.deadline, deadline, reason)
+    change = store_extension(session, act, row, deadline, reason, person_id=act.person_id)
+    view = build_round_view(session, row)
+    emails.notify_members(
+        session,
+        act,
+        template="signoffs/extended",
+        round_=view,
+        about=f"{change.number}:",
+        member_ids=list_roll_member_ids(session, row.id),
+        context={"earlier": format_evidence_time(change.earlier), "reason": reason},
+    )
+    return view
+
+
+def store_extension(
+    session: Session, act: Actor, row: Round, deadline: datetime, reason: str, *, person_id: str | None = None
+) -> DeadlineChange:
+    """Move the round's deadline, and store and log the change. The caller checks access and notifies."""
     change = DeadlineChange(
         round_id=row.id,
         number=len(get_deadline_extensions(session, [row.id]).get(row.id, ())) + 1,
@@ -58,25 +76,13 @@ def extend_round(
         later=deadline,
         reason=reason,
         at=act.at,
-        person_id=act.person_id,
+        person_id=person_id,
     )
     session.add(change)
     row.deadline = deadline
     session.flush()
-    view = build_round_view(session, row)
     log.append(session, act, "signoffs:round:extended", row.id, {"deadline": format_evidence_time(deadline)})
-    emails.notify_members(
-        session,
-        act,
-        template="signoffs/extended",
-        round_=view,
-        about=f"{change.number}:",
-        member_ids=session.scalars(
-            sa.select(RollEntry.member_id).where(RollEntry.round_id == row.id, IS_MEMBER)
-        ).all(),
-        context={"earlier": format_evidence_time(change.earlier), "reason": reason},
-    )
-    return view
+    return change
 
 
 def _require_running(view: RoundView, act: Actor) -> None:

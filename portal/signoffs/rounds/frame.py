@@ -3,6 +3,27 @@
 The addressee, sender, signatory order and exhibits are not part of a revision and can change in the campaign
 at any time. They are therefore captured when the round opens and shown to each signer, and the letter is
 issued from that snapshot (invariant 2).
+
+A frame is JSON, with texts keyed by language:
+
+- ``layout``: the letter's layout version (`portal.core.layouts`).
+- ``association``: names, address lines, contact, and any ``logo`` and ``stamp``.
+- ``addressee``: names, office, person and address lines, and any further ``recipients`` and ``cc``.
+- ``schedule``: False if the campaign collects no works lists, otherwise absent (see `has_schedule`).
+- ``assurance``: ``standard``, or absent at Strict (see `get_assurance`).
+- ``delivery`` (empty unless the letter comes from the template).
+- ``presentation`` (``numbered``, ``signatories``, ``locations``, ``spelling``) and ``contact``, unless
+  default.
+- ``issuers``: the ``member`` id and ``names`` of each joint issuer on the roll, in order, if any.
+- ``published_list``: the ``check`` id, ``name``, ``source``, ``date``, ``sha256``, ``rows`` and
+  ``method`` of the list that an annex cites, if any (`portal.signoffs.schedule.marks`).
+- ``order``: the signatory order rule.
+- ``exhibits``: number, title, url, captured_at (RFC 3339), sha256, note, and any ``picture``,
+  ``prompt``, ``product_version``, ``work`` and ``addressee_only`` (only if true).
+- ``paper``, ``translation`` and ``coalition`` (see `resolve_coalition`), if the brief has them.
+
+Images are described as in `portal.lib.pdf.images`. A supplement reuses the original letter's frame
+without ``coalition`` and ``issuers``, and adds ``supplements`` (reference and date).
 """
 
 from __future__ import annotations
@@ -68,26 +89,7 @@ def build_frame(
 
     *aliases* gives the member id for a joint issuer that was marked before it became a member.
 
-    To freeze the result, the caller must hold the campaign's lock. It is JSON, with texts keyed by language:
-
-    - ``layout``: the letter's layout version (`portal.core.layouts`).
-    - ``association``: names, address lines, contact, and any ``logo`` and ``stamp``.
-    - ``addressee``: names, office, person and address lines, and any further ``recipients`` and ``cc``.
-    - ``schedule``: False if the campaign collects no works lists, otherwise absent (see `has_schedule`).
-    - ``assurance``: ``standard``, or absent at Strict (see `get_assurance`).
-    - ``delivery`` (empty unless the letter comes from the template).
-    - ``presentation`` (``numbered``, ``signatories``, ``locations``, ``spelling``) and ``contact``, unless
-      default.
-    - ``issuers``: the ``member`` id and ``names`` of each joint issuer on the roll, in order, if any.
-    - ``published_list``: the ``check`` id, ``name``, ``source``, ``date``, ``sha256``, ``rows`` and
-      ``method`` of the list that an annex cites, if any (`portal.signoffs.schedule.marks`).
-    - ``order``: the signatory order rule.
-    - ``exhibits``: number, title, url, captured_at (RFC 3339), sha256, note, and any ``picture``,
-      ``prompt``, ``product_version``, ``work`` and ``addressee_only`` (only if true).
-    - ``paper``, ``translation`` and ``coalition`` (see `resolve_coalition`), if the brief has them.
-
-    Images are described as in `portal.lib.pdf.images`. A supplement reuses the original letter's frame
-    without ``coalition`` and ``issuers``, and adds ``supplements`` (reference and date).
+    To freeze the result, the caller must hold the campaign's lock. The module's docstring lists its keys.
     """
     is_standard = get_campaign_assurance(session, letter.campaign_id) is Assurance.standard
     assurance = {"assurance": Assurance.standard.value} if is_standard else {}
@@ -96,7 +98,7 @@ def build_frame(
         same = {key: original[key] for key in original if key not in {"coalition", "assurance", "issuers"}}
         return {**same, **assurance, "supplements": {"reference": first.reference, "date": first.date}}
     lines = tuple(lines)
-    bound = resolve_letter_coalition(session, letter, lines)
+    resolved = resolve_letter_coalition(session, letter, lines)
     campaign = campaigns.get_campaign(session, act, letter.campaign_id)
     issuer_ids = {(aliases or {}).get(key, key) for key in campaign.issuers}
     marked = names.sort_members([line for line in lines if line.member_id in issuer_ids], campaign.order_rule)
@@ -119,7 +121,7 @@ def build_frame(
             _describe_exhibit(exhibit) for exhibit in evidence.load_exhibits(session, letter.campaign_id)
         ],
         # The salt prevents guessing the featured works from the digest in `redact_frame`.
-        **({} if bound is None else {"coalition": {**bound.wanted, "salt": secrets.token_hex(16)}}),
+        **({} if resolved is None else {"coalition": {**resolved.wanted, "salt": secrets.token_hex(16)}}),
     }
 
 

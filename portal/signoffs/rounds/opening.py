@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Final
@@ -40,7 +40,6 @@ from portal.signoffs.quorum.rules import require_members
 from portal.signoffs.requests import dispatch
 from portal.signoffs.requests.stage import build_supporter_stage
 from portal.signoffs.rounds import frame, preflight, readiness
-from portal.signoffs.rounds.frame import takes_supporters
 from portal.signoffs.rounds.preview import OpeningDigests, RoundTerms, compute_opening_digests
 from portal.signoffs.rounds.queries import build_round_view, get_roll, get_round_row
 from portal.signoffs.rounds.roll import (
@@ -55,8 +54,6 @@ from portal.signoffs.rounds.roll import (
 from portal.signoffs.sign_on.lifecycle import lapse_requests
 
 MAX_OFFICERS: Final = 20
-MAX_REASON: Final = 2_000
-"""Maximum length of a reason, in characters."""
 
 STALE_PREVIEW_MESSAGES: Final[Mapping[str, LazyMessage]] = {
     "revision": msg("A newer revision has been published. Review it first."),
@@ -114,7 +111,7 @@ def open_round(
         if only is None
         else build_roll_lines(session, letter.campaign_id, sorted(only))
     )
-    bound = parse_rule_for_roll(rule, lines)
+    parsed_rule = parse_rule_for_roll(rule, lines)
     if not 1 <= officers_needed <= MAX_OFFICERS:
         raise ValidationError(
             [FieldError("officers_needed", msg("The number of countersignatures must be between 1 and 20."))]
@@ -122,18 +119,19 @@ def open_round(
     terms = RoundTerms(deadline.astimezone(UTC), visibility, officers_needed)
     letter_frame = frame.build_frame(session, act, letter, lines)
     if seen is not None:
-        _require_preview_current(seen, compute_opening_digests(letter, lines, bound, letter_frame, terms))
+        _require_preview_current(
+            seen, compute_opening_digests(letter, lines, parsed_rule, letter_frame, terms)
+        )
     facts = collect_readiness_facts(
-        session, act, letter, lines, bound, terms.deadline, officers_needed=officers_needed, seal=seal
+        session, act, letter, lines, parsed_rule, terms.deadline, officers_needed=officers_needed, seal=seal
     )
-    items = readiness.check_round_readiness(facts)
-    if readiness.allows_opening(items):
-        items += preflight.check_latest_revision(session, act, letter, lines, bound, letter_frame)
-    if not readiness.allows_opening(items) or letter.latest is None:
-        raise Conflict(next(item.told for item in items if item.standing is readiness.Severity.stop))
-    if not accept_typed_signatories:
-        _reject_typed_signatories(items)
-    row = _insert_round(session, act, letter, lines=lines, rule=bound, letter_frame=letter_frame, terms=terms)
+    checks = readiness.check_round_readiness(facts)
+    if readiness.allows_opening(checks):
+        checks += preflight.check_latest_revision(session, act, letter, lines, parsed_rule, letter_frame)
+    _require_ready(checks, accept_typed_signatories=accept_typed_signatories)
+    row = _insert_round(
+        session, act, letter, lines=lines, rule=parsed_rule, letter_frame=letter_frame, terms=terms
+    )
     view = build_round_view(session, row)
     log.append(session, act, "signoffs:round:opened", row.id, _build_log_payload(view, len(lines)))
     lapse_requests(session, act, view)
@@ -187,11 +185,14 @@ def _insert_round(
     return row
 
 
-def _reject_typed_signatories(items: Iterable[readiness.CheckResult]) -> None:
-    for item in items:
-        if item.code == TYPED_SIGNATORIES:
+def _require_ready(checks: Sequence[readiness.CheckResult], *, accept_typed_signatories: bool) -> None:
+    """Raise `Conflict` for the first check that blocks the round."""
+    if not readiness.allows_opening(checks):
+        raise Conflict(next(check.told for check in checks if check.standing is readiness.Severity.stop))
+    for check in checks:
+        if check.code == TYPED_SIGNATORIES and not accept_typed_signatories:
             raise Conflict(
-                msg("%(warning)s Remove these lines, or confirm that they should stay.", warning=item.told)
+                msg("%(warning)s Remove these lines, or confirm that they should stay.", warning=check.told)
             )
 
 
@@ -282,9 +283,9 @@ def _carry_over_supporters(session: Session, act: Actor, view: RoundView) -> Non
     Those that have withdrawn or declined, or whose signature was voided, are left out. The others keep their
     links, and the signing page offers their earlier choices.
     """
-    if view.number == 1 or not takes_supporters(view.frame):
+    if view.number == 1 or not frame.takes_supporters(view.frame):
         return
-    rows = dispatch.lock_current(session, view.letter_id, _list_willing(session, view.letter_id))
+    rows = dispatch.lock_current(session, view.letter_id, _list_signed_supporters(session, view.letter_id))
     if not rows:
         return
     query = sa.select(RollEntry.__table__).join(Round).where(Round.letter_id == view.letter_id, ~IS_MEMBER)
@@ -299,12 +300,12 @@ def _carry_over_supporters(session: Session, act: Actor, view: RoundView) -> Non
     for row in rows:
         by_purpose[purposes[row.round_id]].append(row)
         row.round_id, row.sent_at, row.sent_by = view.id, act.at, act.person_id
-    for purpose, asked in by_purpose.items():
-        dispatch.email_requests(session, act, asked, stage, purpose)
+    for purpose, requests in by_purpose.items():
+        dispatch.email_requests(session, act, requests, stage, purpose)
     log.append(session, act, "signoffs:supporters:asked_again", view.id, {"supporters": len(rows)})
 
 
-def _list_willing(session: Session, letter_id: str) -> list[str]:
+def _list_signed_supporters(session: Session, letter_id: str) -> list[str]:
     """Return the ids of the supporters whose last answer to the letter, in any round, is a signature."""
     query = sa.select(Signoff.member_id, Signoff.decision).join(Round, Round.id == Signoff.round_id)
     query = query.where(Round.letter_id == letter_id, is_supporter_id(Signoff.member_id))

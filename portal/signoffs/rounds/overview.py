@@ -18,7 +18,7 @@ from portal.signoffs.dto import ReminderView, RoundView, SignoffView
 from portal.signoffs.requests.links import get_sending_progress
 from portal.signoffs.rounds import progress, reminders
 from portal.signoffs.schedule.confirmation import find_unsigned_lists
-from portal.signoffs.voiding.review import ApprovalReview, review_approvals
+from portal.signoffs.voiding.service import ApprovalReview, review_approvals
 from portal.works import service as works
 
 

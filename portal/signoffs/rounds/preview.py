@@ -26,7 +26,7 @@ from portal.identity import service as identity
 from portal.members import service as members
 from portal.signoffs import consents, tally
 from portal.signoffs.dto import RollLine
-from portal.signoffs.models import Decision, Round, RoundState, Signoff, Visibility
+from portal.signoffs.models import APPROVALS, Round, RoundState, Signoff, Visibility
 from portal.signoffs.quorum.evaluation import Voter, describe_quorum_rule
 from portal.signoffs.rounds import frame, preflight, readiness
 from portal.signoffs.rounds.queries import get_revision_by_digest
@@ -268,7 +268,7 @@ def _list_earlier_approvals(
     approvals = {
         member: (number, act["shown"]["revision"])
         for (member, number), (decision, act) in last.items()
-        if decision in {Decision.approve, Decision.approve_with_reservation}
+        if decision in APPROVALS
     }
     registry, roll = members.load_members(session, approvals), {line.member_id for line in lines}
     results = []

@@ -114,16 +114,16 @@ def build_round_view(session: Session, row: Round, *, reader: str | None = None)
 
 def get_countersigning(session: Session, row: Round) -> CountersigningView | None:
     """Return a round's countersigning state, or None if it has not been carried."""
-    part = None if row.state is RoundState.open else session.get(Countersigning, row.id)
-    if part is None:
+    countersigning = None if row.state is RoundState.open else session.get(Countersigning, row.id)
+    if countersigning is None:
         return None
     signatures = session.scalars(
         sa.select(Countersignature).where(Countersignature.round_id == row.id).order_by(Countersignature.id)
     )
     return CountersigningView(
-        part.state,
-        part.quorum_lost,
-        part.reason,
+        countersigning.state,
+        countersigning.quorum_lost,
+        countersigning.reason,
         row.officers_needed,
         tuple(
             CountersignatureView(
@@ -137,7 +137,7 @@ def get_countersigning(session: Session, row: Round) -> CountersigningView | Non
             )
             for signature in signatures
         ),
-        part.void_reference,
+        countersigning.void_reference,
     )
 
 

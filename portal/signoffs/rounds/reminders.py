@@ -1,4 +1,4 @@
-"""Send scheduled and manual reminders to members that have not answered.
+"""Send scheduled and manual reminders to members that have not answered, and fresh links.
 
 Senders lock the round's row. This prevents duplicate reminders from concurrent workers or users, and
 reminders to a member that has just answered.
@@ -19,18 +19,24 @@ from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission
 from portal.core.errors import Conflict, NotFound
-from portal.core.i18n.messages import msg
+from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission, Role
 from portal.drafting import read_confirmations
 from portal.identity import service as identity
 from portal.members import service as members
+from portal.members.invitations.signers import is_current_member
 from portal.signoffs import emails, tally, vote_groups
 from portal.signoffs.amendment_rules import AnswerValidity
 from portal.signoffs.dto import ReminderView, RoundView
-from portal.signoffs.models import IS_MEMBER, Reminder, ReminderStage, RollEntry, Round, RoundState
+from portal.signoffs.models import Reminder, ReminderStage, RollEntry, Round, RoundState
+from portal.signoffs.requests import accounts, dispatch
 from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.codes import MAX_WRONG_CODES
+from portal.signoffs.requests.links import Purpose
+from portal.signoffs.requests.models import SignatureRequest
+from portal.signoffs.requests.stage import Stage, lock_stage
 from portal.signoffs.rounds.extension import get_deadline_extensions
-from portal.signoffs.rounds.queries import build_round_view, get_round_row
+from portal.signoffs.rounds.queries import build_round_view, get_round_row, list_roll_member_ids
 
 REMINDER_BATCH_SIZE: Final = 200
 """Maximum members reminded per transaction, since nobody can sign while it holds the round's lock."""
@@ -79,17 +85,17 @@ class _ReminderState:
     missing: tuple[str, ...]
     sent: Mapping[str, tuple[ReminderView, ...]]
     days: tuple[int, ...]
-    most: int
-    told: datetime
+    limit: int
+    notified_at: datetime
     """When the whole roll was last notified: at opening or on the latest extension."""
 
-    def last(self, member_id: str) -> datetime:
+    def get_last_notified(self, member_id: str) -> datetime:
         """Return when the member was last notified about the round."""
-        return max((self.told, *(reminder.at for reminder in self.sent.get(member_id, ()))))
+        return max((self.notified_at, *(reminder.at for reminder in self.sent.get(member_id, ()))))
 
-    def has_left(self, member_id: str) -> bool:
+    def is_below_limit(self, member_id: str) -> bool:
         """Return True if the member has not reached the reminder limit."""
-        return len(self.sent.get(member_id, ())) < self.most
+        return len(self.sent.get(member_id, ())) < self.limit
 
 
 # --- Queries ---
@@ -128,9 +134,9 @@ def _compute_next_reminder_time(session: Session, round_id: str, at: datetime) -
     state = _load_schedule(session, get_round_row(session, round_id))
     groups = _query_reminder_groups(session, round_id) if state.days and state.view.takes_acts(at) else ()
     last_notified = {
-        max(state.told, group.last or state.told)
+        max(state.notified_at, group.last or state.notified_at)
         for group in _filter_unanswered(session, round_id, at, groups)
-        if group.reminders < state.most
+        if group.reminders < state.limit
     }
     times = (
         compute_next_reminder(state.days, deadline=state.view.deadline, last=last) for last in last_notified
@@ -180,8 +186,8 @@ def _load_schedule(session: Session, row: Round) -> _ReminderState:
         missing=(),
         sent={},
         days=members.get_vote_reminder_days(settings),
-        most=members.get_max_vote_reminders(settings),
-        told=deadline_changes[-1].at if deadline_changes else row.opened_at,
+        limit=members.get_max_vote_reminders(settings),
+        notified_at=deadline_changes[-1].at if deadline_changes else row.opened_at,
     )
 
 
@@ -201,9 +207,7 @@ def send_manual_reminder_batch(
     state = _load_reminder_state(session, act.at, row)
     if not state.view.takes_acts(act.at):
         raise Conflict(msg("Reminders cannot be sent because signing has closed."))
-    on_roll = set(
-        session.scalars(sa.select(RollEntry.member_id).where(RollEntry.round_id == round_id, IS_MEMBER))
-    )
+    on_roll = set(list_roll_member_ids(session, round_id))
     requested = on_roll if member_ids is None else set(member_ids)
     if not requested <= on_roll:
         raise NotFound
@@ -243,7 +247,7 @@ def remind_company(session: Session, act: Actor, *, round_id: str, member_id: st
     state = _load_reminder_state(session, act.at, get_round_row(session, round_id))
     if member_id not in state.missing:
         return ReminderResult()
-    if not state.has_left(member_id):
+    if not state.is_below_limit(member_id):
         return ReminderResult(spent=1)
     people = _find_recipients(session, act, round_id, [member_id])
     return ReminderResult(_send_batch(session, act, state, people), alone=int(not people))
@@ -251,7 +255,7 @@ def remind_company(session: Session, act: Actor, *, round_id: str, member_id: st
 
 def _get_skip_reason(state: _ReminderState, member_id: str, at: datetime) -> str:
     """Return the reason to skip a manual reminder ("spent" or "recent"), or an empty string."""
-    if not state.has_left(member_id):
+    if not state.is_below_limit(member_id):
         return "spent"
     sent = state.sent.get(member_id, ())
     return "recent" if sent and at < sent[-1].at + MIN_MANUAL_INTERVAL else ""
@@ -328,8 +332,8 @@ def _list_due_members(state: _ReminderState, at: datetime) -> list[str]:
     return [
         member_id
         for member_id in state.missing
-        if state.has_left(member_id)
-        and is_reminder_due(state.days, deadline=deadline, last=state.last(member_id), at=at)
+        if state.is_below_limit(member_id)
+        and is_reminder_due(state.days, deadline=deadline, last=state.get_last_notified(member_id), at=at)
     ]
 
 
@@ -349,3 +353,57 @@ def send_due_reminders(act: Actor) -> int:
         db.run(send_scheduled_reminders, act, round_id=round_id)
         for round_id in db.read(list_rounds_to_remind, act)
     )
+
+
+@dataclass(frozen=True)
+class FollowUp:
+    """What `send_link` queued. ``email`` is None if users with accounts were reminded."""
+
+    email: str | None
+    reminder: ReminderResult
+    was_locked: bool
+
+
+def send_link(session: Session, act: Actor, *, letter_id: str, member_id: str) -> FollowUp:
+    """Email the member's signer a new link to the letter's current stage.
+
+    It is worded and recorded as a reminder if the member has not answered an open round, up to the
+    association's limit. Earlier links and code sessions keep working, unless the link was locked. A member
+    without a personal link can only be reminded. Raises `Conflict`, with the reason, if nothing can be sent.
+    """
+    require_permission(act, Permission.round_remind)
+    stage = lock_stage(session, letter_id, member_id)
+    row = _lock_signer(session, stage, member_id)
+    was_locked = row is not None and row.wrong_codes >= MAX_WRONG_CODES
+    if row is not None and was_locked:
+        row = dispatch.reissue_request(session, act, row, stage)
+    result = ReminderResult()
+    if stage.round:
+        result = remind_company(session, act, round_id=stage.round.id, member_id=member_id)
+    if not result.sent:
+        if row is None:
+            raise Conflict(_explain_missing_link(result))
+        is_asking = result.spent or (stage.round is None and stage.takes_comments)
+        accounts.invite_if_stranded(session, act, row, stage)
+        dispatch.email_requests(session, act, [row], stage, Purpose.ask if is_asking else Purpose.link)
+        log.append(session, act, "signoffs:request:resent", row.id, {"round": stage.round_id})
+    return FollowUp(row.email if row else None, result, was_locked)
+
+
+def _lock_signer(session: Session, stage: Stage, member_id: str) -> SignatureRequest | None:
+    """Return the signer's request, if any. Raises `Conflict` if a link would not work."""
+    if not is_current_member(session, member_id):
+        raise Conflict(msg("Nothing was sent, because this company has left the association."))
+    current = dispatch.lock_current(session, stage.letter_id, [member_id])
+    row = next((row for row in reversed(current) if not row.for_works), None)
+    if row and (person := identity.find_person(session, row.email)) and person.disabled:
+        raise Conflict(msg("Nothing was sent, because the signer’s account is disabled. Change the signer."))
+    return row
+
+
+def _explain_missing_link(result: ReminderResult) -> LazyMessage:
+    if result.spent:
+        return msg("Nothing was sent, because this company has reached the reminder limit.")
+    if result.alone:
+        return msg("Nothing was sent, because this company has no signer. Use “Change signer” to name one.")
+    return msg("Nothing was sent, because no answer is outstanding and this company has no personal link.")

@@ -8,14 +8,12 @@ from dataclasses import dataclass
 from sqlalchemy.orm import Session
 
 from portal.core.actor import Actor, require_permission
-from portal.core.errors import NotFound
 from portal.core.permissions import Permission
 from portal.signoffs import tally
 from portal.signoffs.dto import RollLine
-from portal.signoffs.models import Round
 from portal.signoffs.quorum.evaluation import Verdict, VoteChoice, evaluate_quorum
 from portal.signoffs.quorum.shortfall import ApprovalShortfall, compute_shortfall
-from portal.signoffs.rounds.queries import get_roll
+from portal.signoffs.rounds.queries import get_roll, get_round_row
 
 
 @dataclass(frozen=True)
@@ -36,9 +34,7 @@ def simulate_approvals(
     Members that have already approved or are not on the roll are ignored.
     """
     require_permission(act, Permission.countersignature_read)
-    row = session.get(Round, round_id)
-    if row is None:
-        raise NotFound
+    row = get_round_row(session, round_id)
     signoffs, lines = tally.current_signoffs(session, round_id, act.at), get_roll(session, round_id)
     votes: Mapping[str, VoteChoice] = {
         member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None

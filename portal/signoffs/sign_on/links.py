@@ -25,14 +25,11 @@ from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.text.document import check_line
 from portal.notifications import mailer
-from portal.signoffs.rounds.frame import get_assurance, get_campaign_assurance
+from portal.signoffs.rounds.frame import get_assurance, get_campaign_assurance, takes_supporters
 from portal.signoffs.rounds.queries import list_letter_rounds
 from portal.signoffs.sign_on.models import SignOnLink
 
 MAX_ELIGIBILITY: Final = 300
-_FIRST_LAYOUT: Final = 6
-"""The first layout that can print supporters."""
-_STRICT_MESSAGE: Final = msg("A sign-on link is not available at the “Strict” assurance level.")
 
 
 @dataclass(frozen=True)
@@ -77,8 +74,8 @@ def find_obstacle(session: Session, letter_id: str) -> LazyMessage | None:
         return msg("A supplement or a discarded letter cannot have a sign-on link.")
     frames = [view.frame for view in list_letter_rounds(session, letter_id) if view.leads_to_letter]
     if Assurance.strict in {get_campaign_assurance(session, letter.campaign_id), *map(get_assurance, frames)}:
-        return _STRICT_MESSAGE
-    if any(frame.get("layout", 0) < _FIRST_LAYOUT for frame in frames):
+        return msg("A sign-on link is not available at the “Strict” assurance level.")
+    if not all(map(takes_supporters, frames)):
         return msg("This letter was sent with an earlier layout, which cannot list supporters.")
     return None
 

@@ -11,12 +11,10 @@ from portal.signoffs.views import (
     offline,
     opening,
     receipts,
-    renewal,
     resume,
     round_changes,
     rounds,
     signers,
-    what_if,
     works,
 )
 from portal.signoffs.views.base import bp
@@ -34,12 +32,10 @@ __all__ = [
     "offline",
     "opening",
     "receipts",
-    "renewal",
     "resume",
     "round_changes",
     "rounds",
     "signers",
     "voiding",
-    "what_if",
     "works",
 ]

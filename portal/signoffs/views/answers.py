@@ -50,7 +50,7 @@ from portal.signoffs.preconditions import (
     get_withdrawal_effect,
 )
 from portal.signoffs.rounds.frame import get_assurance
-from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields
+from portal.signoffs.views.base import bp, merge_form_errors, refresh_digest_fields, refresh_shown_field
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
@@ -203,7 +203,9 @@ def _fit_form(page: SigningPage, form: SignoffForm) -> None:
     """Offer only the choices that the company has, and the name in Latin script that the user gave before."""
     restrict_consent_choices(form, page.round.frame, page.line.member_id)
     if page.line.is_supporter:
-        form.decision.choices = [one for one in form.decision.choices if one[0] in SUPPORTER_DECISIONS]
+        form.decision.choices = [
+            choice for choice in form.decision.choices if choice[0] in SUPPORTER_DECISIONS
+        ]
     if page.own and form.entered_latin_name is None:
         form.latin_name.data = page.own.latin_name
 
@@ -280,14 +282,17 @@ def withdraw(round_id: str) -> ResponseReturnValue:
             return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=receipt_.signoff.id)
     ballot = db.read(service.get_ballot, act, round_id=round_id)
     effect = get_withdrawal_effect(ballot.round, act.at)
-    problems = merge_form_errors(
-        refresh_digest_fields(form, {"shown": effect}, {"shown": WITHDRAWAL_CHANGED_MESSAGE}), form.problems
-    )
+    refresh_shown_field(form, effect, WITHDRAWAL_CHANGED_MESSAGE)
     form.key.data = form.key.data or new_id()
     page = render_template(
-        "signoffs/withdraw.html", ballot=ballot, round=ballot.round, does=effect, form=form, problems=problems
+        "signoffs/withdraw.html",
+        ballot=ballot,
+        round=ballot.round,
+        does=effect,
+        form=form,
+        problems=form.problems,
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code
 
 
 @route(
@@ -313,14 +318,11 @@ def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
     reservation = ballot.stands.reservation if ballot.stands else None
     if reservation is None or reservation.id != reservation_id:
         raise NotFound(msg("This reservation has been superseded by your company’s later answer."))
-    problems = merge_form_errors(
-        refresh_digest_fields(form, {"shown": reservation.digest}, {"shown": RESERVATION_CHANGED_MESSAGE}),
-        form.problems,
-    )
+    refresh_shown_field(form, reservation.digest, RESERVATION_CHANGED_MESSAGE)
     page = render_template(
-        "signoffs/lift.html", ballot=ballot, round=ballot.round, form=form, problems=problems
+        "signoffs/lift.html", ballot=ballot, round=ballot.round, form=form, problems=form.problems
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code
 
 
 @route(bp, "/campaigns/<campaign_id>/leave", Permission.campaign_leave, methods=("POST",))

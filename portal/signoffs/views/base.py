@@ -110,6 +110,12 @@ def refresh_digest_fields(
     return tuple(errors)
 
 
+def refresh_shown_field(form: Form, digest: str, message: LazyMessage) -> None:
+    """Write *digest* to the form's ``shown`` field. If it changed, put *message* first in its problems."""
+    stale = refresh_digest_fields(form, {"shown": digest}, {"shown": message})
+    form.problems = merge_form_errors(stale, form.problems)
+
+
 def merge_form_errors(
     moved: tuple[FieldError, ...], problems: tuple[FieldError, ...]
 ) -> tuple[FieldError, ...]:

@@ -13,7 +13,7 @@ from wtforms.validators import InputRequired, Length, Optional
 
 from portal import db
 from portal.core.actor import Actor, step_up_binding
-from portal.core.errors import FieldError, NotFound, PortalError, ValidationError
+from portal.core.errors import NotFound, PortalError, ValidationError
 from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import corrections as draft_corrections
@@ -25,13 +25,17 @@ from portal.drafting.text.redline import compare_documents, group_redline_rows
 from portal.signoffs import service
 from portal.signoffs.corrections import edits, objections
 from portal.signoffs.corrections import service as corrections
+from portal.signoffs.forms.answers import DisplayBoundForm
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES
 from portal.signoffs.seat_check import is_same_person
-from portal.signoffs.views.base import bp, merge_form_errors, needs_colleague, refresh_digest_fields
-from portal.signoffs.views.rounds import render_round_page
+from portal.signoffs.views.base import (
+    bp,
+    needs_colleague,
+    refresh_shown_field,
+)
+from portal.signoffs.views.rounds import shows_errors_on_status
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
-from portal.web.form_errors import to_form_errors
 from portal.web.forms import Form, StepUpForm
 from portal.web.installation import current_settings
 from portal.web.responses import flash_and_redirect
@@ -75,18 +79,11 @@ class _EditForm(ProposeCorrectionForm, StepUpForm):
     extend = BooleanField()
 
 
-class ObjectionForm(StepUpForm):
-    """A member's objection to a correction."""
+class ObjectionForm(DisplayBoundForm):
+    """A member's objection to a correction. ``shown`` is the digest of the corrected text."""
 
     permission = Permission.amendment_object
-
-    shown = HiddenField()
     reason = TextAreaField(_l("Reason (optional)"), validators=[Optional(), Length(max=2_000)])
-
-    @property
-    def about(self) -> str:
-        """The step-up binding: the round and the displayed text."""
-        return step_up_binding(*self.parts, self.shown.data or "")
 
 
 bp.add_app_template_global(corrections.CHANGE_CATEGORY_LABELS.get, "describe_change_category")
@@ -143,12 +140,12 @@ def edited(letter_id: str) -> ResponseReturnValue:
         with form.catch_errors(PortalError, inline=False):
             return _submit_edit(act, edit.round.id, form, confirms=confirms)
     digest = edit.document.digest
-    stale = refresh_digest_fields(form, {"shown": digest}, {"shown": corrections.STALE_EDIT_MESSAGE})
+    refresh_shown_field(form, digest, corrections.STALE_EDIT_MESSAGE)
     page = render_template(
         "signoffs/edited.html",
         one=edit,
         form=form.binds(edit.round.id, digest),
-        problems=merge_form_errors(stale, form.problems),
+        problems=form.problems,
         confirms=confirms,
         pending=pending,
         **_describe_change(act, edit.round, edit),
@@ -181,14 +178,12 @@ def _submit_edit(act: Actor, round_id: str, form: _EditForm, *, confirms: bool) 
 
 
 @route(bp, "/rounds/<round_id>/edits/discard", Permission.text_edit, methods=("POST",))
+@shows_errors_on_status
 def discard_edits(round_id: str) -> ResponseReturnValue:
     """Discard the changes that were saved during the vote but never sent."""
     act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
-    try:
-        db.run(edits.discard_edit, act, letter_id=view.letter_id, shown=request.form.get("shown", ""))
-    except PortalError as error:
-        return render_round_page(act, round_id, to_form_errors(error))
+    db.run(edits.discard_edit, act, letter_id=view.letter_id, shown=request.form.get("shown", ""))
     return flash_and_redirect(msg("Changes discarded."), "signoffs.show", round_id=round_id)
 
 
@@ -238,34 +233,29 @@ def correct(round_id: str) -> ResponseReturnValue:
                 reason=form.reason.data or "",
             )
             return flash_and_redirect(_PROPOSED_MESSAGE, "signoffs.correction", round_id=round_id)
-    problems = merge_form_errors(
-        refresh_digest_fields(
-            form, {"shown": view.revision_digest}, {"shown": STALE_CONTENT_MESSAGES["revision"]}
-        ),
-        form.problems,
-    )
+    refresh_shown_field(form, view.revision_digest, STALE_CONTENT_MESSAGES["revision"])
     page = render_template(
         "signoffs/correct.html",
         round=view,
         form=form,
-        problems=problems,
+        problems=form.problems,
         codes=order_languages(tuple(texts), current_language()),
         takes=view.takes_acts(act.at),
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code
 
 
 @route(bp, "/rounds/<round_id>/correction", Permission.correction_propose)
 def correction(round_id: str) -> ResponseReturnValue:
     """Show the pending correction for review."""
-    return _render_pending_correction(current_actor(), round_id, ConfirmCorrectionForm(formdata=None), ())
+    return _render_pending_correction(round_id, ConfirmCorrectionForm(formdata=None))
 
 
 @route(bp, "/rounds/<round_id>/correction/confirm", Permission.correction_confirm, methods=("POST",))
 def confirm_correction(round_id: str) -> ResponseReturnValue:
     """Confirm the pending correction as the second person."""
     form = ConfirmCorrectionForm()
-    try:
+    with form.catch_errors(PortalError, excluding=NotFound, inline=False):
         db.run(
             corrections.confirm_correction,
             form.prove(),
@@ -276,54 +266,44 @@ def confirm_correction(round_id: str) -> ResponseReturnValue:
             window=_get_objection_period(),
             extend=form.extend.data,
         )
-    except NotFound:
-        raise
-    except PortalError as error:
-        return _render_pending_correction(current_actor(), round_id, form, to_form_errors(error))
+    if form.problems:
+        return _render_pending_correction(round_id, form)
     return flash_and_redirect(_CORRECTED_MESSAGE, "signoffs.show", round_id=round_id)
 
 
 @route(bp, "/rounds/<round_id>/correction/end", Permission.correction_propose, methods=("POST",))
 def end_correction(round_id: str) -> ResponseReturnValue:
     """Withdraw or reject the pending correction."""
-    act = current_actor()
-    arguments = {
-        "correction_id": request.form.get("correction", ""),
-        "reason": request.form.get("reason", ""),
-    }
-    try:
-        db.run(corrections.discard_correction, act, round_id=round_id, **arguments)
-    except NotFound:
-        raise
-    except PortalError as error:
-        return _render_pending_correction(
-            act, round_id, ConfirmCorrectionForm(formdata=None), to_form_errors(error)
+    form = ConfirmCorrectionForm(formdata=None)
+    with form.catch_errors(PortalError, excluding=NotFound, inline=False):
+        db.run(
+            corrections.discard_correction,
+            current_actor(),
+            round_id=round_id,
+            correction_id=request.form.get("correction", ""),
+            reason=request.form.get("reason", ""),
         )
-    return flash_and_redirect(
-        msg("Correction discarded. The text has not changed."), "signoffs.show", round_id=round_id
-    )
+    if form.problems:
+        return _render_pending_correction(round_id, form)
+    message = msg("Correction discarded. The text has not changed.")
+    return flash_and_redirect(message, "signoffs.show", round_id=round_id)
 
 
-def _render_pending_correction(
-    act: Actor, round_id: str, form: ConfirmCorrectionForm, problems: tuple[FieldError, ...]
-) -> ResponseReturnValue:
+def _render_pending_correction(round_id: str, form: ConfirmCorrectionForm) -> ResponseReturnValue:
+    act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     pending = db.read(corrections.get_pending_correction, act, round_id=round_id)
     if pending is not None:
-        refresh_digest_fields(
-            form,
-            {"correction": pending.id, "shown": pending.digest},
-            dict.fromkeys(("correction", "shown"), corrections.NOT_PENDING_MESSAGE),
-        )
+        form.correction.data, form.shown.data = pending.id, pending.digest
     page = render_template(
         "signoffs/correction.html",
         one=pending,
         form=form,
-        problems=problems,
+        problems=form.problems,
         mine=pending is not None and is_same_person(act, pending.proposed_by, pending.proposed_by_name),
         **_describe_change(act, view, pending),
     )
-    return page, 422 if problems else 200
+    return page, form.status_code
 
 
 @route(bp, "/rounds/<round_id>/object", Permission.amendment_object, methods=("GET", "POST"))
@@ -346,16 +326,11 @@ def object_to(round_id: str) -> ResponseReturnValue:
             return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
     view, member_id = ballot.round, ballot.line.member_id
     status = db.read(objections.get_amended_answer_status, act, round_id=round_id, member_id=member_id)
-    problems = merge_form_errors(
-        refresh_digest_fields(
-            form, {"shown": view.revision_digest}, {"shown": STALE_CONTENT_MESSAGES["revision"]}
-        ),
-        form.problems,
-    )
+    refresh_shown_field(form, view.revision_digest, STALE_CONTENT_MESSAGES["revision"])
     old_id = view.revision_id if status is None else status.signed_id
     # Being on the roll gives access to these texts. A supporter takes no other part in the campaign.
     old, new = db.fetch(
-        lambda session: [drafting.load_revision(session, one).document for one in (old_id, view.revision_id)]
+        lambda session: [drafting.load_revision(session, id_).document for id_ in (old_id, view.revision_id)]
     )
     lines = {code: compare_documents(old, new, code) for code in new.languages}
     page = render_template(
@@ -363,8 +338,8 @@ def object_to(round_id: str) -> ResponseReturnValue:
         round=view,
         now=status,
         form=form,
-        problems=problems,
+        problems=form.problems,
         stretches={code: group_redline_rows(language_lines) for code, language_lines in lines.items()},
         codes=order_languages(tuple(lines), current_language()),
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code

@@ -51,9 +51,8 @@ def countersign(round_id: str) -> ResponseReturnValue:
     if not form.is_submitted():
         db.read(service.get_round, act, round_id=round_id)  # 404 for an unknown round.
         return redirect(url_for("signoffs.show", round_id=round_id), 303)
-    problems: tuple[FieldError, ...] = ()
     if form.validate():
-        try:
+        with form.catch_errors(PortalError, inline=False):
             db.run(
                 service.countersign_letter,
                 form.prove(),
@@ -63,9 +62,7 @@ def countersign(round_id: str) -> ResponseReturnValue:
                 changes_digest=request.form.get("changes"),
             )
             return flash_and_redirect(msg("Letter countersigned."), "signoffs.show", round_id=round_id)
-        except PortalError as error:
-            problems = to_form_errors(error)
-    return render_countersign_page(act, round_id, form=form, problems=problems)
+    return render_countersign_page(act, round_id, form=form, problems=form.problems)
 
 
 @route(bp, "/rounds/<round_id>/refuse", Permission.countersignature_refuse, methods=("POST",))

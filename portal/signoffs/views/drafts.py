@@ -14,13 +14,12 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.drafting import service as drafting
 from portal.drafting.discussion.policy import build_passage_path
-from portal.signoffs.answers import draft_page, participation
-from portal.signoffs.answers.draft_page import DraftPage
+from portal.signoffs.answers import participation
+from portal.signoffs.answers.participation import DraftPage
 from portal.signoffs.forms.answers import SignoffForm
-from portal.signoffs.forms.drafts import DraftForm
-from portal.signoffs.forms.links import LinkTask
+from portal.signoffs.forms.links import DraftForm, LinkTask
 from portal.signoffs.requests.service import LinkView
-from portal.signoffs.views import code_step, link_auth
+from portal.signoffs.views import link_auth
 from portal.signoffs.views.answers import choose_text_language
 from portal.signoffs.views.base import bp
 from portal.web.access import route
@@ -72,8 +71,8 @@ def respond_to_link(opened: LinkView, token: str, *, with_code: bool) -> Respons
         return _render_link_page(opened, token, form)
     if not is_holder:
         if not with_code or action == "resend":
-            return code_step.send_code(opened, token, form, resent=with_code)
-        if page := code_step.enter_code(opened, token, form):
+            return link_auth.send_code(opened, token, form, resent=with_code)
+        if page := link_auth.enter_code(opened, token, form):
             return page
     return _continue(opened.letter_id, form)
 
@@ -101,7 +100,7 @@ def _continue(letter_id: str, form: DraftForm) -> ResponseReturnValue:
 def _add_comment(form: DraftForm) -> ResponseReturnValue:
     revision_id = form.draft.data or ""
     db.run(
-        draft_page.comment_on_letter,
+        participation.comment_on_letter,
         current_actor(),
         revision_id=revision_id,
         language=form.language.data or "",
@@ -115,14 +114,14 @@ def _add_comment(form: DraftForm) -> ResponseReturnValue:
 def _render_own_page(
     letter_id: str, form: DraftForm, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
-    page = db.read(draft_page.get_own_page, current_actor(), letter_id=letter_id)
+    page = db.read(participation.get_own_page, current_actor(), letter_id=letter_id)
     return _render(page, form, problems, here=url_for("signoffs.letter", letter_id=letter_id))
 
 
 def _render_link_page(
     opened: LinkView, token: str, form: DraftForm, problems: tuple[FieldError, ...] = ()
 ) -> ResponseReturnValue:
-    page = db.read(draft_page.get_link_page, current_actor(), link=opened)
+    page = db.read(participation.get_link_page, current_actor(), link=opened)
     return _render(page, form, problems, here=url_for("signoffs.link", token=token), token=token)
 
 

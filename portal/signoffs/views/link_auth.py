@@ -2,29 +2,30 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Final
 
-from flask import g, request, url_for
+from flask import g, render_template, request, url_for
 from flask import session as cookie
-from flask_login import current_user
+from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.core.actor import Actor, RequestGrant, get_code_request_id
-from portal.core.permissions import Permission
+from portal.core.errors import FieldError, PortalError
 from portal.identity import service as identity
 from portal.identity.views.login import start_browser_session
 from portal.identity.views.security import resolve_link_token
 from portal.members.invitations.signers import is_supporter
+from portal.signoffs.forms.links import CodeForm
 from portal.signoffs.requests import codes, grants, links, scope
+from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.dto import LinkView
 from portal.web import code_sessions
 from portal.web.access import PUBLIC, get_endpoint_access
 from portal.web.code_sessions import StoredSession
-from portal.web.context import current_actor, get_signed_in_user, is_polling_request, reset_language
+from portal.web.context import current_actor, is_polling_request, reset_language
+from portal.web.form_errors import to_form_errors
 from portal.web.forms import SEAT_FIELD
-from portal.web.hooks import get_hooks
 
 _COOKIE_KEY: Final = "signature_request"
 """The request whose link an ordinary session last opened. It selects a role and proves nothing."""
@@ -107,15 +108,6 @@ def find_stored_session() -> StoredSession | None:
     return db.fetch(find) if stored else None
 
 
-def prove(permission: Permission, about: str) -> Actor:
-    """Return the actor with the step-up proof of a recent sign-in, or without a proof if there is none."""
-    act = current_actor()
-    if not current_user.is_authenticated:
-        return act
-    token = get_signed_in_user().token
-    return replace(act, proof=get_hooks().find_recent_step_up(token, permission, about, act))
-
-
 def find_role_for_url(session: Session, act: Actor, user: identity.SessionView) -> grants.GrantedRole | None:
     """Return the role that a signature request gives *user* at the current URL, if any.
 
@@ -138,3 +130,33 @@ def find_role_for_url(session: Session, act: Actor, user: identity.SessionView) 
     if is_own_page and not is_polling_request():
         cookie.pop(_COOKIE_KEY, None)
     return None
+
+
+def send_code(opened: LinkView, token: str, form: CodeForm, *, resent: bool = False) -> ResponseReturnValue:
+    """Email a code, and return the page that asks for it."""
+    problems: tuple[FieldError, ...] = ()
+    try:
+        db.run(requests.send_code, current_actor(), token=token)
+    except PortalError as error:
+        problems = to_form_errors(error)
+    return _render_code_page(opened, token, form, problems, resent=resent)
+
+
+def enter_code(opened: LinkView, token: str, form: CodeForm) -> ResponseReturnValue | None:
+    """Start a code session and return None or, if the code is rejected, return its page with the error."""
+    try:
+        sign_in_with_code(token, form.email_code.data or "", opened)
+    except PortalError as error:
+        form.email_code.data = ""
+        problems = tuple(FieldError("email_code", problem.sentence) for problem in to_form_errors(error))
+        return _render_code_page(opened, token, form, problems)
+    return None
+
+
+def _render_code_page(
+    opened: LinkView, token: str, form: CodeForm, problems: tuple[FieldError, ...], *, resent: bool = False
+) -> ResponseReturnValue:
+    page = render_template(
+        form.template, link=opened, token=token, form=form, problems=problems, resent=resent
+    )
+    return page, 422 if problems else 200

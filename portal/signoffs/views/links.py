@@ -1,4 +1,4 @@
-"""Pages under a personal link: read the letter, answer, and confirm with an emailed code.
+"""Pages under a personal link: read the letter, answer, confirm with an emailed code, and renew the link.
 
 The link alone shows the letter and the request. Of the company's data, it reveals only the names and logo
 that the letter would print. It stores nothing: the answer travels in the code page's form until the code is
@@ -10,24 +10,24 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import wraps
 
-from flask import redirect, request, session, url_for
+from flask import redirect, render_template, request, session, url_for
 from flask.typing import ResponseReturnValue
 from flask_login import current_user
 
 from portal import db
 from portal.core.errors import FieldError, NotFound, PortalError
 from portal.core.i18n.messages import LANGUAGES
-from portal.identity.views.security import hide_url_from_referrer
+from portal.identity.views.security import hide_url_from_referrer, resolve_link_token
 from portal.members.views.logo import send_logo
 from portal.signoffs.answers.confirmation import check_link_answer
 from portal.signoffs.answers.entry import get_signatory_style
 from portal.signoffs.answers.signing_page import load_signing_page
 from portal.signoffs.forms.links import LinkForm, LinkTask
+from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.service import LinkView
-from portal.signoffs.views import code_step, drafts, link_auth
+from portal.signoffs.views import drafts, link_auth
 from portal.signoffs.views.answers import comment, process_answer, render_signing_page, wants_to_edit
 from portal.signoffs.views.base import bp
-from portal.signoffs.views.renewal import render_expired_link
 from portal.web.access import public
 from portal.web.context import current_actor, current_language, override_language
 from portal.web.csrf import needs_emailed_code
@@ -44,7 +44,7 @@ def with_link(view: Callable[[LinkView, str], ResponseReturnValue]) -> Callable[
         try:
             opened = link_auth.load_link(token)
         except NotFound:
-            return render_expired_link(token)
+            return _render_expired_link(token)
         has_chosen = current_user.is_authenticated or session.get("language") in LANGUAGES
         with override_language(current_language() if has_chosen else opened.language):
             return hide_url_from_referrer(view(opened, token))
@@ -66,7 +66,7 @@ def link(opened: LinkView, token: str) -> ResponseReturnValue:
         if link_auth.is_holder(opened) or link_auth.has_own_seat(opened):
             return _redirect_to_task(opened, LinkTask.view)
         return _render_letter(opened, token, form)
-    return _render_if_unready(opened, token, form) or code_step.send_code(opened, token, form)
+    return _render_if_unready(opened, token, form) or link_auth.send_code(opened, token, form)
 
 
 @public(bp, "/sign/<token>/code", ("GET", "POST"), most_bytes=_MAX_BODY_BYTES)
@@ -83,8 +83,8 @@ def link_code(opened: LinkView, token: str) -> ResponseReturnValue:
         if response := _render_if_unready(opened, token, form):
             return response
         if request.form.get("do") == "resend":
-            return code_step.send_code(opened, token, form, resent=True)
-        if response := code_step.enter_code(opened, token, form):
+            return link_auth.send_code(opened, token, form, resent=True)
+        if response := link_auth.enter_code(opened, token, form):
             return response
     return _continue_signed_in(opened, form)
 
@@ -156,3 +156,37 @@ def _render_letter(
         token=token,
         sign_in_url=link_auth.get_sign_in_url(opened, token) if needs_account else None,
     )
+
+
+@public(bp, "/sign/<token>/renew", ("POST",), most_bytes=10_000)
+@needs_emailed_code
+def link_renew(token: str) -> ResponseReturnValue:
+    """Email a new link to the address on record."""
+    try:
+        resolve_link_token(current_actor(), requests.get_renewal, token)
+        db.run(requests.renew_link, current_actor(), token=token)
+    except NotFound:
+        return _render_expired_link(token)
+    except PortalError as error:
+        return _render_renewal(token, error.status, problems=to_form_errors(error))
+    return _render_renewal(token, 200, is_sent=True)
+
+
+def _render_expired_link(token: str) -> ResponseReturnValue:
+    """Respond to a link that is unknown, has expired or has been replaced."""
+    return _render_renewal(token, 404)
+
+
+def _render_renewal(
+    token: str, status: int, *, problems: tuple[FieldError, ...] = (), is_sent: bool = False
+) -> ResponseReturnValue:
+    try:
+        offer = db.read(requests.get_renewal, current_actor(), token=token)
+    except NotFound:
+        offer = None
+    has_chosen = offer is None or session.get("language") in LANGUAGES
+    with override_language(offer.language if offer and not has_chosen else current_language()):
+        page = render_template(
+            "signoffs/sign_expired.html", token=token, offer=offer, problems=problems, is_sent=is_sent
+        )
+    return hide_url_from_referrer((page, status))

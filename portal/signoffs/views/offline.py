@@ -33,10 +33,10 @@ from portal.signoffs.offline.queries import (
 from portal.signoffs.offline.validation import CHANNEL_LABELS, Channel
 from portal.signoffs.offline.withdrawals import get_withdrawable_approval
 from portal.signoffs.preconditions import STALE_CONTENT_MESSAGES, get_current_digests, get_current_submission
+from portal.signoffs.rounds.queries import get_roll_line
 from portal.signoffs.views.base import bp, get_section_headings, merge_form_errors, refresh_digest_fields
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
-from portal.web.form_errors import to_form_errors
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
 
@@ -79,8 +79,7 @@ def heard(round_id: str) -> ResponseReturnValue:
 def record(round_id: str, member_id: str) -> ResponseReturnValue:
     """Record an offline answer for a member."""
     form = OfflineAnswerForm()
-    redirect, problems = _submit(form, round_id, member_id)
-    return redirect or _render_record_page(current_actor(), round_id, member_id, form, problems)
+    return _submit(form, round_id, member_id) or _render_record_page(round_id, member_id, form)
 
 
 @route(
@@ -89,8 +88,7 @@ def record(round_id: str, member_id: str) -> ResponseReturnValue:
 def record_withdrawal(round_id: str, member_id: str) -> ResponseReturnValue:
     """Record that a member withdrew its approval outside the portal."""
     act, form = current_actor(), OfflineWithdrawalForm()
-    redirect, problems = _submit(form, round_id, member_id)
-    if redirect:
+    if redirect := _submit(form, round_id, member_id):
         return redirect
     view = db.read(service.get_round, act, round_id=round_id)
     line, refusal = _get_roll_line(round_id, member_id), None
@@ -107,46 +105,40 @@ def record_withdrawal(round_id: str, member_id: str) -> ResponseReturnValue:
         refusal=refusal,
         loses_quorum=not view.takes_acts(act.at) and not keeps_quorum,
         form=form,
-        problems=problems,
+        problems=form.problems,
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code
 
 
 def _submit(
     form: OfflineAnswerForm | OfflineWithdrawalForm, round_id: str, member_id: str
-) -> tuple[ResponseReturnValue | None, tuple[FieldError, ...]]:
-    """Record a submitted form. Return the redirect if that succeeded, and otherwise any errors."""
-    if not form.validate_on_submit():
-        return None, ()
-    try:
-        entered = db.run(
-            offline.record_offline_answer,
-            current_actor(),
-            round_id=round_id,
-            member_id=member_id,
-            **form.entered,
-            uploads=read_evidence_uploads(form.files),
-            files=current_installation().files,
-        )
-    except NotFound:
-        raise
-    except PortalError as error:
-        return None, to_form_errors(error)
-    sentence = msg("The details you entered have been recorded and will take effect once confirmed.")
-    return flash_and_redirect(sentence, "signoffs.heard_answer", heard_id=entered.id), ()
+) -> ResponseReturnValue | None:
+    """Record a submitted form and return the redirect, or else leave any errors on the form."""
+    if form.validate_on_submit():
+        with form.catch_errors(PortalError, excluding=NotFound, inline=False):
+            entered = db.run(
+                offline.record_offline_answer,
+                current_actor(),
+                round_id=round_id,
+                member_id=member_id,
+                **form.entered,
+                uploads=read_evidence_uploads(form.files),
+                files=current_installation().files,
+            )
+            message = msg("The details you entered have been recorded and will take effect once confirmed.")
+            return flash_and_redirect(message, "signoffs.heard_answer", heard_id=entered.id)
+    return None
 
 
 def _get_roll_line(round_id: str, member_id: str) -> service.RollLine:
-    lines = db.fetch(service.get_roll, round_id)
-    line = next((entry for entry in lines if entry.member_id == member_id), None)
-    if line is None:
+    line = db.fetch(get_roll_line, round_id, member_id)
+    if line.is_supporter:
         raise NotFound(msg("This company was not asked to sign this letter."))
     return line
 
 
-def _render_record_page(
-    act: Actor, round_id: str, member_id: str, form: OfflineAnswerForm, problems: tuple[FieldError, ...]
-) -> ResponseReturnValue:
+def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) -> ResponseReturnValue:
+    act = current_actor()
     view = db.read(service.get_round, act, round_id=round_id)
     line = _get_roll_line(round_id, member_id)
     submission = db.fetch(get_current_submission, view.campaign_id, member_id)
@@ -158,9 +150,9 @@ def _render_record_page(
     stale_errors = refresh_digest_fields(
         form, {name: digest or "" for name, digest in now.items()}, STALE_CONTENT_MESSAGES
     )
-    problems = merge_form_errors(stale_errors, problems)
+    problems = merge_form_errors(stale_errors, form.problems)
     form.key.data = form.key.data or new_id()
-    current = db.fetch(tally.get_latest_answers, round_id).get(member_id)
+    current = db.fetch(tally.get_latest_answers_for, round_id, [member_id]).get(member_id)
     page = render_template(
         "signoffs/record.html",
         round=view,

@@ -86,14 +86,14 @@ def open_(letter_id: str) -> ResponseReturnValue:
 
 
 def _render_opening_page(
-    act: Actor, letter: drafting.LetterView, form: RoundForm, sheet: RuleEditorState
+    act: Actor, letter: drafting.LetterView, form: RoundForm, editor: RuleEditorState
 ) -> ResponseReturnValue:
     """Render the form and the preview. The roll is shown even if the form is incomplete."""
-    whole = sheet.rule is not None and sheet.complete
-    terms = form.chosen if sheet.complete else service.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
+    is_complete = editor.rule is not None and editor.complete
+    terms = form.chosen if editor.complete else service.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
     seal = _get_seal_facts(act)
 
-    def look(rule: Rule) -> service.RoundPreview:
+    def load_preview(rule: Rule) -> service.RoundPreview:
         return db.read(
             service.preview_round,
             act,
@@ -105,14 +105,14 @@ def _render_opening_page(
         )
 
     try:
-        preview = look(sheet.rule or "1")
+        preview = load_preview(editor.rule or "1")
     except ValidationError as error:  # The rule names a member that is no longer on the roll.
-        sheet.problems, whole = (*sheet.problems, *error.problems), False
-        preview = look("1")
-    stale_errors = _check_stale_preview(form, preview, whole=whole)
-    sheet.problems, sheet.status = (
-        merge_form_errors(stale_errors, sheet.problems),
-        409 if stale_errors else sheet.status,
+        editor.problems, is_complete = (*editor.problems, *error.problems), False
+        preview = load_preview("1")
+    stale_errors = _check_stale_preview(form, preview, is_complete=is_complete)
+    editor.problems, editor.status = (
+        merge_form_errors(stale_errors, editor.problems),
+        409 if stale_errors else editor.status,
     )
     approving = set(request.form.getlist("approves"))
     votes = {line.member_id: VoteChoice.approve for line in preview.lines if line.member_id in approving}
@@ -122,16 +122,16 @@ def _render_opening_page(
         "signoffs/open.html",
         letter=letter,
         form=form,
-        sheet=sheet,
+        sheet=editor,
         looked=preview,
-        whole=whole,
+        whole=is_complete,
         terms=terms,
         votes=votes,
         moved=form.show_members(
             {member.line.member_id: digest_roll((member.line,)) for member in preview.roll}
         ),
-        counted=evaluate_quorum(preview.rule, preview.voters, votes) if whole else None,
-        fewest=compute_shortfall(preview.rule, preview.voters, votes) if whole else None,
+        counted=evaluate_quorum(preview.rule, preview.voters, votes) if is_complete else None,
+        fewest=compute_shortfall(preview.rule, preview.voters, votes) if is_complete else None,
         categories=categories,
         kinds=CONDITION_KIND_LABELS,
         hidden_kinds=hidden,
@@ -139,7 +139,7 @@ def _render_opening_page(
         clocks=_list_time_zones(preview, terms.deadline),
         codes=order_languages(LANGUAGES, current_language()),
     )
-    return page, sheet.status if sheet.problems or sheet.wrong or form.errors else 200
+    return page, editor.status if editor.problems or editor.wrong or form.errors else 200
 
 
 def _get_seal_facts(act: Actor) -> SealFacts:
@@ -148,21 +148,23 @@ def _get_seal_facts(act: Actor) -> SealFacts:
 
 
 def _check_stale_preview(
-    form: RoundForm, looked: service.RoundPreview, *, whole: bool
+    form: RoundForm, preview: service.RoundPreview, *, is_complete: bool
 ) -> tuple[FieldError, ...]:
     """Report what changed since the last preview. The rule and terms are checked only on opening."""
-    now, chosen = vars(looked.seen), {"rule", "terms"}
+    now, chosen = vars(preview.seen), {"rule", "terms"}
     content_errors = refresh_digest_fields(
         form, {name: now[name] for name in now if name not in chosen}, STALE_PREVIEW_MESSAGES
     )
     settings_errors = refresh_digest_fields(
-        form, {name: now[name] if whole else "" for name in now if name in chosen}, STALE_PREVIEW_MESSAGES
+        form,
+        {name: now[name] if is_complete else "" for name in now if name in chosen},
+        STALE_PREVIEW_MESSAGES,
     )
-    return (*content_errors, *settings_errors) if whole and "open" in request.form else content_errors
+    return (*content_errors, *settings_errors) if is_complete and "open" in request.form else content_errors
 
 
 def _list_time_zones(
-    looked: service.RoundPreview, at: datetime
+    preview: service.RoundPreview, at: datetime
 ) -> list[tuple[LazyMessage, str, tuple[Any, ...]]]:
     """Return the time zones to show the deadline in, naming members whose UTC offset differs."""
     association_zone, user_zone = get_hooks().get_default_time_zone(), get_user_timezone().key
@@ -170,7 +172,7 @@ def _list_time_zones(
     offset = at.astimezone(ZoneInfo(association_zone)).utcoffset()
     other = [
         (msg("Members"), zone, names)
-        for zone, names in looked.zones.items()
+        for zone, names in preview.zones.items()
         if at.astimezone(ZoneInfo(zone)).utcoffset() != offset
     ]
     return [*rows, *other]

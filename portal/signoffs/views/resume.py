@@ -12,7 +12,7 @@ from portal.identity.views.login import render_saved_form
 from portal.signoffs.forms.links import ResumeForm
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.service import LinkView
-from portal.signoffs.views import code_step, link_auth
+from portal.signoffs.views import link_auth
 from portal.signoffs.views.base import bp
 from portal.signoffs.views.links import link, with_link
 from portal.web import code_sessions
@@ -46,7 +46,7 @@ def offer_new_code() -> ResponseReturnValue | None:
         return link(token) if saved else redirect(to_link, 303)  # The link has the same form.
     form = ResumeForm(formdata=None, next=get_return_path(), kept=saved.sealed() if saved else "")
     if saved:
-        return code_step.send_code(opened, token, form)
+        return link_auth.send_code(opened, token, form)
     return render_template(form.template, link=opened, token=token, form=form, is_unsent=True)
 
 
@@ -57,8 +57,8 @@ def link_resume(opened: LinkView, token: str) -> ResponseReturnValue:
     """Email or check a code, then return to the page or offer the form that was interrupted."""
     form = ResumeForm()
     if request.form.get("do") == "resend":
-        return code_step.send_code(opened, token, form)
-    if not link_auth.is_holder(opened) and (page := code_step.enter_code(opened, token, form)):
+        return link_auth.send_code(opened, token, form)
+    if not link_auth.is_holder(opened) and (page := link_auth.enter_code(opened, token, form)):
         return page
     if saved := form.saved:
         return render_saved_form(saved)

@@ -19,10 +19,9 @@ from portal.signoffs.forms.answers import ExtendDeadlineForm
 from portal.signoffs.models import Visibility
 from portal.signoffs.rounds import reminders
 from portal.signoffs.views.base import bp
-from portal.signoffs.views.rounds import render_round_page
+from portal.signoffs.views.rounds import shows_errors_on_status
 from portal.web.access import route
 from portal.web.context import current_actor
-from portal.web.form_errors import to_form_errors
 from portal.web.jinja.filters import get_user_timezone
 from portal.web.responses import flash_and_redirect
 
@@ -64,20 +63,16 @@ def _parse_displayed_deadline(text: str | None) -> datetime:
 
 
 @route(bp, "/rounds/<round_id>/visibility", Permission.round_change, methods=("POST",))
+@shows_errors_on_status
 def tighten(round_id: str) -> ResponseReturnValue:
     """Restrict what members can see of each other."""
     act, requested = current_actor(), request.form.get("visibility", "")
-    try:
-        db.run(
-            service.restrict_visibility,
-            act,
-            round_id=round_id,
-            visibility=Visibility(requested) if requested in set(Visibility) else Visibility.nothing,
-        )
-    except NotFound:
-        raise
-    except PortalError as error:
-        return render_round_page(act, round_id, to_form_errors(error))
+    db.run(
+        service.restrict_visibility,
+        act,
+        round_id=round_id,
+        visibility=Visibility(requested) if requested in set(Visibility) else Visibility.nothing,
+    )
     return flash_and_redirect(
         msg("Members can now see less about each other."), "signoffs.show", round_id=round_id
     )
@@ -88,6 +83,7 @@ _BOARD_PARAMS: Final = ("q", "state", "category", "vote", "sort", "order")
 
 
 @route(bp, "/rounds/<round_id>/reminders", Permission.round_remind, methods=("POST",))
+@shows_errors_on_status
 def remind(round_id: str) -> ResponseReturnValue:
     """Remind the selected members or, if ``all`` is posted, every member that has not answered."""
     act, chosen = current_actor(), request.form.getlist("member")
@@ -95,12 +91,7 @@ def remind(round_id: str) -> ResponseReturnValue:
     if not chosen and not request.form.get("all"):
         sentence: LazyMessage = msg("Select at least one member to remind.")
     else:
-        try:
-            result = reminders.send_manual_reminders(act, round_id=round_id, member_ids=chosen or None)
-        except NotFound:
-            raise
-        except PortalError as error:
-            return render_round_page(act, round_id, to_form_errors(error))
+        result = reminders.send_manual_reminders(act, round_id=round_id, member_ids=chosen or None)
         sentence = _summarize_reminders(result)
     if request.form.get("back") == "board":
         board_params = {name: request.args[name] for name in _BOARD_PARAMS if name in request.args}
@@ -138,6 +129,6 @@ def _summarize_reminders(result: reminders.ReminderResult) -> LazyMessage:
             ),
         ),
     )
-    for _n, detail in (pair for pair in others if pair[0]):
+    for detail in (detail for count, detail in others if count):
         summary = msg("%(first)s %(second)s", first=summary, second=detail)
     return summary

@@ -1,10 +1,12 @@
-"""The status page of a round, and its actions: close, cancel and answer a reservation."""
+"""The status page of a round, and its actions: close, cancel, answer a reservation, and simulate."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import wraps
 from typing import TYPE_CHECKING
 
-from flask import redirect, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -45,14 +47,27 @@ def render_round_page(
     return render(act, round_id, problems, action), 409 if problems else 200
 
 
+def shows_errors_on_status(view: Callable[..., ResponseReturnValue]) -> Callable[..., ResponseReturnValue]:
+    """Make an action on a round respond to a `PortalError`, except `NotFound`, with Status and the error."""
+
+    @wraps(view)
+    def wrapper(round_id: str, **arguments: str) -> ResponseReturnValue:
+        try:
+            return view(round_id, **arguments)
+        except NotFound:
+            raise
+        except PortalError as error:
+            return render_round_page(current_actor(), round_id, to_form_errors(error))
+
+    return wrapper
+
+
 @route(bp, "/rounds/<round_id>/close", Permission.round_close, methods=("POST",))
+@shows_errors_on_status
 def close(round_id: str) -> ResponseReturnValue:
     """Close the round early as carried."""
     act = current_actor()
-    try:
-        view = db.run(service.close_round, act, round_id=round_id)
-    except PortalError as error:
-        return render_round_page(act, round_id, to_form_errors(error))
+    view = db.run(service.close_round, act, round_id=round_id)
     return flash_and_redirect(_describe_closed_state(view.state), "signoffs.show", round_id=round_id)
 
 
@@ -64,13 +79,11 @@ def _describe_closed_state(state: str) -> LazyMessage:
 
 
 @route(bp, "/rounds/<round_id>/cancel", Permission.round_cancel, methods=("POST",))
+@shows_errors_on_status
 def cancel(round_id: str) -> ResponseReturnValue:
     """Cancel the round."""
     act, form = current_actor(), CancelRoundForm()
-    try:
-        db.run(service.cancel_round, act, round_id=round_id, reason=form.reason.data or "")
-    except PortalError as error:
-        return render_round_page(act, round_id, to_form_errors(error))
+    db.run(service.cancel_round, act, round_id=round_id, reason=form.reason.data or "")
     return flash_and_redirect(
         msg("Signing cancelled. Members will be notified."), "signoffs.show", round_id=round_id
     )
@@ -82,21 +95,17 @@ def cancel(round_id: str) -> ResponseReturnValue:
     Permission.reservation_answer,
     methods=("POST",),
 )
+@shows_errors_on_status
 def answer(round_id: str, reservation_id: str) -> ResponseReturnValue:
     """Answer a reservation."""
     act, form = current_actor(), ReservationAnswerForm()
-    try:
-        db.run(
-            service.answer_reservation,
-            act,
-            reservation_id=reservation_id,
-            answer=form.answer.data or "",
-            round_id=round_id,
-        )
-    except NotFound:
-        raise
-    except PortalError as error:
-        return render_round_page(act, round_id, to_form_errors(error))
+    db.run(
+        service.answer_reservation,
+        act,
+        reservation_id=reservation_id,
+        answer=form.answer.data or "",
+        round_id=round_id,
+    )
     return flash_and_redirect(msg("Reply sent to the member."), "signoffs.show", round_id=round_id)
 
 
@@ -105,3 +114,14 @@ def abandon(letter_id: str) -> ResponseReturnValue:
     """Abandon a letter. This view is here because `portal.drafting` cannot check whether it was issued."""
     db.run(service.abandon_letter, current_actor(), letter_id=letter_id)
     return flash_and_redirect(msg("Letter discarded."), "drafting.letter", letter_id=letter_id)
+
+
+@route(bp, "/rounds/<round_id>/what-if", Permission.countersignature_read)
+def what_if(round_id: str) -> ResponseReturnValue:
+    """Show the result as if the selected members had approved. Nothing is stored."""
+    act = current_actor()
+    view = db.read(service.get_round, act, round_id=round_id)
+    outcome = db.read(
+        service.simulate_approvals, act, round_id=round_id, approving=request.args.getlist("approves")
+    )
+    return render_template("signoffs/what_if.html", round=view, supposed=outcome)

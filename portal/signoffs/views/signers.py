@@ -9,13 +9,13 @@ from wtforms import HiddenField, StringField
 from wtforms.validators import InputRequired, Length
 
 from portal import db
-from portal.core.errors import Conflict, FieldError, PortalError
+from portal.core.errors import Conflict, PortalError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.signoffs.requests import overview
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.stage import Stage
-from portal.signoffs.rounds import follow_up
+from portal.signoffs.rounds import reminders
 from portal.signoffs.views.base import bp
 from portal.signoffs.views.rounds import render_round_page
 from portal.web.access import route
@@ -46,7 +46,6 @@ def request_signer(
     """Make another person the member's signer, revoking the earlier request."""
     act, form = current_actor(), SignerForm().binds(round_id or letter_id, member_id)
     signer = db.read(overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id)
-    problems: tuple[FieldError, ...] = ()
     uses: list[LazyMessage] = []
     if is_valid := form.validate_on_submit():
         where = {"letter_id": signer.stage.letter_id, "member_id": member_id}
@@ -54,7 +53,7 @@ def request_signer(
     if uses and form.checked.raw_data and form.checked.data != form.email.data:
         form.checked.data = form.email.data
     elif is_valid:
-        try:
+        with form.catch_errors(PortalError, inline=False):
             sent = db.run(
                 requests.request_signature,
                 form.prove() if signer.needs_step_up else act,
@@ -66,17 +65,14 @@ def request_signer(
                 message=signer.request.message if signer.request else "",
                 about=form.about,
             )
-        except PortalError as error:
-            problems = to_form_errors(error)
-        else:
             for sentence in uses:
                 flash_message(sentence)
             return _return_to_status(signer.stage, msg("Request sent to %(email)s.", email=sent.email))
     back = _get_return_path(signer.stage)
     page = render_template(
-        "signoffs/request_signer.html", signer=signer, form=form, problems=problems, uses=uses, back=back
+        "signoffs/request_signer.html", signer=signer, form=form, problems=form.problems, uses=uses, back=back
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code
 
 
 @route(bp, "/drafts/<letter_id>/signers/<member_id>/resend", Permission.round_remind, methods=("POST",))
@@ -104,14 +100,14 @@ def send_link(letter_id: str, member_id: str) -> ResponseReturnValue:
     act = current_actor()
     stage = db.read(overview.get_signer, act, round_id=None, letter_id=letter_id, member_id=member_id).stage
     try:
-        sent = db.run(follow_up.send_link, act, letter_id=letter_id, member_id=member_id)
+        sent = db.run(reminders.send_link, act, letter_id=letter_id, member_id=member_id)
     except Conflict as error:
         flash_problem(error.sentence)
         return redirect(_get_return_path(stage), 303)
     return _return_to_status(stage, _describe(sent))
 
 
-def _describe(sent: follow_up.FollowUp) -> LazyMessage:
+def _describe(sent: reminders.FollowUp) -> LazyMessage:
     if sent.email is None:
         return msg("A reminder is on its way to the company.")
     if sent.was_locked:

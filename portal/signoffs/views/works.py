@@ -75,7 +75,6 @@ def upload_works(round_id: str | None = None, letter_id: str | None = None) -> R
         return _explain_closed(stage)
     if not stage.collects_works:
         raise Conflict(campaigns.NO_WORKS_MESSAGE)
-    problems: tuple[FieldError, ...] = ()
     if form.validate_on_submit():
         db.run(participation.join_letter, act, letter_id=stage.letter_id)
         upload = form.file.data
@@ -88,15 +87,15 @@ def upload_works(round_id: str | None = None, letter_id: str | None = None) -> R
                 allow_submitted=True,
             )
         except ReadError as error:
-            problems = (FieldError("file", error.sentence),)
+            form.problems = (FieldError("file", error.sentence),)
     page = render_template(
         "signoffs/sign_works.html",
         stage=stage,
         form=form,
-        problems=problems,
+        problems=form.problems,
         delegates=act.may(Permission.signoff_place) and stage.assurance is Assurance.standard,
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code
 
 
 def _explain_closed(stage: Stage) -> ResponseReturnValue:

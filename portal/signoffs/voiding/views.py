@@ -17,7 +17,8 @@ from portal.signoffs import tally
 from portal.signoffs.dto import RoundView, SignoffView
 from portal.signoffs.preconditions import MAX_REASON
 from portal.signoffs.views.base import bp
-from portal.signoffs.voiding import review, service
+from portal.signoffs.voiding import service
+from portal.signoffs.voiding.service import ApprovalReview, find_replaced_answer, review_approvals
 from portal.web.access import route
 from portal.web.context import current_actor
 from portal.web.forms import StepUpForm
@@ -33,9 +34,9 @@ class VoidApprovalForm(StepUpForm):
 
 
 @bp.app_template_global()
-def get_approval_review(round_: RoundView) -> review.ApprovalReview:
+def get_approval_review(round_: RoundView) -> ApprovalReview:
     """Return what staff and officers should know about a round's approvals."""
-    return db.read(review.review_approvals, current_actor(), view=round_)
+    return db.read(review_approvals, current_actor(), view=round_)
 
 
 @bp.app_template_global()
@@ -65,7 +66,7 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
     refusal, replaced, keeps_quorum = db.fetch(
         lambda session: (
             service.get_void_error(session, view, approval),
-            review.find_replaced_answer(session, approval),
+            find_replaced_answer(session, approval),
             tally.is_quorum_met_without(session, round_id, {approval.member_id}, act.at),
         )
     )

@@ -10,7 +10,7 @@ from portal.core.permissions import Role
 from portal.members import service as members
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
-from portal.signoffs.voiding.review import review_approvals
+from portal.signoffs.voiding.service import review_approvals
 from tests.members.invitations.test_handover import _newest_token, hand_over
 from tests.signoffs.offline.test_service import add_user
 from tests.signoffs.requests.conftest import draft, vote
