@@ -78,8 +78,8 @@ def load_rows(
         loaded = filters.select_board_page(spec, wanted, board, all_contacts), all_contacts
     page, contacts = loaded
     ids, round_ = tuple(line.member_id for line in page.rows), status.round
-    answered = tuple(line.member_id for line in page.rows if line.answered_at)
-    answers = overview.get_answers(session, round_.id, answered) if round_ else {}
+    latest = tally.get_latest_answers(session, round_.id) if round_ else {}  # Status has loaded them already.
+    answers = {line.member_id: latest[line.member_id] for line in page.rows if line.answered_at}
     added = overview.get_late_additions(session, round_.id) if round_ else {}
     submissions = works.get_latest_submissions_for(session, status.campaign.id, ids)
     unsigned = {}

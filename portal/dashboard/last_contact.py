@@ -163,8 +163,6 @@ def _get_latest_messages(
     session: Session, board: CampaignBoard, seats: _SeatsByMember, templates: tuple[str, ...] = ()
 ) -> Mapping[str, outbox.LatestMessage]:
     seat_ids = tuple(seat.id for own in seats.values() for seat in own)
-    if not seat_ids:
-        return {}
     return outbox.get_latest_campaign_messages(
         session, board.campaign.id, since=board.campaign.created_at, seat_ids=seat_ids, templates=templates
     )
@@ -181,7 +179,7 @@ def _get_signers(
     users = {
         member_id: choose_signing_users(own) for member_id, own in seats.items() if member_id not in found
     }
-    sent = _get_latest_messages(session, board, users, _REQUEST_TEMPLATES)
+    sent = _get_latest_messages(session, board, seats, _REQUEST_TEMPLATES)
     for member_id, own in users.items():
         for seat in own:
             state = get_email_state(mail.id, mail.state) if (mail := sent.get(seat.id)) else None

@@ -114,6 +114,18 @@ def parse_working_copy(session: Session, act: Actor, *, letter_id: str) -> Docum
     return _build_document(session, view, _load_working_copy(session, view))
 
 
+def is_unedited(session: Session, revision: RevisionView) -> bool:
+    """Return True if the working copy is exactly the source of *revision*. No access check.
+
+    This is much faster than `parse_working_copy`, but False does not prove that the text differs.
+    """
+    view, document = load_letter(session, revision.letter_id), revision.document
+    return (view.languages, view.prevails) == (document.languages, document.prevails) and all(
+        copy.text == plain_text.document_to_source(document, language)
+        for language, copy in _load_working_copy(session, view).items()
+    )
+
+
 def compare_working_copy(
     session: Session, act: Actor, *, letter_id: str
 ) -> dict[str, tuple[redline.RedlineRow, ...]] | None:

@@ -436,7 +436,6 @@ class LatestMessage:
     id: str = ""
 
 
-@db.cached_query
 def get_latest_campaign_messages(
     session: Session,
     campaign_id: str,
@@ -450,22 +449,32 @@ def get_latest_campaign_messages(
     This relies on callers ending a message's key with the seat id and putting ``campaign_id`` in its context.
     *since* is the start of the campaign. *seat_ids* and *templates* limit the messages that are considered.
     """
+    spellings = campaign_id, f'"{campaign_id}"'  # `db.json_field` may return JSON text.
+    if seat_ids is None:
+        rows: Sequence[Any] = session.execute(_select_latest_messages(spellings, since, None)).all()
+    else:
+        rows = _query_latest_messages(session, spellings, since, seat_ids)
+    return {
+        seat_id: LatestMessage(template, at, state.value, message_id)
+        for seat_id, template, at, state, message_id in rows
+        if not templates or template in templates
+    }
+
+
+def _select_latest_messages(
+    campaign_ids: tuple[str, ...], since: datetime, seat_ids: tuple[str, ...] | None
+) -> sa.Executable:
+    """Select the newest message of each template to each seat, oldest first."""
     seat = sa.func.substr(Message.key, sa.func.length(Message.key) - 31)
-    message_campaign = db.json_field(Message.context, "campaign_id")
-    candidates = sa.select(sa.func.max(Message.id).label("id"))
+    candidates = sa.select(sa.func.max(Message.id).label("id")).where(
+        Message.created_at >= since, db.json_field(Message.context, "campaign_id").in_(campaign_ids)
+    )
     if seat_ids is not None:  # The subquery reads only the index of keys, not the messages.
         keys = sa.select(Message.key).where(seat.in_(seat_ids)).correlate(None)
         candidates = candidates.where(Message.key.in_(keys))
-    if templates:
-        candidates = candidates.where(Message.template.in_(templates))
-    newest = (
-        candidates.where(Message.created_at >= since, message_campaign.in_([campaign_id, f'"{campaign_id}"']))
-        .group_by(seat)
-        .subquery()
-    )
-    rows = session.execute(
-        sa.select(seat, Message.template, Message.created_at, Message.state, Message.id).join(
-            newest, newest.c.id == Message.id
-        )
-    )
-    return {key: LatestMessage(template, at, state.value, id_) for key, template, at, state, id_ in rows}
+    newest = candidates.group_by(seat, Message.template).subquery()
+    query = sa.select(seat, Message.template, Message.created_at, Message.state, Message.id)
+    return query.join(newest, newest.c.id == Message.id).order_by(Message.id)
+
+
+_query_latest_messages: Final = db.prepared_query(_select_latest_messages)

@@ -9,6 +9,7 @@ from enum import StrEnum
 import sqlalchemy as sa
 from sqlalchemy.orm import Session, aliased
 
+from portal import db
 from portal.members.models import Authority, AuthorityState, Invitation, Seat
 
 
@@ -40,19 +41,23 @@ def list_departures(session: Session, *, since: datetime) -> list[Departure]:
     return sorted(departures, key=lambda departure: list(DepartureKind).index(departure.kind))
 
 
-def _list_withdrawn_authorities(session: Session, since: datetime) -> list[Departure]:
-    """List the withdrawn authorities, except those that a newly verified one replaced."""
+@db.prepared_query
+def _query_withdrawn_authorities(since: datetime) -> sa.Executable:
+    """Select the withdrawn authorities, except those that a newly verified one replaced."""
     newer = aliased(Authority)
     is_replaced = sa.exists().where(
         newer.seat_id == Authority.seat_id, newer.id != Authority.id, newer.verified_at == Authority.closed_at
     )
-    query = (
+    return (
         sa.select(Seat.member_id, Seat.person_id, Authority.closed_at, Authority.reason)
         .join(Seat, Seat.id == Authority.seat_id)
         .where(Authority.state == AuthorityState.withdrawn, Authority.verified_at.is_not(None))
         .where(Authority.closed_at >= since, Seat.member_id.is_not(None))
         .where(Authority.reason.is_not(None) | ~is_replaced)
     )
+
+
+def _list_withdrawn_authorities(session: Session, since: datetime) -> list[Departure]:
     return [
         Departure(
             row.member_id,
@@ -61,13 +66,18 @@ def _list_withdrawn_authorities(session: Session, since: datetime) -> list[Depar
             row.closed_at,
             row.reason or "",
         )
-        for row in session.execute(query)
+        for row in _query_withdrawn_authorities(session, since)
     ]
 
 
-def _list_ended_seats(session: Session, since: datetime) -> list[Departure]:
+@db.prepared_query
+def _query_ended_seats(since: datetime) -> sa.Executable:
     handed_over = sa.exists().where(Invitation.instead_of == Seat.id, Invitation.state == "accepted")
     query = sa.select(Seat.member_id, Seat.person_id, Seat.ended_at, handed_over.label("handed_over"))
+    return query.where(Seat.ended_at >= since, Seat.member_id.is_not(None))
+
+
+def _list_ended_seats(session: Session, since: datetime) -> list[Departure]:
     return [
         Departure(
             row.member_id,
@@ -75,5 +85,5 @@ def _list_ended_seats(session: Session, since: datetime) -> list[Departure]:
             DepartureKind.left if row.handed_over else DepartureKind.removed,
             row.ended_at,
         )
-        for row in session.execute(query.where(Seat.ended_at >= since, Seat.member_id.is_not(None)))
+        for row in _query_ended_seats(session, since)
     ]

@@ -97,6 +97,8 @@ def get_unapplied_changes(session: Session, act: Actor, *, view: RoundView) -> U
     correction_id = pending.id if pending else None
     if not act.may(Permission.text_edit) or drafting.load_letter(session, view.letter_id).supplements:
         return UnappliedChanges(correction_id=correction_id)
+    if working_copy.is_unedited(session, drafting.load_revision(session, view.revision_id)):
+        return UnappliedChanges(True, correction_id)
     try:
         document = working_copy.parse_working_copy(session, act, letter_id=view.letter_id)
     except ValidationError:

@@ -121,14 +121,16 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
                     visible_titles.append(title)
                 else:
                     titles[title] = line
+    if not _search_text(session, view, Matcher(names, titles)):
+        return ()  # The visible terms, which are slow to index, can only rule mentions out.
     matcher = Matcher(names, titles, visible_names=visible_names, visible_titles=visible_titles)
+    mentions = [mention for mention in _search_text(session, view, matcher) if mention.is_certain]
     found: dict[tuple[str, TermKind], NamedMember] = {}
-    for mention in _search_text(session, view, matcher):
+    for mention in mentions:
         line = (names if mention.kind is TermKind.company else titles)[mention.term]
         answer = answers.get(line.member_id)
         has_answered = answer is not None and answer.voice not in (None, VoteChoice.reserve)
-        if mention.is_certain:
-            found.setdefault((line.member_id, mention.kind), NamedMember(line.names, mention, has_answered))
+        found.setdefault((line.member_id, mention.kind), NamedMember(line.names, mention, has_answered))
     return tuple(found.values())
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
@@ -19,9 +19,8 @@ from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.notifications.email_states import select_messages
-from portal.signoffs import tally, vote_groups
-from portal.signoffs.dto import SignoffView
-from portal.signoffs.models import IS_MEMBER, RollEntry, Signoff
+from portal.signoffs import tally
+from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.requests.accounts import has_two_person_rule
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
@@ -113,15 +112,12 @@ def _is_current_signer(letter_id: str) -> sa.ColumnElement[bool]:
     return is_for_letter(letter_id) & SignatureRequest.revoked_at.is_(None) & ~SignatureRequest.for_works
 
 
-def get_answers(session: Session, round_id: str, member_ids: Collection[str]) -> Mapping[str, SignoffView]:
-    """Return `tally.get_latest_answers_for` members that have answered, in one statement. No access check."""
-    roll = sa.select(Signoff).select_from(RollEntry)
-    query = vote_groups.join_answers(roll, round_id, RollEntry.member_id)
-    rows = session.scalars(query.where(RollEntry.round_id == round_id, RollEntry.member_id.in_(member_ids)))
-    return {signoff.member_id: signoff for signoff in tally.to_signoff_views(session, rows)}
-
-
 def get_late_additions(session: Session, round_id: str) -> Mapping[str, datetime | None]:
     """Return when each member that was not on the roll from the start was added. No access check."""
+    return dict(_query_late_additions(session, round_id))
+
+
+@db.prepared_query
+def _query_late_additions(round_id: str) -> sa.Executable:
     query = sa.select(RollEntry.member_id, RollEntry.added_at).where(RollEntry.round_id == round_id)
-    return dict(session.execute(query.where(RollEntry.added_at.is_not(None), IS_MEMBER)).all())
+    return query.where(RollEntry.added_at.is_not(None), IS_MEMBER)

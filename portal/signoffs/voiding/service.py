@@ -207,7 +207,8 @@ def _list_signer_changes(
     departures: dict[tuple[str, str], list[Departure]] = {}
     for departure in list_departures(session, since=view.opened_at):
         departures.setdefault((departure.member_id, departure.person_id), []).append(departure)
-    revoked = list_revoked_signers(session, view.id)
+    has_links = any("signature_request" in approval.act["evidence"] for approval in approvals)
+    revoked = list_revoked_signers(session, view.id) if has_links else ()
     for approval in approvals:
         if approval.recorded:
             continue
