@@ -19,7 +19,6 @@ from portal.core.permissions import Permission
 from portal.identity.people.email_addresses import address_key
 from portal.members import service as members
 from portal.notifications.email_states import select_messages
-from portal.signoffs import tally
 from portal.signoffs.models import IS_MEMBER, RollEntry
 from portal.signoffs.quorum.evaluation import LocalizedName
 from portal.signoffs.requests.accounts import has_two_person_rule
