@@ -106,6 +106,8 @@ class LinkSigners(SimulatedUsers):
                 number, link = self.mailboxes.links[EMAILS[index]].get(timeout=0.2)
             except Empty:
                 continue
+            if index in self._answered[number]:
+                continue  # The email that announces the issued letter has a link too.
             key, started = new_id(), time.monotonic()
             self._retry(started, partial(self._sign, index, link, key))
             self.work.seconds.append(time.monotonic() - started)

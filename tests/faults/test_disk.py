@@ -60,7 +60,7 @@ def read_issued_pdf(installation: FaultyInstallation) -> bytes:
 
 def assert_reads_work(installation: FaultyInstallation, browser: Browser, pdf: bytes) -> None:
     """Assert that pages and verification respond normally."""
-    for path in ("/", f"/campaigns/{installation.campaign_id}", "/verify", "/healthz"):
+    for path in ("/", f"/campaigns/{installation.campaign_id}/exhibits", "/verify", "/healthz"):
         assert browser.ask(path).status == 200, path
     response = Browser(installation.url).fill("/verify", {"file": ("letter.pdf", pdf)})
     assert response.status == 200
