@@ -1,7 +1,7 @@
 """``make bench``: measure the performance goals, print the table and update docs/performance.md.
 
 If parts are named, only their rows are measured and replaced. The optional parts are only printed. Requires
-Linux, git, PostgreSQL, nginx, wrk and an otherwise idle machine.
+Linux, git, PostgreSQL, nginx and an otherwise idle machine.
 """
 
 import argparse

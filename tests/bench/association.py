@@ -1,11 +1,11 @@
-"""Build an association of any size with an open vote, through the use cases, for benchmarks."""
+"""Build an association of any size with an open and a published letter, through the use cases."""
 
 import pickle
 import random
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
-from datetime import UTC, datetime
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
 
@@ -13,17 +13,44 @@ import sqlalchemy as sa
 from flask import Flask
 
 from portal import db
+from portal.campaigns.service import answer_invitation
 from portal.core.actor import system_actor
+from portal.core.assurance import Assurance
+from portal.drafting.imports.reader import import_text
+from portal.letters import service as letters
+from portal.letters.installation import Installation
+from portal.members import service as members
+from portal.members.invitations.signers import Invitee
 from portal.rehearsal import scenario
+from portal.sending import service as sending
+from portal.sending.signers import Signer
+from portal.signoffs import service as signoffs
+from portal.signoffs.requests import service as requests
+from portal.signoffs.requests.links import create_link
+from portal.signoffs.requests.models import SignatureRequest
 from portal.works.claims.open_count import refresh_claim_counts
 from tests.bench.query_counter import QueryCounts, commit_unrelated_write, count_queries
 from tests.faults.coalition import Coalition, SeatedUser, acting, build_coalition, open_portal
+from tests.sending.conftest import LETTER
 from tests.support.sessions import client_for
 from tests.works.measure import KANJI
-from tools.lighthouse import ten_pages
 
 PUBLISHERS: Final = 10
 """Number of large members, such as publishers, that own nine tenths of all works."""
+PAGES: Final = {
+    "verify a letter": ("/verify", "anonymous"),
+    "sign in": ("/sign-in", "anonymous"),
+    "public page": ("{public_page}", "anonymous"),
+    "signing page by link": ("{link}", "anonymous"),
+    "signing page, signed in": ("/rounds/{round}/sign", "member"),
+    "member home": ("/campaigns/{campaign}/steps", "member"),
+    "works": ("/campaigns/{campaign}/works", "member"),
+    "staff home": ("/", "staff"),
+    "status": ("/rounds/{round}", "staff"),
+    "members": ("/members", "staff"),
+}
+"""The ten main pages: each one's path and visitor, by name."""
+_LINK_SIGNER: Final = "signer@faults.example"
 
 
 @dataclass(frozen=True)
@@ -67,40 +94,94 @@ def settings(folder: Path, size: Size) -> dict[str, str]:
     return {"RENSHO_DATA": str(folder / f"association-{size.members}"), "RENSHO_SECRET_KEY": "x" * 40}
 
 
+@dataclass(frozen=True)
+class Association:
+    """A coalition, with the paths of a personal link to its open letter and of its published letter."""
+
+    coalition: Coalition
+    link: str
+    public_page: str
+
+
 @contextmanager
-def open_installation(folder: Path, size: Size) -> Iterator[tuple[Flask, Coalition]]:
+def open_installation(folder: Path, size: Size) -> Iterator[tuple[Flask, Association]]:
     """Open the installation, creating it if necessary. The largest takes minutes to create."""
-    notes = Path(settings(folder, size)["RENSHO_DATA"], "coalition.pickle")
-    notes.parent.mkdir(exist_ok=True)
+    saved = Path(settings(folder, size)["RENSHO_DATA"], "association.pickle")
+    saved.parent.mkdir(exist_ok=True)
     with open_portal(settings(folder, size)) as app:
         db.run_migrations(db.get_database())
-        if not notes.exists():
-            notes.write_bytes(pickle.dumps(build_association(app, size)))
+        if not saved.exists():
+            saved.write_bytes(pickle.dumps(_build_association(app.extensions["rensho-house"], size)))
         refresh_claim_counts(system_actor(datetime.now(UTC)))  # As the worker does within 30 seconds.
-        yield app, pickle.loads(notes.read_bytes())
+        yield app, pickle.loads(saved.read_bytes())
 
 
-def build_association(app: Flask, size: Size) -> Coalition:
-    """Create a coalition in which every member has submitted works and the first half has approved."""
-    coalition = build_coalition(app.extensions["rensho-house"], companies=size.members, works=size.listed)
+def _build_association(installation: Installation, size: Size) -> Association:
+    """Create an association with two letters. Half have signed the one with works, and all the other."""
+    coalition = build_coalition(
+        installation, companies=size.members, works=size.listed, assurance=Assurance.standard
+    )
+    seats = [db.fetch(members.load_seat, user.seat_id) for user in coalition.signatories]
+    link = _request_signatures(coalition, seats)
     for signatory in coalition.signatories[: size.members // 2]:
         scenario.approve_round(acting(signatory), coalition.vote)
-    return coalition
+    return Association(coalition, link, _publish_letter(installation, coalition, seats))
 
 
-def pages_of(coalition: Coalition) -> dict[str, tuple[str, SeatedUser | None]]:
-    """Return each main page's path and user, by name. The member is large and has not answered."""
-    with db.get_database().read.connect() as connection:
-        campaign = connection.scalar(sa.text("SELECT id FROM campaign"))
-    who = {"anonymous": None, "sakura": coalition.staff, "shota": coalition.signatories[-1]}
-    return {page.name: (page.path, who[page.visitor]) for page in ten_pages(campaign, coalition.vote)}
+def _request_signatures(coalition: Coalition, seats: Sequence[members.SeatView]) -> str:
+    """Ask every member to sign. Return the link of a large member's signer, who has no account."""
+    invitees = [Invitee(seat.member_id, "Signatory", seat.email, "en", "") for seat in seats]
+    invitees[-2] = replace(invitees[-2], email=_LINK_SIGNER)
+    staff = acting(coalition.staff)
+    db.run(requests.request_signatures, staff, round_id=coalition.vote, invitees=invitees)
+    request = sa.select(SignatureRequest).where(SignatureRequest.member_id == invitees[-2].member_id)
+    return db.run(lambda session, act: create_link(session, act, session.scalars(request).one())[1], staff)
 
 
-def count_page_queries(app: Flask, coalition: Coalition) -> dict[str, QueryCounts]:
-    """Return what each main page asks of the database directly after a write."""
+def _publish_letter(
+    installation: Installation, coalition: Coalition, seats: Sequence[members.SeatView]
+) -> str:
+    """Have every member sign a letter without works. Return the path of its public page."""
+    staff, imported = acting(coalition.staff), import_text(LETTER, markdown=True)
+    letter = db.run(sending.create_letter, staff, addressee={"names": {"en": "Ministry"}}, imported=imported)
+    round_ = db.run(
+        sending.send_for_signature,
+        staff,
+        letter_id=letter.id,
+        signers=[Signer("", "Signatory", seat.email, seat.member_id) for seat in seats],
+        rule="unanimity",
+        deadline=staff.at + timedelta(days=7),
+    )
+    for signatory in coalition.signatories:
+        act = acting(signatory)
+        db.run(answer_invitation, act, campaign_id=letter.campaign_id, member_id=act.member_id, join=True)
+        scenario.approve_round(act, round_.id)
+    db.run(signoffs.close_round, acting(coalition.staff), round_id=round_.id)
+    digests = {"revision_digest": round_.revision_digest, "frame_digest": round_.frame_digest}
+    db.run(signoffs.countersign_letter, acting(coalition.officer), round_id=round_.id, **digests)
+    issue = scenario.seal_letter(acting(coalition.staff), letter.id, installation)
+    db.run(letters.publish_issue, acting(coalition.staff), issue_id=issue.id, confirmed=True)
+    return f"/letters/{issue.reference}"
+
+
+def list_pages(association: Association) -> dict[str, tuple[str, SeatedUser | None]]:
+    """Return the path and user of each of `PAGES`. The members are large and have not answered."""
+    coalition = association.coalition
+    values = {
+        "campaign": db.fetch(signoffs.get_round_unchecked, coalition.vote).campaign_id,
+        "round": coalition.vote,
+        "link": association.link,
+        "public_page": association.public_page,
+    }
+    users = {"anonymous": None, "staff": coalition.staff, "member": coalition.signatories[-1]}
+    return {name: (path.format_map(values), users[user]) for name, (path, user) in PAGES.items()}
+
+
+def count_page_queries(app: Flask, association: Association) -> dict[str, QueryCounts]:
+    """Return the queries that each main page runs directly after a write."""
     counts = {}
-    for name, (path, who) in pages_of(coalition).items():
-        client = client_for(app, who.person_id, who.seat_id) if who else app.test_client()
+    for name, (path, user) in list_pages(association).items():
+        client = client_for(app, user.person_id, user.seat_id) if user else app.test_client()
         client.get(path)
         commit_unrelated_write(db.get_database())
         with count_queries() as counts[name]:

@@ -20,7 +20,7 @@ class Goal(StrEnum):
     short_letter = "Letter of 36 members, warm"
     long_letter = "Letter with 10,000 rows"
     published_list = "100,000 works against a list of 1,000,000 rows: time and memory"
-    votes = "Sign-offs a second under load, PostgreSQL"
+    votes = "Sign-offs a second by link and code, PostgreSQL"
     memory = "Web worker's resident memory after the crawl"
 
 
@@ -53,8 +53,8 @@ class Row:
     """A row of the benchmark table.
 
     If *theirs* is given (the baseline named *against*, interleaved with *ours*), *goal* bounds their ratio.
-    Otherwise it bounds *ours*, in its unit. *note* says what was measured, such as the worst page. With
-    *percent*, the ratio and the goal are percentages. A row without a goal is only reported.
+    Otherwise it bounds *ours*, in its unit. *note* says what was measured, such as the worst page.
+    A row without a goal is only reported.
     """
 
     work: str
@@ -63,7 +63,6 @@ class Row:
     against: str = ""
     theirs: Attempts | None = None
     at_least: bool = False
-    percent: bool = False
     note: str = ""
 
     @property
@@ -71,9 +70,8 @@ class Row:
         """The values that the goal applies to. Ratios pair consecutive runs, to cancel out machine load."""
         if self.theirs is None:
             return self.ours
-        scale, unit = (100, "%") if self.percent else (1, "×")
         pairs = zip(self.ours.values, self.theirs.values, strict=True)
-        return Attempts([scale * ours / theirs for ours, theirs in pairs], unit)
+        return Attempts([ours / theirs for ours, theirs in pairs], "×")
 
     @property
     def is_met(self) -> bool:

@@ -20,8 +20,8 @@ from tests.bench.association import (
     TRIAL,
     Size,
     count_page_queries,
+    list_pages,
     open_installation,
-    pages_of,
     settings,
 )
 from tests.bench.measurement import Attempts, Goal, Result, Row
@@ -29,13 +29,6 @@ from tests.bench.query_counter import commit_unrelated_write
 from tests.bench.table import format_line
 from tests.faults.clients import cookie_for
 
-LABELS = {
-    "stranger's home": "public home",
-    "check a letter": "verify a letter",
-    "member's home": "member home",
-    "sign-off": "signing page",
-}
-"""Labels for the table, where they differ from the names in `ten_pages`."""
 PAGES_HEAD = (
     "| Page | Statements | 36 members | Against the minimal page | 2,000 members | Against 36 members |\n"
     "|---|---:|---:|---:|---:|---:|"
@@ -93,7 +86,7 @@ class Installation:
 
 
 def _open(stack: ExitStack, folder: Path, size: Size) -> Installation:
-    with open_installation(folder, size) as (app, coalition):
+    with open_installation(folder, size) as (app, association):
         connection, database = (
             stack.enter_context(served("wsgi:app", settings(folder, size))),
             db.get_database(),
@@ -101,9 +94,9 @@ def _open(stack: ExitStack, folder: Path, size: Size) -> Installation:
         stack.callback(database.dispose)
         pages = {
             name: Page(connection, path, f"rensho={cookie_for(app, user)}" if user else "")
-            for name, (path, user) in pages_of(coalition).items()
+            for name, (path, user) in list_pages(association).items()
         }
-        counts = count_page_queries(app, coalition)
+        counts = count_page_queries(app, association)
         return Installation(database, pages, {name: count.statements for name, count in counts.items()})
 
 
@@ -133,12 +126,12 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Result]:
                 *((installation.database, installation.pages[name]) for installation in (few, many)),
             ]
             baseline, ours, grown = _time_loads(pages, rounds, each)
-            label, statements = LABELS.get(name, name), max(few.statements[name], many.statements[name])
+            statements = max(few.statements[name], many.statements[name])
             measured.append(
                 (
-                    Row(Goal.statements, Attempts([statements], ""), 15, note=label),
-                    Row(Goal.growth, grown, 2, str(small), ours, note=label),
-                    Row(Goal.overhead, ours, 10, "Flask, Jinja and one query", baseline, note=label),
+                    Row(Goal.statements, Attempts([statements], ""), 15, note=name),
+                    Row(Goal.growth, grown, 2, str(small), ours, note=name),
+                    Row(Goal.overhead, ours, 10, "Flask, Jinja and one query", baseline, note=name),
                 )
             )
     for column in zip(*measured, strict=True):

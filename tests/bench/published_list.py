@@ -17,7 +17,8 @@ from portal.rehearsal import scenario
 from portal.worker import make_worker
 from portal.works.published_lists.models import ListCheck, ListMatch
 from tests.bench.measurement import Attempts, Goal, Row
-from tests.bench.rehearsal import LAUNCHER, SYLLABLES, compile_sources
+from tests.bench.rehearsal import LAUNCHER, SYLLABLES
+from tests.bench.release import compile_sources
 from tests.faults.coalition import Coalition, acting, build_coalition, open_portal
 
 MEMBERS = 10

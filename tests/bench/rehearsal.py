@@ -12,6 +12,7 @@ from statistics import median
 
 from portal.config import ROOT
 from tests.bench.measurement import Attempts, Goal, Row
+from tests.bench.release import compile_sources
 from tests.works.measure import KANJI
 
 COMMAND = ("-m", "portal", "rehearse")
@@ -81,15 +82,10 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
     yield Row(Goal.rehearsal, Attempts([memory], "MB"), 2, "", Attempts([small_memory], "MB"))
 
 
-def compile_sources(source: Path) -> None:
-    """Write the bytecode of a checkout, so that no measured run pays for it."""
-    subprocess.run([sys.executable, "-m", "compileall", "-q", "portal", "migrations"], cwd=source, check=True)
-
-
-def run_rehearsal(inputs: Path, source: Path = ROOT, command: Sequence[str] = COMMAND) -> tuple[float, float]:
+def run_rehearsal(inputs: Path, source: Path = ROOT) -> tuple[float, float]:
     """Rehearse with the code in *source*. Return the seconds and the largest process's peak memory in MB."""
     with tempfile.TemporaryDirectory(prefix="rensho-") as name:
-        arguments = [*command, inputs / "members.csv", inputs / "works", Path(name, "out")]
+        arguments = [*COMMAND, inputs / "members.csv", inputs / "works", Path(name, "out")]
         environment = os.environ | {"PYTHONPATH": str(source), "RENSHO_DATA": str(Path(name, "data"))}
         result = subprocess.run(
             [sys.executable, "-c", LAUNCHER, sys.executable, *arguments],

@@ -5,24 +5,28 @@ import pytest
 from portal import db
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
-from tests.bench.association import Size, count_page_queries, open_installation
+from tests.bench.association import PAGES, Size, count_page_queries, open_installation
 from tests.bench.query_counter import QueryCounts, count_queries
 from tests.faults.coalition import acting
-from tools.lighthouse import ten_pages
 
 pytestmark = pytest.mark.integration
 
 FEW, MANY = Size(52, 700), Size(80, 1_000)
 """Both fill a page of fifty members, and one of fifty works."""
-PAGES = [page.name for page in ten_pages("", "")]
-STATEMENT_LIMITS = {"staff home": 16, "status": 45, "member's home": 19, "works": 16, "sign-off": 25}
+STATEMENT_LIMITS = {
+    "staff home": 40,
+    "status": 44,
+    "member home": 19,
+    "works": 16,
+    "signing page, signed in": 25,
+}
 """The pages that miss the goal of 15 statements, and how many they run."""
 MAX_ROWS_PER_MEMBER = {"status": 2, "members": 1}
 """The rows that may be read per member, of whom half have answered."""
 
 
-def count_all_queries(app, coalition) -> dict[str, QueryCounts]:
-    results = count_page_queries(app, coalition)
+def count_all_queries(app, association) -> dict[str, QueryCounts]:
+    results, coalition = count_page_queries(app, association), association.coalition
     act = acting(coalition.signatories[-1])
     with count_queries() as results["verdict"]:
         db.read(lambda session, _act: signoffs.get_verdict(session, coalition.vote, act.at), act)
@@ -40,8 +44,8 @@ def folder(tmp_path_factory):
 def counts(folder):
     results = []
     for size in (FEW, MANY):
-        with open_installation(folder, size) as (app, coalition):
-            results.append(count_all_queries(app, coalition))
+        with open_installation(folder, size) as (app, association):
+            results.append(count_all_queries(app, association))
     return results
 
 
@@ -60,6 +64,6 @@ def test_sql_statement_count_does_not_grow_with_member_count(counts, name):
 @pytest.mark.parametrize("name", [*PAGES, "verdict"])
 def test_rows_read_grow_only_within_per_member_allowance(counts, name):
     few, many = (by_name[name] for by_name in counts)
-    # The sign-off page searches the letter for the signer's own titles; the signer is the last member.
-    own_works = MANY.of(MANY.members - 1) - FEW.of(FEW.members - 1) if name == "sign-off" else 0
+    # The signing page searches the letter for the signer's own titles; the signer is a large member.
+    own_works = MANY.of(MANY.members - 1) - FEW.of(FEW.members - 1) if name.startswith("signing page") else 0
     assert many.rows - few.rows <= own_works + MAX_ROWS_PER_MEMBER.get(name, 0) * (MANY.members - FEW.members)

@@ -25,7 +25,7 @@ def test_each_benchmark_produces_results_at_trial_size(part, tmp_path, monkeypat
     [
         ({"goal": 3}, "3× (2 to 8) | ≤ 3× | met |"),
         ({"goal": 2}, f"3× (2 to 8) | ≤ 2× | {table.MISSED} |"),
-        ({"goal": 200, "at_least": True, "percent": True}, "300 % (200 to 800) | ≥ 200 % | met |"),
+        ({"goal": 2, "at_least": True}, "3× (2 to 8) | ≥ 2× | met |"),
     ],
 )
 def test_benchmark_row_shows_ratio_to_baseline_and_whether_goal_is_met(options, expected_end):

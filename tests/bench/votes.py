@@ -1,27 +1,34 @@
-"""Benchmark sign-offs under load on PostgreSQL, against Flask's "hello" on the same machine."""
+"""Benchmark sign-offs by link and code under load on PostgreSQL, against the last release."""
 
+import json
+import os
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.bench.measurement import Attempts, Goal, Row
-from tests.faults import load
+from portal.config import ROOT
+from tests.bench.measurement import Attempts, Goal, Row, Unmeasured
+from tests.bench.release import MISSING, RELEASE, compile_sources, unpack_release
+
+SCRIPT = Path(__file__).with_name("link_load.py")
 
 
-def rows(_folder: Path, *, trial: bool) -> Iterator[Row]:
-    """Measure with the proxy, two web nodes, a worker, the database and the clients on this machine."""
-    clients, seconds = (3, 2) if trial else (16, 20)
-    with load.portal(clients) as people:
-        hello = load.measure_baseline()
-        measured, _work, audit = load.sign_offs(people, seconds)
-    note = f"{clients} clients, p95 {measured.forms.ms(0.95):.0f} ms"
-    yield Row(
-        Goal.votes,
-        Attempts([measured.forms.rate], "/s"),
-        None,
-        "Flask's “hello”",
-        Attempts([hello], "/s"),
-        percent=True,
-        note=note,
-    )
-    faults = len(audit.lost) + len(audit.doubled) + len(audit.broken)
-    yield Row(Goal.votes, Attempts([faults], "lost or doubled"), 0)
+def rows(folder: Path, *, trial: bool) -> Iterator[Row | Unmeasured]:
+    """Run both versions alternately, each with a proxy, two web nodes, a worker and the database."""
+    if (released := unpack_release(folder)) is None:
+        yield Unmeasured(Goal.votes, MISSING)
+        return
+    compile_sources(ROOT)
+    clients, companies, times = (2, 2, 1) if trial else (32, 256, 3)
+    pairs = [[_run_load(source, clients, companies) for source in (ROOT, released)] for _ in range(times)]
+    ours, theirs = (Attempts([run["rate"] for run in runs], "/s") for runs in zip(*pairs, strict=True))
+    yield Row(Goal.votes, ours, 0.85, RELEASE, theirs, at_least=True)
+    yield Row(Goal.votes, Attempts([sum(run["faults"] for run, _ in pairs)], "lost or doubled"), 0)
+
+
+def _run_load(source: Path, clients: int, companies: int) -> dict[str, float]:
+    # Without -P, the modules beside the script could shadow others.
+    command = [sys.executable, "-P", SCRIPT, str(clients), str(companies)]
+    output = subprocess.check_output(command, cwd=source, env=os.environ | {"PYTHONPATH": str(source)})
+    return json.loads(output.splitlines()[-1])

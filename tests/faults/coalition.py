@@ -13,6 +13,7 @@ from portal.app import create_app
 from portal.campaigns import service as campaigns
 from portal.config import from_environment
 from portal.core.actor import Actor, system_actor
+from portal.core.assurance import Assurance
 from portal.core.permissions import Role
 from portal.drafting.composition.brief import Brief, brief_from_toml
 from portal.drafting.wizard import examples
@@ -83,6 +84,7 @@ def build_coalition(
     companies: int,
     letters: int = 0,
     works: Callable[[int], str] = WORKS.format,
+    assurance: Assurance | None = None,
 ) -> Coalition:
     """Create an association of *companies* with an open vote, and *letters* that are ready to issue.
 
@@ -92,6 +94,8 @@ def build_coalition(
     now = datetime.now(UTC)
     system = system_actor(now - timedelta(days=2))
     scenario.set_up_association(system, installation, load_example_association()["association"])
+    if assurance:
+        db.run(members.update_association_settings, system, choices={"assurance": assurance}, shown="")
     roles = [Role.case_manager, Role.counsel, Role.administrator]
     staff = _seat(system, None, "staff", roles)
     officer = _seat(system, None, "officer", [Role.officer])

@@ -1,0 +1,29 @@
+"""Unpack the last release, so that a benchmark can run it beside the checkout."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+from portal.config import ROOT
+
+RELEASE = "8d64eb5a"
+MISSING = f"{RELEASE} is not in this clone"
+
+
+def unpack_release(folder: Path) -> Path | None:
+    """Return the release's sources, compiled, in a new subfolder. Return None if the clone lacks it."""
+    archive = subprocess.run(["git", "archive", RELEASE], cwd=ROOT, capture_output=True, check=False)
+    if archive.returncode:
+        return None
+    source = folder / RELEASE
+    source.mkdir()
+    subprocess.run(["tar", "-x"], cwd=source, input=archive.stdout, check=True)
+    compile_catalogues = "-m babel.messages.frontend -q compile -d portal/translations"
+    subprocess.run([sys.executable, *compile_catalogues.split()], cwd=source, check=True)
+    compile_sources(source)
+    return source
+
+
+def compile_sources(source: Path) -> None:
+    """Write the bytecode of a checkout, so that no measured run pays for it."""
+    subprocess.run([sys.executable, "-m", "compileall", "-q", "portal", "migrations"], cwd=source, check=True)
