@@ -10,7 +10,7 @@ from tests.support.programs import npm_packages
 from tools import lighthouse
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(900)]
-HEAVIEST = ("board", "sign-off")
+HEAVIEST = ("status", "sign-off")
 
 
 @pytest.mark.soak

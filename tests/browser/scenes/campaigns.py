@@ -55,7 +55,8 @@ def show_invalid_uploads(director: Director) -> None:
         walker.page.locator("#column-4").select_option("title")
         check_navigation(walker, reread.click, f"{works}/preview two columns alike")
         walker.page.goto(f"{site.url}{works}/preview")
-        button = walker.page.locator("main button[name=do][value=replace]")
+        # The rows with errors keep the list a draft.
+        button = walker.page.locator("#import button[formaction$='/works/confirm']")
         check_navigation(walker, button.click, f"{works} with works")
         for page in (
             "rows/1",

@@ -1,5 +1,6 @@
 """Scenes for sign-in and account security: passwords, second factors and single sign-on."""
 
+import socket
 import sqlite3
 from datetime import UTC, datetime, timedelta
 
@@ -136,6 +137,12 @@ def add_dummy_passkeys(person_id: str) -> None:
 
 def show_single_sign_on(director: Director) -> None:
     """Show single sign-on: discovery by domain, a failed callback, and the staff's settings pages."""
+    with socket.socket() as provider:  # Bound but not listening, so discovery fails without a network.
+        provider.bind(("127.0.0.1", 0))
+        _show_provider_pages(director, f"http://127.0.0.1:{provider.getsockname()[1]}")
+
+
+def _show_provider_pages(director: Director, issuer: str) -> None:
     act = system_actor(datetime.now(UTC))
     member = director.member_of("naoko")
     provider = db.run(
@@ -143,7 +150,7 @@ def show_single_sign_on(director: Director) -> None:
         act,
         member_id=member,
         name="Accounts",
-        issuer="https://login.kaze.example",
+        issuer=issuer,
         client_id=new_id(),
         secret="s" * 40,
         domains=["kaze.example"],
