@@ -8,7 +8,9 @@ from playwright.sync_api import Browser
 from werkzeug.serving import make_server
 
 from portal import db
+from portal.rehearsal.scenario import load_signature
 from portal.signoffs import signatures
+from tests.browser import pages
 from tests.signoffs import conftest
 from tests.signoffs.views import test_links
 
@@ -65,3 +67,16 @@ def test_typed_signature_can_be_saved_and_removed_without_javascript(
         page.get_by_text("M. Hoshikawa").wait_for()
         page.get_by_role("button", name="Remove signature").click()
         page.get_by_text("Until you add a signature").wait_for()
+
+
+def test_signature_page_loads_small_preview_without_layout_shift(browser: Browser, site, url: str) -> None:
+    image = load_signature({"signature": "signature.png"})
+    files = site.app.extensions["rensho-house"].files
+    db.run(signatures.set_signature_image, site.scenario.officers[0], image=image, files=files)
+    with browser.new_context() as context:
+        page = open_page(context, site, url)
+        assert pages.check_layout_shifts(page, url) == []
+        preview = page.request.get(page.locator(".imprint img").evaluate("(image) => image.src"))
+        assert preview.ok
+        assert len(preview.body()) < 20_000
+        assert page.request.get(f"{url}.png").body() == image

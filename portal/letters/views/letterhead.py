@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+from typing import Final
 
 from flask import Response, render_template, request
 from flask.typing import ResponseReturnValue
@@ -18,6 +19,7 @@ from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.letters import letterhead
 from portal.letters.views.base import bp
+from portal.lib.pdf.image_resize import resize_to_preview
 from portal.members import service as members
 from portal.signoffs import signatures
 from portal.web.access import public, route
@@ -25,6 +27,9 @@ from portal.web.context import current_actor
 from portal.web.forms import Form
 from portal.web.installation import current_installation
 from portal.web.responses import flash_and_redirect
+
+_SIGNATURE_PREVIEW_SIZE: Final = (900, 144)
+"""Twice the height at which pages show a signature, for high-density screens."""
 
 
 class LetterheadForm(Form):
@@ -140,6 +145,8 @@ def _save_signature(act: Actor, form: SignatureForm, method: str) -> LazyMessage
 
 @route(bp, "/account/signature.png", Permission.signature_set)
 def signature_image() -> ResponseReturnValue:
-    """Return the officer's own signature image."""
+    """Return the officer's own signature image, at print size or, with ``?preview``, reduced."""
     data = db.read(signatures.load_own_signature_image, current_actor(), files=current_installation().files)
+    if "preview" in request.args:
+        data = resize_to_preview(data, _SIGNATURE_PREVIEW_SIZE)
     return Response(data, mimetype="image/png")

@@ -15,6 +15,7 @@ ACCEPTED_IMAGE_FORMATS: Final = ("PNG", "JPEG", "WEBP", "GIF")
 MAX_IMAGE_PIXELS: Final = 50_000_000
 """The largest image that is decoded. 50 megapixels temporarily take 200 MB."""
 _JPEG_QUALITY: Final = 82
+_PREVIEW_COLOURS: Final = 32
 _PAPER_TOLERANCE: Final = 0.85
 """In a scan, what is at least this share of the paper's brightness counts as paper."""
 _INK_LEVEL: Final = 190
@@ -31,6 +32,11 @@ def resize_to_jpeg(data: bytes, most: tuple[int, int]) -> bytes:
 def resize_to_png(data: bytes, most: tuple[int, int]) -> bytes:
     """Convert an image like `resize_to_jpeg`, but to PNG, which keeps logos and seals sharp."""
     return _encode(_load_flattened(data, most), "PNG")
+
+
+def resize_to_preview(data: bytes, most: tuple[int, int]) -> bytes:
+    """Convert an image like `resize_to_png`, but with few colours: a much smaller file, for screens only."""
+    return _encode(_load_flattened(data, most).quantize(_PREVIEW_COLOURS), "PNG")
 
 
 def crop_to_ink(data: bytes, most: tuple[int, int]) -> bytes | None:
