@@ -16,7 +16,7 @@ from typing import Final
 from markupsafe import Markup, escape
 
 _ELEMENTS: Final = frozenset({"a", "blockquote", "br", "div", "img", "p", "table", "td", "th", "tr"})
-_ATTRIBUTES: Final = frozenset({"alt", "class", "lang", "scope"})
+_ATTRIBUTES: Final = frozenset({"alt", "class", "height", "lang", "scope", "width"})
 
 
 @dataclass(frozen=True)

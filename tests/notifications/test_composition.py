@@ -225,7 +225,7 @@ def test_the_inbox_serves_the_logo_and_attachments(database, tmp_path, store):
     )
     deliver_due(AT)
     page = browser.get(f"/inbox/{message_id}")
-    assert f'src="/inbox/{message_id}?file=0"' in page
+    assert re.search(rf'width="\d+" height="\d+" src="/inbox/{message_id}\?file=0"', page)
     assert f'href="/inbox/{message_id}?file=1">letter.pdf' in page
     assert browser.get(f"/inbox/{message_id}?file=1") == "%PDF-1.7"
     for index in ("2", "-1", "x"):
