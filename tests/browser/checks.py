@@ -12,7 +12,12 @@ from tests.support.programs import npm_packages
 MAX_BYTES = 100_000
 MAX_REQUESTS = 5
 MAX_EDITOR_BYTES = 100_000
-"""The allowance for the rich-text editor, whose script and style sheet are not counted as requests."""
+"""The allowance for the rich-text editor."""
+EDITOR_ASSETS = ("/assets/editor-", "/assets/signature-")
+"""The rich-text editor and the signature pad, which are separate files so that other pages do not load them.
+
+They count towards a page's size, but not towards its requests.
+"""
 OVERFLOW_RULES = {"scrolls sideways", "text is cut off", "texts overlap"}
 
 
@@ -71,7 +76,7 @@ class PageChecks:
         many = [
             f"{len(load.bytes)}: {load.where} {list(load.bytes)}"
             for load in heaviest
-            if sum("/assets/editor-" not in url for url in load.bytes) > MAX_REQUESTS
+            if sum(not any(asset in url for asset in EDITOR_ASSETS) for url in load.bytes) > MAX_REQUESTS
         ]
         assert many == []
 

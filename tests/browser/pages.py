@@ -81,6 +81,26 @@ def fold_menus(page: Page) -> None:
     page.evaluate(_MENUS)
 
 
+_IS_VISIBLE = "(selector) => document.querySelector(selector).checkVisibility()"
+
+
+def recheck_covered_targets(
+    page: Page, source: str, where: str, violations: list[Violation]
+) -> list[Violation]:
+    """Return *violations* of an unfolded page, with the targets outside its menus measured again.
+
+    An open menu covers part of the page, and axe reports what is left of a button beneath it as too small.
+    """
+    targets = [violation for violation in violations if violation.rule == "target-size"]
+    if not targets:
+        return violations
+    fold_menus(page)
+    in_menus = [target for target in targets if not page.evaluate(_IS_VISIBLE, target.selector)]
+    on_page = axe(page, source, where, ("target-size",))
+    unfold(page)
+    return [violation for violation in violations if violation not in targets] + in_menus + on_page
+
+
 def format_violations(violations: list[Violation]) -> str:
     """Format violations by rule and element, with the pages on which each occurs."""
     groups: dict[tuple[str, str], list[Violation]] = {}
@@ -143,12 +163,18 @@ _CONTROLS = """() => {
   return document.querySelectorAll("main :is(a, button, input, select, textarea, summary, [tabindex])").length;
 }"""
 _UNREACHED = "() => [...window.renshoLeft].filter((one) => one.checkVisibility()).map(window.rensho.name)"
+_TOOLBAR_TAB_STOPS = "main [role=toolbar] button[tabindex='0']:visible"
+_COUNT_TOOLBAR_BUTTONS = """(stop) =>
+  window.renshoLeft.has(stop) ? 0 : stop.closest("[role=toolbar]").querySelectorAll("button").length"""
 _MAX_TAB_STOPS = 8
 """Maximum tab stops of one control. A date and time field has several."""
 
 
 def check_keyboard_access(page: Page, where: str) -> list[Violation]:
-    """Return a violation for each form control that Tab does not reach, at 320 px."""
+    """Return a violation for each form control that Tab does not reach, at 320 px.
+
+    A toolbar is one tab stop. If Tab reaches it, the arrow keys must reach its other buttons.
+    """
     page.set_viewport_size({"width": NARROW, "height": 900})
     page.evaluate(_measures())
     for _ in range(page.evaluate(_CONTROLS)):
@@ -156,6 +182,11 @@ def check_keyboard_access(page: Page, where: str) -> list[Violation]:
             break
         for _ in range(_MAX_TAB_STOPS):
             page.keyboard.press("Tab")
+    for stop in page.locator(_TOOLBAR_TAB_STOPS).element_handles():
+        if count := stop.evaluate(_COUNT_TOOLBAR_BUTTONS):
+            stop.focus()
+            for _ in range(count):
+                page.keyboard.press("ArrowRight")
     violations = [
         Violation("out of the keyboard's reach", selector, where) for selector in page.evaluate(_UNREACHED)
     ]

@@ -52,6 +52,24 @@ EXEMPT_ENDPOINTS = {
         ("sending.sign_on", "sending.sign_on_image", "sending.sign_on_status"),
         "needs a sign-on link at Standard assurance; sending/test_sign_on.py checks these pages",
     ),
+    **dict.fromkeys(
+        (
+            "correspondence.letter_image",
+            "correspondence.letter_preview",
+            "correspondence.signatory_logo",
+            "desk.sign_on_logo",
+            "members.logo_image",
+            "signoffs.image",
+            "signoffs.link_image",
+            "signoffs.link_logo",
+        ),
+        "an image",
+    ),
+    **dict.fromkeys(
+        ("campaigns.index", "demo.signer_email", "desk.board", "desk.letter", "signoffs.countersign"),
+        "a GET always redirects to another page",
+    ),
+    "letters.download_by_link": "the issued PDF, always a download",
     "static": "a style sheet, a script or an image, loaded by every page",
 }
 

@@ -255,3 +255,33 @@ def test_keyboard_check_detects_control_skipped_by_tab(browser: Browser) -> None
     )
     (violation,) = pages.check_keyboard_access(page, "here")
     assert "textarea" in violation.selector
+
+
+@pytest.mark.parametrize(("on_key", "unreached"), [("this.lastChild.focus()", 0), ("", 1)])
+def test_keyboard_check_requires_arrow_keys_in_toolbar(page: Page, on_key: str, unreached: int) -> None:
+    page.set_content(
+        f"""<main tabindex="-1"><div role="toolbar" onkeydown="if (event.key === 'ArrowRight') {{ {on_key} }}">"""
+        '<button tabindex="0">Bold</button><button tabindex="-1">Italic</button></div></main>'
+    )
+    assert len(pages.check_keyboard_access(page, "here")) == unreached
+
+
+def test_target_size_check_ignores_cover_by_open_menu_but_not_small_targets(
+    page: Page, axe_source: str
+) -> None:
+    def small_buttons(name: str) -> str:
+        style = "display: block; width: 10px; height: 10px; padding: 0"
+        return f'<button id="{name}" style="{style}"></button><button style="{style}"></button>'
+
+    page.set_content(
+        '<details><summary style="height: 40px">Menu</summary><div style="position: absolute">'
+        f'<a href="/" style="display: block; width: 90px; height: 60px">Item</a>{small_buttons("in-menu")}</div></details>'
+        '<button id="covered" style="width: 100px; height: 40px; margin-bottom: 200px">Save</button>'
+        + small_buttons("on-page")
+    )
+    pages.unfold(page)
+    violations = pages.axe(page, axe_source, "here", ("target-size",))
+    assert "#covered" in {violation.selector for violation in violations}
+    violations = pages.recheck_covered_targets(page, axe_source, "here", violations)
+    selectors = {violation.selector for violation in violations}
+    assert selectors & {"#covered", "#in-menu", "#on-page"} == {"#in-menu", "#on-page"}

@@ -297,6 +297,7 @@ class Walker:
     def _light_and_dark(self, where: str) -> list[Violation]:
         assert self.axe is not None
         violations = pages.axe(self.page, self.axe, f"{where} light", sampled=not SOAK)
+        violations = pages.recheck_covered_targets(self.page, self.axe, f"{where} light", violations)
         self.page.emulate_media(color_scheme="dark")
         violations += pages.axe(self.page, self.axe, f"{where} dark", pages.COLOUR_RULES, sampled=not SOAK)
         self.page.emulate_media(color_scheme="light")

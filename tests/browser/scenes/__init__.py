@@ -5,7 +5,7 @@ Each is reached through the browser as a user would reach it, and is checked lik
 
 from playwright.sync_api import Browser
 
-from tests.browser.scenes import api, campaigns, errors, invitations, people, sign_in, votes
+from tests.browser.scenes import api, campaigns, errors, first_run, invitations, people, sign_in, votes
 from tests.browser.scenes.director import Director
 from tests.browser.site import Site
 from tests.browser.walk import ReachablePages, WalkResult
@@ -48,4 +48,6 @@ def play_scenes(
         errors.submit_empty_forms(director, reachable)
         campaigns.show_revision_changes(director)
         campaigns.show_antitrust_hold(director)
+        campaigns.show_status_before_vote(director)
+        first_run.show_setup(director)
     errors.show_server_error(director)

@@ -1,9 +1,13 @@
 """Scenes of a campaign: invalid uploads, revisions, the vote and the letter."""
 
 import re
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
 
 from portal import db
+from portal.core.actor import Actor
 from portal.core.ids import new_id
 from portal.core.permissions import Role
 from portal.drafting import read_confirmations, working_copy
@@ -11,6 +15,8 @@ from portal.drafting import service as drafting
 from portal.drafting.antitrust import holds
 from portal.drafting.composition import brief as briefs
 from portal.drafting.wizard import examples
+from portal.jobs.models import Job
+from portal.letters.issuance import service as issuance
 from portal.rehearsal import scenario
 from portal.signoffs import service as signoffs
 from portal.works import service as works
@@ -133,12 +139,15 @@ def show_vote_opening(director: Director) -> None:
     director.run_as("sakura", scene)
 
 
-def second_letter(director: Director) -> str:
-    """Create a second letter with one revision and return its ID."""
-    facts = briefs.brief_from_toml(
+def _load_brief() -> briefs.Brief:
+    return briefs.brief_from_toml(
         examples.load_example_brief("brief.toml", datetime.now(UTC).date()).encode(), "brief.toml"
     )
-    campaign = director.ids("campaign")[0]
+
+
+def second_letter(director: Director) -> str:
+    """Create a second letter with one revision and return its ID."""
+    campaign, facts = director.ids("campaign")[0], _load_brief()
     return scenario.publish_draft(staff(Role.case_manager), campaign, facts, "Another letter.").letter_id
 
 
@@ -249,6 +258,34 @@ def show_closing_and_countersigning(director: Director) -> None:
         frame_digest=round_.frame_digest,
     )
     director.run_as("sakura", lambda walker: (walker.visit("/"), walker.visit(f"/letters/{letter_id}/issue")))
+    _show_unsealed_letter(director, letter_id)
+
+
+def _show_unsealed_letter(director: Director, letter_id: str) -> None:
+    """Show a letter that has a number but no seal yet, and the page on which staff cancel it."""
+
+    def reserve_without_sealing(session: Session, act: Actor) -> str:
+        installation = director.site.app.extensions["rensho-house"]
+        issue = issuance.reserve_issue(session, act, letter_id=letter_id, house=installation)
+        seal_job = sa.update(Job).where(Job.key == issuance.get_seal_job_key(issue.id))
+        session.execute(seal_job.values(run_at=act.at + timedelta(days=1)))  # The portal's worker is running.
+        return issue.id
+
+    issue_id = db.run(reserve_without_sealing, staff(Role.case_manager))
+
+    def scene(walker: Walker) -> None:
+        walker.visit(f"/issues/{issue_id}")
+        walker.visit(f"/issues/{issue_id}/cancel")
+
+    director.run_as("sakura", scene)
+
+
+def show_status_before_vote(director: Director) -> None:
+    """Show Status for a new campaign. Once a letter is sent for signature, this URL redirects to its round."""
+    campaign = scenario.set_up_campaign(
+        staff(Role.case_manager), _load_brief(), [director.member_of("naoko")], "gojuon"
+    )
+    director.run_as("sakura", lambda walker: walker.visit(f"/campaigns/{campaign.id}/status"))
 
 
 def show_verification(director: Director) -> None:

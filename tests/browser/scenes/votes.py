@@ -93,8 +93,9 @@ def correct_typo(round_id: str, meanwhile: Callable[[], object] = lambda: None) 
 
 
 def show_correction(director: Director) -> None:
-    """Show a correction to the confirming staff user, then to a member that had approved."""
+    """Show the correction editor, then a correction to the confirming staff user and to a member that had approved."""
     round_id = director.ids("round", "state = 'open'")[0]
+    director.run_as("sakura", lambda walker: walker.visit(f"/rounds/{round_id}/correct"))
     correct_typo(
         round_id,
         lambda: director.run_as("sakura", lambda walker: walker.visit(f"/rounds/{round_id}/correction")),
