@@ -80,4 +80,4 @@ def merge_changes(person: Person, theirs: str) -> None:
     person.clicks("Merge changes")
     person.sees("The changes have been merged. Check the text, then save it.")
     person.clicks("Save")
-    person.sees("Draft saved.")
+    person.sees("Draft saved and ready to publish.")
