@@ -154,7 +154,8 @@ class LinkSigners(SimulatedUsers):
             _read_redirect(response, r"/rounds/(\w+)")
             page = _require_page(browser.get(status))
         issued = re.search(r'href="/issues/(\w+)', page)
-        assert issued, "the letter can neither be countersigned nor was it issued"
+        if issued is None:  # If the request was killed while sealing, the worker finishes the letter.
+            raise TimeoutError("the letter is not sealed yet")
         return issued[1]
 
 
