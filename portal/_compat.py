@@ -1,4 +1,4 @@
-"""Keep the module paths and names of version 0.1 working, with a `DeprecationWarning`.
+"""Keep the module paths and names of earlier releases working, with a `DeprecationWarning`.
 
 ``_compat.json`` holds the table. An old path imports the same module object as the new one, so classes, state
 and monkeypatching agree. Type checkers do not see these aliases.
@@ -6,6 +6,7 @@ and monkeypatching agree. Type checkers do not see these aliases.
 
 from __future__ import annotations
 
+import functools
 import importlib.util
 import json
 import sys
@@ -24,8 +25,11 @@ NAMES: Final[dict[str, dict[str, str]]] = _TABLE["names"]
 """Current module path -> {old attribute: "module:attribute"}, for names that were renamed or moved out."""
 ORIGINS: Final[dict[str, str]] = _TABLE["origins"]
 """Current "module:name" of a use case -> its "module:name" in version 0.1, where they differ."""
+METHODS: Final[dict[str, dict[str, str]]] = _TABLE["methods"]
+"""Current "module:class" -> {old name: current name}, for methods and properties that were renamed."""
 
 _OLD_PACKAGES: Final = {path.rpartition(".")[0] for path in MODULES}
+_PATCHED_MODULES: Final = {*NAMES, *_OLD_PACKAGES, *(owner.partition(":")[0] for owner in METHODS)}
 
 
 def install() -> None:
@@ -69,6 +73,43 @@ def _make_getattr(path: str) -> Callable[[str], Any]:
     return get_old_attribute
 
 
+def _make_alias(member: Any, old: str, new: str) -> Any:
+    """Return a copy of a method or property that warns when it is used.
+
+    Looking it up on the class does not warn, because WTForms and Pydantic read every class attribute.
+    """
+    if isinstance(member, classmethod | staticmethod):
+        return type(member)(_make_alias(member.__func__, old, new))
+    if isinstance(member, property | functools.cached_property):
+        return property(_make_alias(member.__get__, old, new))
+
+    @functools.wraps(member)
+    def alias(*args: Any, **kwargs: Any) -> Any:
+        _warn(old, new)
+        return member(*args, **kwargs)
+
+    return alias
+
+
+def _add_old_methods(cls: Any, renamed: dict[str, str]) -> None:
+    """Give *cls* its old method names. A subclass may override a method under either name."""
+
+    def link_names(owner: type) -> None:
+        for old, new in renamed.items():
+            defined = next(vars(base) for base in owner.__mro__ if old in vars(base) or new in vars(base))
+            if old not in defined:
+                setattr(owner, old, _make_alias(defined[new], f"{cls.__name__}.{old}", new))
+            elif new not in defined:
+                setattr(owner, new, defined[old])
+
+    def init_subclass(subclass: Any, /, **kwargs: Any) -> None:
+        super(cls, subclass).__init_subclass__(**kwargs)
+        link_names(subclass)
+
+    link_names(cls)
+    cls.__init_subclass__ = classmethod(init_subclass)
+
+
 class _AliasLoader(Loader):
     """Load an old path as the current module. An old package stays a stub, so that its submodules resolve."""
 
@@ -88,11 +129,15 @@ class _AliasLoader(Loader):
 
 
 class _FallbackLoader(SourceFileLoader):
-    """Load a current module, and give it a ``__getattr__`` for its old attributes."""
+    """Load a current module, and give it and its classes their old attributes."""
 
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
         vars(module)["__getattr__"] = _make_getattr(module.__name__)
+        for owner, renamed in METHODS.items():
+            path, _, name = owner.partition(":")
+            if path == module.__name__:
+                _add_old_methods(vars(module)[name], renamed)
 
 
 class _Finder(MetaPathFinder):
@@ -103,7 +148,7 @@ class _Finder(MetaPathFinder):
             # `python -m` puts the origin in sys.argv[0], from which click takes the program's name.
             origin = fullname.replace(".", "/") + ".py"
             return ModuleSpec(fullname, _AliasLoader(), origin=origin, is_package=fullname in _OLD_PACKAGES)
-        if fullname not in NAMES and fullname not in _OLD_PACKAGES:
+        if fullname not in _PATCHED_MODULES:
             return None
         spec = PathFinder.find_spec(fullname, path, target)
         if spec is not None and spec.origin is not None:

@@ -153,7 +153,7 @@ def get_association_context() -> dict[str, Any]:
     return {
         "association_names": g.association_names,
         "association_contact": g.association_contact,
-        "association_logo": g.association.pictures.get("logo") if g.association else None,
+        "association_logo": g.association.images.get("logo") if g.association else None,
     }
 
 

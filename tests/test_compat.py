@@ -1,9 +1,11 @@
-"""The module paths and names of version 0.1 resolve to the current objects, with a warning."""
+"""The module paths and names of earlier releases resolve to the current objects, with a warning."""
 
 import importlib
+import inspect
 import runpy
 import sys
 import warnings
+from functools import cached_property
 
 import pytest
 from stdnum.exceptions import InvalidChecksum
@@ -11,6 +13,9 @@ from stdnum.exceptions import InvalidChecksum
 from portal import _compat
 from portal.core.actor import Actor
 from portal.signoffs.answers import service as answers
+from portal.web.forms import StepUpForm
+from portal.works.fields.validation import WorkColumns
+from portal.works.forms import WorkForm
 
 
 @pytest.fixture(autouse=True)
@@ -92,3 +97,82 @@ def test_deprecated_identifier_parser_keeps_its_results_and_errors():
     for scheme, text in (("isbn", "9784088725094"), ("iswc", "T-034.524.680-2")):
         with pytest.raises(InvalidChecksum):
             parse(scheme, text)
+
+
+def test_every_deprecated_method_is_an_alias_of_an_existing_one():
+    for owner, renamed in _compat.METHODS.items():
+        module, _, name = owner.partition(":")
+        members = vars(getattr(importlib.import_module(module), name))
+        for old, new in renamed.items():
+            assert {old, new} <= set(members), f"{owner}.{old}"
+
+
+def test_deprecated_class_method_warns_and_points_at_the_caller():
+    with pytest.warns(DeprecationWarning, match="WorkColumns.of is deprecated; use from_rows") as caught:
+        columns = WorkColumns.of([])
+    assert isinstance(columns, WorkColumns)
+    assert [warning.filename for warning in caught] == [__file__]
+
+
+def test_inspecting_a_class_with_deprecated_methods_does_not_warn():
+    assert {"binds", "ways"} <= dict(inspect.getmembers(StepUpForm)).keys()
+    assert "of" in dict(inspect.getmembers(WorkForm))
+
+
+@pytest.fixture
+def box_class():
+    class Box:
+        def scale(self, factor):
+            return 2 * factor
+
+        @property
+        def area(self):
+            return self.scale(3)
+
+        @cached_property
+        def token(self):
+            return object()
+
+        @classmethod
+        def create(cls):
+            return cls()
+
+        @staticmethod
+        def double(number):
+            return 2 * number
+
+    renamed = {"grow": "scale", "room": "area", "mark": "token", "of": "create", "twice": "double"}
+    _compat._add_old_methods(Box, renamed)
+    return Box
+
+
+def test_each_kind_of_member_works_under_its_old_name(box_class):
+    box = box_class()
+    with pytest.warns(DeprecationWarning, match=r"Box\.\w+ is deprecated") as caught:
+        results = (box.grow(factor=2), box.room, box.mark, type(box_class.of()), box.twice(4))
+    assert results == (4, 6, box.token, box_class, 8)
+    assert [warning.filename for warning in caught] == [__file__] * 5
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_override_under_the_old_name_is_still_called(box_class):
+    class Padded(box_class):
+        def grow(self, factor):
+            return super().grow(factor) + 1
+
+    class Mixin:
+        room = 100
+
+    class Mixed(Mixin, box_class):
+        pass
+
+    assert (Padded().area, Mixed().area, box_class().area) == (7, 100, 6)
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_old_name_calls_an_override_under_the_new_name(box_class):
+    class Padded(box_class):
+        def scale(self, factor):
+            return super().scale(factor) + 1
+
+    assert Padded().grow(1) == 3

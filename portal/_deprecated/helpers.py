@@ -13,7 +13,7 @@ from portal.web.components.tables import TableQuery
 
 def needs_contacts(wanted: TableQuery) -> bool:
     """Return True if `select_board_page` needs every member's last contact for this query."""
-    return wanted.sort in {"answer", "last"} or wanted.of("vote") in {"lost", "locked"}
+    return wanted.sort in {"answer", "last"} or wanted.get_filter("vote") in {"lost", "locked"}
 
 
 def find_hidden_names(

@@ -92,7 +92,7 @@ def check_installation_health(
     """Return (ok, message) pairs for the log, the seal and the failing jobs."""
     findings: list[tuple[bool, LazyMessage]] = []
     checked = integrity.verify_log(session, house.log_key)
-    if checked.is_sound:
+    if checked.is_intact:
         findings.append((True, msg("The log is intact (%(n)s entries).", n=log.get_log_size(session))))
     findings += [(False, problem) for problem in checked.problems]
     house = house.current()

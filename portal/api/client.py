@@ -58,7 +58,7 @@ class ApiClient:
             secret = self._send("POST", TOKEN_PATH, form, kind).json()["access_token"]
         self._headers["Authorization"] = f"Bearer {secret}"
 
-    def ask(
+    def request(
         self, method: str, path: str, body: object = None, headers: Mapping[str, str] | None = None
     ) -> ApiResponse:
         """Send a request. It may be retried, so pass an ``Idempotency-Key`` with any write."""
@@ -70,7 +70,9 @@ class ApiClient:
     def items(self, path: str, cursor: str | None = "") -> Iterator[Any]:
         """Yield the items of a paginated list, from *cursor* to the end."""
         while cursor is not None:
-            page = self.ask("GET", f"{path}?{urlencode({'limit': MAX_PAGE_SIZE, 'cursor': cursor})}").json()
+            page = self.request(
+                "GET", f"{path}?{urlencode({'limit': MAX_PAGE_SIZE, 'cursor': cursor})}"
+            ).json()
             yield from page["items"]
             cursor = page["next_cursor"]
 

@@ -103,7 +103,7 @@ def make_table_export_handler(house: Installation) -> TaskHandler:
 
 def _iter_table_items(act: Actor, table: str, house: Installation) -> Iterator[dict[str, Any]]:
     operation, within = OPERATIONS[f"list_{table}"], EXPORT_TABLES[table].within
-    arguments = {"house": house} if "house" in operation.takes else {}
+    arguments = {"house": house} if "house" in operation.parameter_types else {}
     for parts in (
         [
             dict.fromkeys(operation.parts, parent["id"])

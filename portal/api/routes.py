@@ -126,7 +126,7 @@ def _parse_arguments(operation: Operation) -> dict[str, Any]:
         arguments["paging"] = parsing.parse_query_parameters(
             operation.paging, request.args.to_dict(flat=False)
         )
-    if "house" in operation.takes:
+    if "house" in operation.parameter_types:
         arguments["house"] = current_installation()
     return arguments
 

@@ -73,12 +73,12 @@ def docs() -> ResponseReturnValue:
 @route(bp, "/api/tokens", Permission.token_manage, methods=("GET", "POST"))
 def tokens_() -> ResponseReturnValue:
     """List the tokens, and create a new one."""
-    form = TokenForm().binds("new")
+    form = TokenForm().bind_to("new")
 
     def make() -> tokens.CreatedToken:
         return db.run(
             tokens.create_token,
-            form.prove(),
+            form.verify_step_up(),
             name=form.name.data,
             valid_for=timedelta(days=form.days.data),
             scopes=[Scope(value) for value in form.scopes.data or ()],
@@ -88,11 +88,11 @@ def tokens_() -> ResponseReturnValue:
     created, problems, status = _submit_secret_form(form, make)
     return render_template(
         "api/tokens.html",
-        form=TokenForm(formdata=None).binds("new") if created else form,
+        form=TokenForm(formdata=None).bind_to("new") if created else form,
         made=created,
         problems=problems,
         tokens=db.read(tokens.list_tokens, current_actor()),
-        revoke=RevokeTokenForm(formdata=None).binds,
+        revoke=RevokeTokenForm(formdata=None).bind_to,
         token_url=current_settings().base_url + TOKEN_PATH,
     ), status
 
@@ -100,7 +100,7 @@ def tokens_() -> ResponseReturnValue:
 @route(bp, "/api/tokens/<token_id>/revoke", Permission.token_manage, methods=("POST",))
 def revoke(token_id: str) -> ResponseReturnValue:
     """Revoke a token."""
-    db.run(tokens.revoke_token, RevokeTokenForm().binds(token_id).prove(), token_id=token_id)
+    db.run(tokens.revoke_token, RevokeTokenForm().bind_to(token_id).verify_step_up(), token_id=token_id)
     return flash_and_redirect(msg("Token revoked."), ".tokens")
 
 
@@ -110,13 +110,13 @@ def revoke(token_id: str) -> ResponseReturnValue:
 @route(bp, "/api/webhooks", Permission.webhook_manage, methods=("GET", "POST"))
 def webhooks_() -> ResponseReturnValue:
     """List the webhook endpoints, and register a new one."""
-    form = WebhookForm().binds("new")
+    form = WebhookForm().bind_to("new")
 
     def make() -> str:
         kinds = tuple((form.kinds.data or "").split())
         return db.run(
             webhooks.register_endpoint,
-            form.prove(),
+            form.verify_step_up(),
             url=form.url.data,
             kinds=kinds,
             secret_key=current_settings().secrets,
@@ -125,23 +125,23 @@ def webhooks_() -> ResponseReturnValue:
     secret, problems, status = _submit_secret_form(form, make)
     return render_template(
         "api/webhooks.html",
-        form=WebhookForm(formdata=None).binds("new") if secret else form,
+        form=WebhookForm(formdata=None).bind_to("new") if secret else form,
         made=secret,
         problems=problems,
         endpoints=db.read(webhooks.list_endpoints, current_actor()),
-        disable=DisableWebhookForm(formdata=None).binds,
+        disable=DisableWebhookForm(formdata=None).bind_to,
     ), status
 
 
 @route(bp, "/api/webhooks/<endpoint_id>", Permission.webhook_manage, methods=("GET", "POST"))
 def webhook(endpoint_id: str) -> ResponseReturnValue:
     """Show an endpoint's delivery attempts, and rotate its secret."""
-    form, act = RotateWebhookSecretForm().binds(webhooks.ROTATE_BINDING, endpoint_id), current_actor()
+    form, act = RotateWebhookSecretForm().bind_to(webhooks.ROTATE_BINDING, endpoint_id), current_actor()
 
     def make() -> str:
         return db.run(
             webhooks.rotate_endpoint_secret,
-            form.prove(),
+            form.verify_step_up(),
             endpoint_id=endpoint_id,
             at_once=form.at_once.data,
             secret_key=current_settings().secrets,
@@ -178,7 +178,9 @@ def replay(endpoint_id: str) -> ResponseReturnValue:
 def disable(endpoint_id: str) -> ResponseReturnValue:
     """Disable a webhook endpoint."""
     db.run(
-        webhooks.disable_endpoint, DisableWebhookForm().binds(endpoint_id).prove(), endpoint_id=endpoint_id
+        webhooks.disable_endpoint,
+        DisableWebhookForm().bind_to(endpoint_id).verify_step_up(),
+        endpoint_id=endpoint_id,
     )
     return flash_and_redirect(msg("Webhook disabled."), ".webhooks")
 

@@ -40,7 +40,7 @@ class LogCheck:
     problems: tuple[LazyMessage, ...]
 
     @property
-    def is_sound(self) -> bool:
+    def is_intact(self) -> bool:
         return not self.problems
 
 
@@ -51,7 +51,7 @@ def verify_log(session: Session, key: LogKey | None) -> LogCheck:
     When called first in a read-only transaction, it is unaffected by concurrent writes and signatures.
     """
     if isinstance(session, db.ReadOnlySession) and not session.in_transaction():
-        session.at_one_moment()
+        session.begin_snapshot()
     consistency_problems = _consistency_problems(session, key) if key else []
     verify = (lambda note: verify_checkpoint(note, *key.verifiers)) if key else None
     return _summarize(session, chain(_find_problems(session, verify), consistency_problems))

@@ -71,7 +71,7 @@ class LogKey:
         return (self.verifier, *self.earlier)
 
     @property
-    def first(self) -> Verifier:
+    def original_verifier(self) -> Verifier:
         """The log's original key."""
         return self.earlier[0] if self.earlier else self.verifier
 
@@ -79,7 +79,7 @@ class LogKey:
         """Return a signed checkpoint for *size* entries with this *root*."""
         return sign_checkpoint(self.signer, size, root, *([self.beside] if self.beside else []))
 
-    def last(self) -> Checkpoint | None:
+    def read_last_checkpoint(self) -> Checkpoint | None:
         """Return the last signed checkpoint from the file, or None if there is none yet.
 
         Raises `NoteError` if the file is not signed by one of this log's keys.
@@ -90,7 +90,7 @@ class LogKey:
             return None
         return verify_checkpoint(note, *self.verifiers)
 
-    def remember(self, note: str) -> None:
+    def save_checkpoint(self, note: str) -> None:
         """Durably store *note* as the last signed checkpoint."""
         write_file_atomically(self.memory, note.encode(), 0o644, replace=True)
 

@@ -213,13 +213,13 @@ def sign_checkpoint(session: Session, act: Actor, key: LogKey) -> SignedCheckpoi
     latest = get_latest_checkpoint(session)
     if latest is not None and latest.size == head.size:
         return latest
-    last_signed = key.last()
+    last_signed = key.read_last_checkpoint()
     # After a crash between the two writes below, reuse the signature already made for this size.
     text = key.memory.read_text(encoding="utf-8") if last_signed and last_signed.size == head.size else None
     if text is None:
         text = key.sign(head.size, _compute_root(session, head.size))
         # Write the file before the commit, so that it records every signature that is ever published.
-        key.remember(text)
+        key.save_checkpoint(text)
     session.add(LogCheckpoint(size=head.size, text=text, at=act.at))
     session.flush()
     return SignedCheckpoint(head.size, text, act.at)
@@ -229,7 +229,7 @@ def sign_first_checkpoint(session: Session, act: Actor, key: LogKey) -> str:
     """Sign a recovered log's first checkpoint, which includes this transaction's entries.
 
     They commit together, so the former key never finds the database consistent. Call this last, and pass the
-    result to `LogKey.remember` after the commit.
+    result to `LogKey.save_checkpoint` after the commit.
     """
     _write_pending(session)
     size = get_log_size(session)
@@ -281,7 +281,7 @@ def require_consistent(session: Session, key: LogKey) -> None:
     `portal.audit.integrity.verify_log`.
     """
     try:
-        last_signed = key.last()
+        last_signed = key.read_last_checkpoint()
         stored = get_latest_checkpoint(session)
         signed = [
             checkpoint

@@ -117,14 +117,14 @@ def _call_api(client: ApiClient, operation: Operation, path: str, options: Mappi
     body: dict[str, Any] = {}
     if operation.body:
         if operation.edits:
-            current = client.ask("GET", path)
+            current = client.request("GET", path)
             headers["If-Match"] = current.etag
             body = {
                 name: value for name, value in current.json().items() if name in operation.body.model_fields
             }
         for field in options["fields"]:
             _set_field(body, operation.body, field)
-    response = client.ask(operation.method, path, body if operation.body else None, headers)
+    response = client.request(operation.method, path, body if operation.body else None, headers)
     return response.json() if operation.answer else response.body
 
 

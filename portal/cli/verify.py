@@ -88,7 +88,7 @@ def verify_receipt(file: Path, key: Path | None) -> None:
     try:
         status = _report_receipt(file, key)
     except MemoryError:
-        click.echo(Verdict(VerificationStatus.not_checked, ()).sentence.render(get_terminal_language()))
+        click.echo(Verdict(VerificationStatus.not_checked, ()).message.render(get_terminal_language()))
         sys.exit(EXIT_NOT_CHECKED)
     sys.exit(status)
 
@@ -110,7 +110,7 @@ def _report_receipt(file: Path, key: Path | None) -> int:
         click.echo(line)
     if not result.finished:
         return EXIT_NOT_CHECKED
-    return 0 if result.holds else 1
+    return 0 if result.is_valid else 1
 
 
 def _choose_receipt_key(document: dict[str, Any]) -> str:

@@ -175,7 +175,7 @@ class Settings:
         return self.data_dir / "files"
 
     @property
-    def passing_dir(self) -> Path:
+    def temp_files_dir(self) -> Path:
         """The directory of temporary uploads and downloads, which are retained for a few days."""
         return self.data_dir / "passing"
 

@@ -28,7 +28,7 @@ class FieldError:
     sentence: LazyMessage
 
     @property
-    def place(self) -> str | LazyMessage:
+    def location(self) -> str | LazyMessage:
         """The human-readable location; empty if the error concerns the input as a whole."""
         return self.where if isinstance(self.where, LazyMessage) else describe_error_location(self.where)
 

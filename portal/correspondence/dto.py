@@ -119,7 +119,7 @@ class IssueCorrespondence:
     @property
     def needs_sending(self) -> bool:
         """Whether the letter is in force, has a recipient, and is neither delivered nor on its way."""
-        return self.issue.stands and not (self.issue.is_statement or self.is_delivered or self.is_queued)
+        return self.issue.is_in_force and not (self.issue.is_statement or self.is_delivered or self.is_queued)
 
     @property
     def failures(self) -> tuple[DeliveryView, ...]:

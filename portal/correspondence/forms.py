@@ -100,7 +100,7 @@ class ResponseForm(Form):
         """Return the assessment field for the demand with this number."""
         return self[f"demand_{number}"]
 
-    def assessed(self) -> dict[int, Assessment]:
+    def get_assessments(self) -> dict[int, Assessment]:
         """Return the selected assessments by demand number."""
         return {number: Assessment(self.demand_field(number).data) for number in self.numbers}
 

@@ -108,7 +108,7 @@ def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installat
     supplements = [
         later
         for later in letters.list_campaign_issues(session, issue.campaign_id)
-        if later.reference in addenda.joined
+        if later.reference in addenda.active_supplements
     ]
     earlier = session.scalars(sa.select(Delivery).where(Delivery.issue_id == issue_id).order_by(Delivery.id))
     subject = msg(
@@ -159,7 +159,7 @@ def _build_cover_note(record: Mapping[str, Any], addenda: LetterAddenda, languag
             day=lazy_date(date.fromisoformat(record["date"])),
             reference=record["reference"],
         ),
-        *addenda.sentences(withdrawals=True),
+        *addenda.list_messages(withdrawals=True),
         msg("You can verify that the letter is genuine at:\n%(url)s", url=record["verify_url"]),
         msg("Kind regards,"),
     ]

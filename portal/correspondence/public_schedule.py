@@ -78,7 +78,10 @@ def load_public_schedule(
     A company that has removed its public name or withdrawn is left out, as a creator and with the works that
     it owns. The cache key includes those companies, so a removal takes effect at once in every process.
     """
-    pages = [page, *(letters.get_public_letter(session, reference) for reference in page.sequel.joined)]
+    pages = [
+        page,
+        *(letters.get_public_letter(session, reference) for reference in page.sequel.active_supplements),
+    ]
     sources = tuple(_describe_source(p) for p in pages if page.sequel.stands and p.projection.get("schedule"))
     is_long = sum(source.works for source in sources) > _MAX_UNCACHED_WORKS
     return (_read_sources_cached if is_long else _read_sources)(files, sources)

@@ -85,7 +85,7 @@ def load_rows(
     unsigned = {}
     if round_ and round_.leads_to_letter and round_.frozen_at is None:
         unsigned = find_unsigned_lists(session, round_, answers.values(), submissions)
-    return listing.of(page), tuple(
+    return listing.with_page(page), tuple(
         CompanyRow(
             line,
             contacts[member_id],
@@ -174,7 +174,7 @@ def _get_omitted_ids(session: Session, status: CampaignStatus) -> set[str]:
 
 def _to_board(status: CampaignStatus, lines: Sequence[BoardRow]) -> CampaignBoard:
     return CampaignBoard(
-        **vars(status), lines=tuple(lines), sums=progress.BoardTotals.of(lines), approvals=()
+        **vars(status), lines=tuple(lines), sums=progress.BoardTotals.from_lines(lines), approvals=()
     )
 
 

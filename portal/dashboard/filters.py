@@ -103,9 +103,9 @@ def select_board_page(
     lines = [
         line
         for line in board.lines
-        if wanted.of("state") in {"", line.progress.value}
-        and wanted.of("category") in {"", line.category}
-        and _matches_filter(wanted.of("vote"), line, contacts[line.member_id])
+        if wanted.get_filter("state") in {"", line.progress.value}
+        and wanted.get_filter("category") in {"", line.category}
+        and _matches_filter(wanted.get_filter("vote"), line, contacts[line.member_id])
         and (
             not wanted.text or normalization.matches_search(_get_text(line, contacts[line.member_id]), words)
         )

@@ -50,7 +50,7 @@ def _build_demand_events(session: Session, act: Actor, campaign_id: str) -> Iter
     for letter in overview.issues:
         issue = letter.issue
         for demand in (status.demand for status in letter.demands):
-            if demand.deadline and issue.stands:
+            if demand.deadline and issue.is_in_force:
                 yield _to_content_lines(
                     uid=f"{issue.id}-{demand.number}@rensho",
                     dtstamp=issue.reserved_at,

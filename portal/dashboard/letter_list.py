@@ -49,7 +49,7 @@ def load_rows(session: Session, act: Actor, campaign_ids: Iterable[str], today: 
     return [
         LetterRow(
             todos.board,
-            tuple(item for item in todos.everything if not item.optional),
+            tuple(item for item in todos.all_items if not item.optional),
             _count_signatories(session, todos.board),
         )
         for todos in todo.sort_by_urgency(

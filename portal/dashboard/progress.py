@@ -103,7 +103,7 @@ class CampaignStatus:
     def stage(self) -> LetterStage:
         """The letter's stage. It is a draft again after a round that did not lead to a letter."""
         if self.issue is not None and self.issue.sealed_at is not None:
-            return LetterStage.issued if self.issue.stands else LetterStage(self.issue.state)
+            return LetterStage.issued if self.issue.is_in_force else LetterStage(self.issue.state)
         if self.letter is not None and self.letter.abandoned_at is not None:
             return LetterStage.discarded
         if self.round is None or not self.round.leads_to_letter:
@@ -143,7 +143,7 @@ class BoardTotals:
     works: int
 
     @classmethod
-    def of(cls, lines: Sequence[BoardRow]) -> BoardTotals:
+    def from_lines(cls, lines: Sequence[BoardRow]) -> BoardTotals:
         """Compute the totals of *lines*."""
         return cls(
             progress=Counter(line.progress for line in lines),
@@ -383,7 +383,7 @@ def _build_row(facts: Any, reader: AnswerReader) -> BoardRow:
 
 
 def _sum_groups(groups: Sequence[Any], reader: AnswerReader) -> BoardTotals:
-    """Compute the same totals as `BoardTotals.of`, from `board_queries.query_groups`."""
+    """Compute the same totals as `BoardTotals.from_lines`, from `board_queries.query_groups`."""
     by_progress, on_roll, missing = Counter[MemberProgress](), Counter[str](), Counter[str]()
     taking_part = 0
     for group in groups:

@@ -64,7 +64,7 @@ class CampaignTodos:
     mine: bool
 
     @property
-    def everything(self) -> tuple[TodoItem, ...]:
+    def all_items(self) -> tuple[TodoItem, ...]:
         """All tasks, starting with the next step."""
         return ((self.next,) if self.next else ()) + self.beside
 
@@ -125,7 +125,7 @@ def sort_by_urgency(lines: Iterable[CampaignTodos]) -> list[CampaignTodos]:
     return sorted(
         lines,
         key=lambda todos: (
-            not any(item.overdue for item in todos.everything),
+            not any(item.overdue for item in todos.all_items),
             not todos.mine,
             todos.until or far,
         ),
@@ -160,9 +160,13 @@ def _get_signing_step(board: CampaignStatus, round_: signoffs.RoundView) -> Todo
     """Return the next step for a letter that has been sent: close signing, countersign or issue."""
     at = {"round_id": round_.id}
     if board.stage is LetterStage.signing:
-        if not (board.verdict and board.verdict.certain and (round_.has_minimum or round_.is_gathering)):
+        if not (
+            board.verdict
+            and board.verdict.is_certain
+            and (round_.has_minimum or round_.collects_late_signatures)
+        ):
             return None
-        if round_.is_gathering:
+        if round_.collects_late_signatures:
             sentence, label = msg("New signatures are ready to be added"), msg("Review and countersign")
             return TodoItem(sentence, "signoffs.show", at, label, Permission.countersignature_place)
         sentence = msg("Enough companies have signed.")
@@ -422,7 +426,11 @@ def _list_supplement_todos(session: Session, act: Actor, board: CampaignStatus) 
             reference=letter.supplements.reference,
             stage=status.stage.label,
         )
-        if status.round is not None and status.round.is_gathering and status.round.state == "lapsed":
+        if (
+            status.round is not None
+            and status.round.collects_late_signatures
+            and status.round.state == "lapsed"
+        ):
             continue  # Nobody signed, and Add signers starts again.
         if (step := get_next_step(status)) and act.may(step.permission):
             yield step if status.stage is LetterStage.signing else replace(step, sentence=sentence)

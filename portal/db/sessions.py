@@ -37,14 +37,14 @@ class ReadOnlySession(Session):
         self._held.append(row)
         return row
 
-    def at_one_moment(self) -> Connection:
+    def begin_snapshot(self) -> Connection:
         """Start a transaction that reads from one snapshot, as on SQLite, and return its connection."""
         options = {} if is_sqlite(self) else {"isolation_level": "REPEATABLE READ"}
         return self.connection(execution_options=options)
 
     def recall(self) -> None:
-        """Call `at_one_moment`. Kept for compatibility: results are never reused across transactions."""
-        self.at_one_moment()
+        """Call `begin_snapshot`. Kept for compatibility: results are never reused across transactions."""
+        self.begin_snapshot()
 
     def end(self) -> None:
         """Release the connection. Commit on PostgreSQL: psycopg discards prepared plans on ROLLBACK."""

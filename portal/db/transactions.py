@@ -223,7 +223,7 @@ class _SharedRead:
         session, refreshes, self.waiting = self.waiting or get_database().readers(), self.looks, None
         try:
             if not session.in_transaction():
-                session.at_one_moment()
+                session.begin_snapshot()
             yield session
         except BaseException:
             session.close()

@@ -134,6 +134,6 @@ def _matches_filters(clause: Clause, wanted: TableQuery, terms: normalization.Se
     values = {"under": clause.jurisdiction, "purpose": clause.purpose.value, "state": clause.state.value}
     notes = (note for table in clause.notes.values() for note in table.values())
     texts = (clause.id, clause.citation, clause.source, *notes, *clause.text.values())
-    return all(wanted.of(name) in {"", value} for name, value in values.items()) and (
+    return all(wanted.get_filter(name) in {"", value} for name, value in values.items()) and (
         not terms or normalization.matches_search(normalization.build_search_text_cached(texts), terms)
     )

@@ -115,18 +115,18 @@ class BulkExhibitForm(ExhibitForm):
     )
 
     @property
-    def is_given(self) -> bool:
+    def has_file(self) -> bool:
         """Whether a file was chosen."""
         return bool(self.file.data)
 
     @property
-    def is_begun(self) -> bool:
+    def has_input(self) -> bool:
         """Whether the user has filled in any field."""
         not_typed = {self.file.name, self.pictured.name}  # `pictured` is ticked by default.
-        return self.is_given or any(field.data for field in self if field.name not in not_typed)
+        return self.has_file or any(field.data for field in self if field.name not in not_typed)
 
     @classmethod
-    def of(cls, prefix: str, described: ExpectedExhibit | None) -> BulkExhibitForm:
+    def from_description(cls, prefix: str, described: ExpectedExhibit | None) -> BulkExhibitForm:
         """Build the form with *prefix*, prefilled from *described* unless it was submitted."""
         if described is None:
             return cls(prefix=prefix)

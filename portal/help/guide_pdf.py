@@ -204,10 +204,10 @@ def _draw_title(title: str, language: str) -> DrawingBlock:
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.marked(sheet.tags.root.add("P")):
-            sheet.words(x, top - 12, PRODUCT, 10, style=note, colour=GREY)
+            sheet.draw_text(x, top - 12, PRODUCT, 10, style=note, colour=GREY)
         with sheet.marked(sheet.tags.root.add("H1", language=language)):
             for number, line in enumerate(wrapped):
-                sheet.words(x, top - 44 - number * 33, line.rstrip(), size, style=bold, colour=INK)
+                sheet.draw_text(x, top - 44 - number * 33, line.rstrip(), size, style=bold, colour=INK)
         sheet.rule(x, top - height, x + WIDTH, weight=1.2, colour=INK)
 
     return DrawingBlock(height, paint, after=16)
@@ -222,15 +222,15 @@ def _draw_contents(
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.marked(sheet.tags.root.add("H2", language=language)):
-            sheet.words(x, top - 13, get_guide_label("contents", language), 11, style=bold, colour=INK)
+            sheet.draw_text(x, top - 13, get_guide_label("contents", language), 11, style=bold, colour=INK)
         toc = sheet.tags.root.add("TOC")
         for number, section in enumerate(sections, 1):
             y = top - 24 - (number - 1) * step - 12
             with sheet.marked(toc.add("TOCI")):
-                sheet.words(x, y, str(number), SIZE, style=body, colour=GREY)
-                title_width = sheet.words(x + 20, y, section.title, SIZE, style=body)
+                sheet.draw_text(x, y, str(number), SIZE, style=body, colour=GREY)
+                title_width = sheet.draw_text(x + 20, y, section.title, SIZE, style=body)
                 page = str(first_pages[section.id])
-                end = sheet.words(x + WIDTH, y, page, SIZE, style=body, align="right")
+                end = sheet.draw_text(x + WIDTH, y, page, SIZE, style=body, align="right")
             _draw_leader(sheet, x + 20 + title_width + 6, x + WIDTH - end - 6, y)
 
     return DrawingBlock(height, paint, before=10, after=8)
@@ -349,7 +349,7 @@ def _draw_note(texts: Sequence[str], language: str) -> DrawingBlock:
                 for line in text_lines:
                     y -= step
                     at = y + (step - size * 0.68) / 2
-                    sheet.words(x + 16, at, line.rstrip(" \u3000\n"), size, style=style)
+                    sheet.draw_text(x + 16, at, line.rstrip(" \u3000\n"), size, style=style)
             y -= 4
 
     return DrawingBlock(height, paint, before=6, after=12)
@@ -370,7 +370,7 @@ def _lay_out_figure(block: HelpBlock, state: _LayoutState) -> Iterator[FlowBlock
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         node = sheet.tags.root.add("Figure", language=language, alternative=block.alternative)
         with sheet.marked(node):
-            sheet.picture(x + left, top - height, width, height, image.picture, part=image.part)
+            sheet.draw_image(x + left, top - height, width, height, image.picture, part=image.part)
         with sheet.artifact():
             sheet.put(
                 f"{_format_rgb(HAIRLINE_GREY)} RG 0.6 w "
@@ -391,9 +391,9 @@ def _draw_header_and_footer(title: str, language: str, sheet: PdfCanvas, page: i
     style = get_sans_family(language)
     with sheet.artifact("Pagination"):
         if page > 1:
-            sheet.words(FRAME.left, A4[1] - 52, PRODUCT, 8.5, style=style, colour=GREY)
-            sheet.words(FRAME.right, A4[1] - 52, title, 8.5, style=style, align="right", colour=GREY)
+            sheet.draw_text(FRAME.left, A4[1] - 52, PRODUCT, 8.5, style=style, colour=GREY)
+            sheet.draw_text(FRAME.right, A4[1] - 52, title, 8.5, style=style, align="right", colour=GREY)
         footer = get_guide_label("page", language, page=page, pages=pages)
-        sheet.words(FRAME.right, 42, footer, 8.5, style=style, align="right", colour=GREY)
+        sheet.draw_text(FRAME.right, 42, footer, 8.5, style=style, align="right", colour=GREY)
     if page > 1:
         sheet.rule(FRAME.left, A4[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)

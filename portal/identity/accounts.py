@@ -77,7 +77,7 @@ def anonymize_account(session: Session, *, person_id: str, name: str, instead: s
 
 def has_second_factor(session: Session, person_id: str) -> bool:
     """Return whether the person has a second factor. The caller must check permissions."""
-    return mfa.enrolled_factors(session, person_id).has_second
+    return mfa.enrolled_factors(session, person_id).has_second_factor
 
 
 def reset_second_factors(session: Session, act: Actor, *, person_id: str) -> None:
@@ -87,7 +87,7 @@ def reset_second_factors(session: Session, act: Actor, *, person_id: str) -> Non
     person has no second factor.
     """
     db.lock_row(session, Person, person_id)
-    if not mfa.enrolled_factors(session, person_id).has_second:
+    if not mfa.enrolled_factors(session, person_id).has_second_factor:
         raise Conflict(msg("This user has not set up two-step verification."))
     for row in mfa.list_active_passkeys(session, person_id):
         row.revoked_at = act.at

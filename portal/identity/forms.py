@@ -58,7 +58,7 @@ class AccountForm(Form):
         self.timezone.choices = [("", default_label), *((name, name) for name in list_time_zones())]
 
     @classmethod
-    def showing(cls, **given: Any) -> AccountForm:
+    def from_current_user(cls, **given: Any) -> AccountForm:
         """Return the form prefilled with the signed-in user's settings."""
         user = get_signed_in_user()
         return cls(

@@ -31,7 +31,7 @@ class CopyView:
     within: int
 
     @property
-    def sentence(self) -> LazyMessage:
+    def description(self) -> LazyMessage:
         """A description of the copy for the reader."""
         day = lazy_date(self.stamped_at.date())
         if self.revocation:
@@ -80,7 +80,7 @@ class IssueView:
     """The reference of the letter that superseded this one."""
 
     @property
-    def stands(self) -> bool:
+    def is_in_force(self) -> bool:
         """Whether the letter is in force: sealed, and neither withdrawn nor superseded."""
         return self.state in IN_FORCE_STATES
 

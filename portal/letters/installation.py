@@ -48,7 +48,11 @@ class Installation:
     def seal_facts(self) -> dict[str, object]:
         """Return the record's ``seal`` section, which identifies the certificate."""
         sealer = self.current().sealer
-        return {"subject": sealer.subject, "fingerprint": sealer.fingerprint, "self_made": sealer.self_made}
+        return {
+            "subject": sealer.subject,
+            "fingerprint": sealer.fingerprint,
+            "self_made": sealer.is_self_made,
+        }
 
     def log_facts(self) -> dict[str, str]:
         """Return the record's ``log`` section: the log's origin and its current verifier key."""
@@ -71,7 +75,7 @@ def open_installation(settings: Settings) -> Installation:
         ),
         sealer=_load_configured_sealer(settings),
         files=open_file_store(settings, settings.files_dir),
-        passing=open_file_store(settings, settings.passing_dir),
+        passing=open_file_store(settings, settings.temp_files_dir),
         attesters=(
             *(attestation.create_witness(key, url) for key, url in settings.witnesses),
             *(_build_anchor(url, settings) for url in settings.anchor_urls),

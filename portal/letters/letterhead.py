@@ -85,7 +85,7 @@ def describe_letterhead_preview(pictures: Mapping[str, Mapping[str, Any]]) -> Le
 def render_letterhead_preview(session: Session, act: Actor, *, files: FileStore) -> bytes:
     """Return the logo and stamp side by side as a PNG. Raise `NotFound` if there is neither."""
     require_permission(act, Permission.member_read)
-    images = members.get_association(session).pictures
+    images = members.get_association(session).images
     if not images:
         raise NotFound
     return join_images([files.get(image["file"]) for image in images.values()], _HEIGHT, _GAP)
@@ -94,6 +94,6 @@ def render_letterhead_preview(session: Session, act: Actor, *, files: FileStore)
 def read_logo(session: Session, act: Actor, *, files: FileStore) -> bytes:
     """Return the logo as a PNG. Unlike the stamp, it is public. Raise `NotFound` if there is none."""
     association = members.find_association(session, act)
-    if association is None or "logo" not in association.pictures:
+    if association is None or "logo" not in association.images:
         raise NotFound
-    return files.get(association.pictures["logo"]["file"])
+    return files.get(association.images["logo"]["file"])

@@ -82,7 +82,7 @@ def publish_additions(session: Session, act: Actor, original: Issue) -> None:
         if row.state is IssueState.sealed:
             if (
                 get_embargo_end(session, row.id)
-                or not signoffs.get_round_unchecked(session, row.round_id).is_gathering
+                or not signoffs.get_round_unchecked(session, row.round_id).collects_late_signatures
             ):
                 return
             _transition_issue(session, act, row.id, IssueState.published)
@@ -127,7 +127,7 @@ def require_in_force(view: IssueView) -> None:
     """Raise `Conflict` if the letter is not sealed yet or is no longer in force."""
     if view.state == IssueState.reserved:
         raise Conflict(msg("The letter has not been sealed yet. Try again in a minute."))
-    if not view.stands:
+    if not view.is_in_force:
         raise Conflict(msg("%(reference)s is no longer in effect.", reference=view.reference))
 
 

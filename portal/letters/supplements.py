@@ -116,7 +116,7 @@ def get_or_open_round(session: Session, act: Actor, *, letter_id: str) -> str:
     supplement_id = start_supplement(session, act, issue_id=row.id)
     for view in list_letter_rounds(session, supplement_id):
         current = signoffs.close_round_if_due(session, system_actor(act.at, act.language), view.id)
-        if current.takes_acts(act.at):
+        if current.accepts_answers(act.at):
             return current.id
         if current.leads_to_letter:
             raise Conflict(AWAITING_ADDITION_MESSAGE)
@@ -147,7 +147,7 @@ def complete_addition(session: Session, act: Actor, row: Issue) -> None:
     has passed. The addition is published if the letter is.
     """
     view = signoffs.get_round_unchecked(session, row.round_id)
-    if not view.is_gathering:
+    if not view.collects_late_signatures:
         return
     system = system_actor(act.at, act.language)
     original = queries.get_issue_by_reference(session, view.frame["supplements"]["reference"])

@@ -75,7 +75,7 @@ class VerifiedAuthority:
     verified_by: str
     vouched: bool = False
 
-    def holds(self, name: str, at: datetime) -> bool:
+    def is_valid_for(self, name: str, at: datetime) -> bool:
         """Return whether the authority is valid for a person called *name* at *at*.
 
         The name must match because users can rename themselves, and could otherwise sign as someone else.
@@ -101,7 +101,7 @@ def get_effective_roles(
     granted: Collection[Role], standing: VerifiedAuthority | None, *, name: str, at: datetime
 ) -> frozenset[Role]:
     """Return the roles in effect. Binding roles require a verified authority that is currently valid."""
-    binds = standing is not None and standing.holds(name, at)
+    binds = standing is not None and standing.is_valid_for(name, at)
     return frozenset(role for role in granted if binds or role not in BINDING_ROLES)
 
 

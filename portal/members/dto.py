@@ -119,7 +119,7 @@ class AssociationView:
         return str(self.settings.get("calendar") or "western")
 
     @property
-    def pictures(self) -> dict[str, Any]:
+    def images(self) -> dict[str, Any]:
         """The images configured for letters: ``logo``, and ``stamp`` (the association's seal impression)."""
         return {part: self.settings[part] for part in ("logo", "stamp") if self.settings.get(part)}
 
@@ -317,7 +317,7 @@ class InvitationView:
         return self.state == "pending" and self.message_state in {"bounced", "failed"}
 
     @property
-    def waits_for_us(self) -> bool:
+    def needs_inviter_action(self) -> bool:
         """Whether the inviter needs to correct the address, or review a refusal or referral."""
         return self.undelivered or (self.state in {"redirected", "declined"} and self.settled_at is None)
 

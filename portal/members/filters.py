@@ -51,7 +51,7 @@ def filter_and_sort_members(
 
     *can_sign* holds the IDs of members with a signatory. It is required when filtering by that.
     """
-    country, signatory = wanted.of("country"), wanted.of("signatory")
+    country, signatory = wanted.get_filter("country"), wanted.get_filter("signatory")
     views = tuple(found)
     if country:
         views = tuple(member for member in views if member.country == country)

@@ -152,8 +152,8 @@ def index() -> ResponseReturnValue:
     table = get_table_listing(MESSAGE_TABLE)
     query = table.wanted
     filters: dict[str, Any] = {
-        "state": query.of("state"),
-        "template": query.of("kind"),
+        "state": query.get_filter("state"),
+        "template": query.get_filter("kind"),
         "text": query.text,
         "sort": query.sort,
         "descending": query.descending,
@@ -174,7 +174,7 @@ def index() -> ResponseReturnValue:
             outbox.OVER_DAILY_LIMIT: msg("Waiting for the daily limit"),
             outbox.RESTORED: msg("Cancelled after a restore from backup"),
         },
-        table=table.of(tables.TablePage(messages, page, pages, count)),
+        table=table.with_page(tables.TablePage(messages, page, pages, count)),
         given_up=db.read(queue.count_dead_jobs, current_actor()),
         jobs=JOB_LABELS,
     )

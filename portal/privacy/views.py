@@ -124,10 +124,12 @@ def erase(person_id: str) -> ResponseReturnValue:
     """Preview a person's erasure and confirm it."""
     preview = db.read(erasure.preview_erasure, current_actor(), person_id=person_id)
     form = EraseAccountForm()
-    form.binds(person_id, form.shown.data or preview.digest)
+    form.bind_to(person_id, form.shown.data or preview.digest)
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded):
-            db.run(erasure.erase_account, form.prove(), person_id=person_id, shown=form.shown.data or "")
+            db.run(
+                erasure.erase_account, form.verify_step_up(), person_id=person_id, shown=form.shown.data or ""
+            )
             # Restoring a backup loses the database's record of the erasure; this log line survives it.
             facts = {"event": "erased", "person": preview.person.id}
             log.warning("erased person %s", preview.person.id, extra={"facts": facts})
@@ -135,7 +137,7 @@ def erase(person_id: str) -> ResponseReturnValue:
             return flash_and_redirect(message, "members.index")
     preview = db.read(erasure.preview_erasure, current_actor(), person_id=person_id)
     form.shown.data = preview.digest
-    form.binds(person_id, preview.digest)
+    form.bind_to(person_id, preview.digest)
     page = render_template(
         "desk/erase.html",
         plan=preview,

@@ -70,10 +70,12 @@ class EditionVerifier(ExitStack):
         for edition, result in self._results.items():
             if not result.verdict.finished:
                 raise verification.NotCheckedError(result.verdict)
-            report.say(_summarize_edition(edition, json.loads(files[f"record.{edition}.json"]), result))
+            report.print_line(
+                _summarize_edition(edition, json.loads(files[f"record.{edition}.json"]), result)
+            )
             if not result.genuine:
                 for line in result.lines(report.language):
-                    report.say(line)
+                    report.print_line(line)
         return all(result.genuine for result in self._results.values())
 
 
@@ -85,7 +87,7 @@ def _summarize_edition(
         "reference": record["reference"],
         "named": len(record["signatories"]["named"]),
         "total": record["signatories"]["total"],
-        "verdict": result.verdict.sentence,
+        "verdict": result.verdict.message,
     }
     if record["schedule"] is None:
         return msg(

@@ -152,7 +152,9 @@ def main() -> int:
             data = render_example_letter(name)
         except ValidationError as error:
             for problem in error.problems:
-                sys.stderr.write(f"{EXAMPLE_BRIEFS.get(name, name)}, {problem.place}: {problem.sentence}\n")
+                sys.stderr.write(
+                    f"{EXAMPLE_BRIEFS.get(name, name)}, {problem.location}: {problem.sentence}\n"
+                )
             return 1
         path = FOLDER / f"{name}.pdf"
         path.write_bytes(data)

@@ -22,7 +22,7 @@ def describe_import(path: Path, report: ImportReport) -> list[LazyMessage]:
 
     A table with nothing to report but its header row gives no lines.
     """
-    skipped = sorted(report.left_out, key=lambda row: row.line)
+    skipped = sorted(report.reported_skips, key=lambda row: row.line)
     warnings = [
         msg(
             "Line %(line)s, column %(column)s: %(warning)s",

@@ -391,7 +391,7 @@ def _check_works_list(path: Path, read: spreadsheet.ReadResult) -> list[FieldErr
     characters = {char for row in read.rows for char in row.title + row.title_ja + row.title_en}
     if are_chars_printable("".join(characters), "serif"):
         return problems
-    headers = {column: name for name, column in read.mapping.taken}
+    headers = {column: name for name, column in read.mapping.imported_columns}
     for row in read.rows:
         for column in TITLE_FIELDS:
             where = f"{path}, line {row.line}, column {headers.get(column, column.value)}"

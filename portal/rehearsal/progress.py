@@ -65,7 +65,7 @@ class ProgressReporter:
                 done = now
 
             yield count
-            self.say(f"{name}: {done}")
+            self.print_line(f"{name}: {done}")
             return
         bar = Progress(
             TextColumn("{task.description:<28}", markup=False),
@@ -78,7 +78,7 @@ class ProgressReporter:
             task = bar.add_task(name, total=total)
             yield lambda now: bar.update(task, completed=now, total=max(now, total))
 
-    def say(self, text: LazyMessage | str) -> None:
+    def print_line(self, text: LazyMessage | str) -> None:
         """Print one line."""
         self.console.print(text.render(self.language) if isinstance(text, LazyMessage) else text)
 

@@ -153,12 +153,14 @@ def _print_notices(report: ProgressReporter, rehearsal_input: RehearsalInput) ->
     for message in rehearsal_input.notices:
         _print_notice(report, message)
     for notice in drop_removal_notice(rehearsal_input.letter).notices if rehearsal_input.letter else ():
-        report.say(" ".join([notice.message.render(language), *(f"“{text}”" for text in notice.examples)]))
+        report.print_line(
+            " ".join([notice.message.render(language), *(f"“{text}”" for text in notice.examples)])
+        )
 
 
 def _print_notice(report: ProgressReporter, message: LazyMessage) -> None:
     # Notices quote cells, which may hold line breaks or terminal escape sequences.
-    report.say(re.sub(r"[\x00-\x1f\x7f-\x9f]", " ", message.render(report.language)))
+    report.print_line(re.sub(r"[\x00-\x1f\x7f-\x9f]", " ", message.render(report.language)))
 
 
 # --- Installation ---
@@ -348,7 +350,7 @@ def _run_campaign(
     report = context.report
     campaign_id, revision = _create_campaign_and_draft(context, rehearsal_input, member_ids)
     for warning in check_typed_signatories(revision.document):
-        report.say(warning.sentence.render(report.language))
+        report.print_line(warning.sentence.render(report.language))
     _upload_logos(context, rehearsal_input.logos, member_ids)
     for member_id in member_ids.values():
         act = context.member(member_id)

@@ -302,7 +302,7 @@ def settle_claims(acts: Iterable[Actor], campaign_id: str) -> int:
     for act in acts:
         assert act.member_id is not None
         scope = {"campaign_id": campaign_id, "member_id": act.member_id}
-        keys = [claim.key for claim in db.read(works.list_own_claims, act, **scope) if claim.asked]
+        keys = [claim.key for claim in db.read(works.list_own_claims, act, **scope) if claim.needs_action]
         if keys:
             db.run(works.mark_joint, act, **scope, keys=keys)
             titles.update(keys)

@@ -114,7 +114,7 @@ def save_signers(session: Session, act: Actor, *, letter_id: str, signers: Seque
     """
     require_permission(act, Permission.round_open)
     issue = find_letter_issue(session, letter_id)
-    if issue is not None and issue.stands and not issue.supplements:
+    if issue is not None and issue.is_in_force and not issue.supplements:
         letter_id = start_supplement(session, act, issue_id=issue.id)
     letter = drafting.lock_letter(session, letter_id)
     drafting.require_not_abandoned(letter)
@@ -193,7 +193,7 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
     for supplement_id in list_supplement_ids(session, letter.campaign_id, letter.supplements.reference):
         for view in list_letter_rounds(session, supplement_id):
             round_ids.append(view.id)
-            if view.takes_acts(act.at):
+            if view.accepts_answers(act.at):
                 waiting -= {line.member_id for line in get_roll(session, view.id)}
     for round_id in round_ids:
         answers = tally.get_latest_answers(session, round_id).values()

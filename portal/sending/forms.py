@@ -151,7 +151,7 @@ class ReviewForm(RoundTermsForm, LetterOptionsForm, StepUpForm):
 
     def carry_terms(self, terms: Terms, now: datetime) -> None:
         """Start from the letter's earlier terms, except in the fields that were submitted."""
-        self.carry(terms.rule, terms.vote, now)
+        self.prefill_from(terms.rule, terms.vote, now)
         presets = (name for name, condition in RULE_PRESETS.items() if condition == self.earlier_condition)
         self._fill(threshold=next(presets, CUSTOM_THRESHOLD), message=terms.message)
 

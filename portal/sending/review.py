@@ -68,7 +68,7 @@ class Review:
     """The published list that an annex could cite, as the frame would describe it."""
 
     @property
-    def unasked(self) -> tuple[Match, ...]:
+    def new_signers(self) -> tuple[Match, ...]:
         """The signers whose companies are not being asked already."""
         return tuple(match for match in self.matches if match.key not in self.asked)
 
@@ -85,10 +85,10 @@ class Review:
     @property
     def sent_round(self) -> RoundView | None:
         """The round that is already open on this text, unless a supplement has more companies to ask."""
-        return None if self.is_changed or (self.letter.supplements and self.unasked) else self.open_round
+        return None if self.is_changed or (self.letter.supplements and self.new_signers) else self.open_round
 
     @property
-    def others(self) -> tuple[RollLine, ...]:
+    def members_without_signer(self) -> tuple[RollLine, ...]:
         """The members on the roll for which no signer is listed."""
         listed = {match.key for match in self.matches}
         return tuple(line for line in self.lines if line.member_id not in listed)
@@ -143,7 +143,7 @@ def build_review(session: Session, act: Actor, *, letter_id: str, signers: Seque
         *(_build_new_line(match, country) for match in matches if match.member is None),
     )
     rounds = list_letter_rounds(session, letter_id)
-    open_round = next((view for view in rounds if view.takes_acts(act.at)), None)
+    open_round = next((view for view in rounds if view.accepts_answers(act.at)), None)
     roll = get_roll(session, open_round.id) if open_round and letter.supplements else ()
     return Review(
         letter,
@@ -223,7 +223,7 @@ def _check_email(
     session: Session, act: Actor, review: Review, mail: Mailer
 ) -> Iterator[readiness.CheckResult]:
     """Warn if the requests would wait for a mail server, or for its daily limit."""
-    needed = len(review.unasked) + len(review.others)
+    needed = len(review.new_signers) + len(review.members_without_signer)
     if mail.awaits_server:
         message = msg("No email server is set up, so the requests will stay queued until there is one.")
         yield readiness.CheckResult("email", readiness.Severity.mind, message)

@@ -114,7 +114,7 @@ def send_for_signature(
     _require_current(review, seen)
     member_ids = _get_or_create_members(session, act, review.matches)
     if review.letter.supplements and (running := review.open_round):
-        _ask_companies(session, act, running, review.unasked, member_ids, message=message, about=about)
+        _ask_companies(session, act, running, review.new_signers, member_ids, message=message, about=about)
         delete_signers(session, letter_id)
         return running
     campaign_id = review.letter.campaign_id
@@ -125,7 +125,7 @@ def send_for_signature(
     _set_options(session, act, review, letter_options, order_rule, _bind_issuers(review, issuers, member_ids))
     was_asked = _list_asked(session, review)
     _publish(session, act, review, note, notify=False)
-    other_ids = [line.member_id for line in review.others]
+    other_ids = [line.member_id for line in review.members_without_signer]
     view = signoffs.open_round(
         session,
         act,

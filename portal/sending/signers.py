@@ -80,7 +80,7 @@ class ParsedSigners:
     def needs_preview(self) -> bool:
         """Whether there is anything to check: errors, notices, questions, or skipped rows but the header."""
         report = self.report
-        return bool(self.problems or report.notices or report.questions or report.left_out)
+        return bool(self.problems or report.notices or report.questions or report.reported_skips)
 
 
 def read_signer_table(source: bytes | str, choices: ImportChoices | None = None) -> ParsedSigners:

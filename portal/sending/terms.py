@@ -64,7 +64,7 @@ def circulate_on_terms(
     # The rule names new companies by `Match.key`. They have just become members.
     signers = [match.signer for match in review.matches]
     matches = match_signers(session, act, review.letter, signers, ask=False)
-    ids = {line.member_id: line.member_id for line in review.others}
+    ids = {line.member_id: line.member_id for line in review.members_without_signer}
     ids |= {old.key: new.key for old, new in zip(review.matches, matches, strict=True)}
     rounds = len(signoffs.list_letter_rounds(session, review.letter.id))
     _save(session, act, review.letter.id, replace(terms, rule=bind_members(terms.rule, ids)), rounds=rounds)

@@ -110,7 +110,7 @@ class SignoffView:
         return str(self.act["shown"]["revision"])
 
     @property
-    def voice(self) -> VoteChoice | None:
+    def vote_choice(self) -> VoteChoice | None:
         """The vote that this sign-off represents, or None for a withdrawal."""
         return get_vote_choice(self.decision, self.reservation.state if self.reservation else None)
 
@@ -135,12 +135,12 @@ class SignoffView:
         return datetime.fromisoformat(self.recorded["said_at"]) if self.recorded else self.at
 
     @property
-    def printed(self) -> Mapping[str, Any]:
+    def printed_entry(self) -> Mapping[str, Any]:
         """The ``signer`` or ``logo`` that was displayed for printing (`portal.signoffs.answers.entry`)."""
         return self.act.get("printed") or {}
 
     @property
-    def after_number(self) -> bool:
+    def is_after_numbering(self) -> bool:
         """Whether this is a withdrawal from a numbered letter, which affects only the register."""
         return bool(self.act.get("after_number"))
 
@@ -243,7 +243,7 @@ class RoundView:
         return bool(self.rule["condition"] != NO_MINIMUM)
 
     @property
-    def is_gathering(self) -> bool:
+    def collects_late_signatures(self) -> bool:
         """Whether this round gathers late signatures, which an officer can add to the letter at any time.
 
         A supplement that was opened with a quorum is closed, issued and published like any other letter.
@@ -251,22 +251,22 @@ class RoundView:
         return "supplements" in self.frame and not self.has_minimum
 
     @property
-    def sent_back(self) -> bool:
+    def was_returned(self) -> bool:
         """Whether the carried letter was returned to drafting, by an officer or by loss of quorum."""
         return self.countersigning is not None and self.countersigning.state is CountersigningState.refused
 
     @property
     def leads_to_letter(self) -> bool:
         """Whether this round has produced a letter or still can."""
-        over = self.state in {RoundState.lapsed, RoundState.cancelled} or self.superseded or self.sent_back
+        over = self.state in {RoundState.lapsed, RoundState.cancelled} or self.superseded or self.was_returned
         return self.frozen_at is not None or not over
 
-    def takes_acts(self, at: datetime) -> bool:
+    def accepts_answers(self, at: datetime) -> bool:
         """Return True if the round accepts answers at this time."""
         return self.state is RoundState.open and at < self.deadline and not self.superseded
 
     @property
-    def settles(self) -> bool:
+    def can_resolve_reservations(self) -> bool:
         """Whether reservations can still be answered and lifted, which ends when an officer signs."""
         part = self.countersigning
         begun = part is not None and (part.state != "open" or bool(part.signatures))

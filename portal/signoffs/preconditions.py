@@ -107,7 +107,7 @@ def require_open(view: RoundView, act: Actor) -> None:
     """Raise `Conflict` if the round no longer accepts answers, or `StaleDataError` if superseded."""
     if view.superseded and view.state is RoundState.open:
         raise StaleDataError(msg("Signing has ended because a newer revision was published."))
-    if not view.takes_acts(act.at):
+    if not view.accepts_answers(act.at):
         raise Conflict(CLOSED_MESSAGE)
 
 
@@ -131,7 +131,7 @@ def get_withdrawal_effect(view: RoundView, at: datetime) -> WithdrawalEffect:
     """Return the effect that withdrawing would have at this time."""
     if view.frozen_at is not None:
         return WithdrawalEffect.registered
-    if view.takes_acts(at):
+    if view.accepts_answers(at):
         return WithdrawalEffect.undoes
     return WithdrawalEffect.final if view.leads_to_letter else WithdrawalEffect.idle
 

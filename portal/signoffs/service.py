@@ -253,7 +253,7 @@ def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot
     round_id = view.id
     entry, merged_acts = merged_entries.choose_ballot_entry(session, act, view)
     acts = answer_history.list_round_signoffs(session, view, entry.member_id)
-    current = acts[-1] if acts and acts[-1].voice is not None else None
+    current = acts[-1] if acts and acts[-1].vote_choice is not None else None
     names: list[Mapping[str, str]] = []
     at = view.displayed_at(act.at)
     if view.visibility is Visibility.names:
@@ -269,7 +269,7 @@ def _build_ballot(session: Session, act: Actor, view: RoundView) -> MemberBallot
         tuple(names),
         answer_history.find_last_approved_revision(session, view.letter_id, entry.member_id, view.number),
         current is not None and _is_stale(session, act, view, current),
-        view.takes_acts(act.at) and bool(find_unsigned_lists(session, view, acts[-1:])),
+        view.accepts_answers(act.at) and bool(find_unsigned_lists(session, view, acts[-1:])),
     )
 
 

@@ -101,7 +101,7 @@ def accept_answers(
     another text (see `find_signed_text`).
     """
     view = _lock_round(session, act, round_id)
-    if not view.settles:
+    if not view.can_resolve_reservations:
         raise Conflict(CLOSED_MESSAGE)
     texts = {
         shown: restrict_to_supporter(_require_signed_text(session, view, shown))

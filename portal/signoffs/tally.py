@@ -151,7 +151,7 @@ def get_latest_answers(
     received its number are ignored.
     """
     signoffs = to_signoff_views(session, _query_latest_signoffs(session, round_id, supporters))
-    return {signoff.member_id: signoff for signoff in signoffs if signoff.voice is not None}
+    return {signoff.member_id: signoff for signoff in signoffs if signoff.vote_choice is not None}
 
 
 def list_supporter_signoffs(session: Session, round_id: str, at: datetime) -> tuple[SignoffView, ...]:
@@ -174,12 +174,14 @@ def get_latest_answers_for(
         for member_id in member_ids
         for signoff in list_signoff_history(session, round_id, member_id)[-1:]
     )
-    return {signoff.member_id: signoff for signoff in latest if signoff.voice is not None}
+    return {signoff.member_id: signoff for signoff in latest if signoff.vote_choice is not None}
 
 
 def _skip_late_withdrawal(session: Session, round_id: str, latest: SignoffView) -> SignoffView:
     """Return *latest*, or the sign-off before it if it is a withdrawal from a numbered letter."""
-    return list_signoff_history(session, round_id, latest.member_id)[-2] if latest.after_number else latest
+    return (
+        list_signoff_history(session, round_id, latest.member_id)[-2] if latest.is_after_numbering else latest
+    )
 
 
 def list_members_with_withdrawals(session: Session, round_id: str) -> Sequence[str]:
@@ -197,7 +199,7 @@ def list_late_withdrawals(session: Session, round_id: str) -> tuple[SignoffView,
         .where(Signoff.round_id == round_id, Signoff.decision == Decision.withdraw)
         .order_by(Signoff.at, Signoff.id)
     )
-    return tuple(signoff for signoff in to_signoff_views(session, rows) if signoff.after_number)
+    return tuple(signoff for signoff in to_signoff_views(session, rows) if signoff.is_after_numbering)
 
 
 def filter_approvals(rule: Mapping[str, Any], stand: Mapping[str, SignoffView]) -> tuple[SignoffView, ...]:
@@ -206,8 +208,8 @@ def filter_approvals(rule: Mapping[str, Any], stand: Mapping[str, SignoffView]) 
     return tuple(
         signoff
         for _, signoff in sorted(stand.items())
-        if signoff.voice is VoteChoice.approve
-        or (signoff.voice is VoteChoice.reserve and not holds_reservations)
+        if signoff.vote_choice is VoteChoice.approve
+        or (signoff.vote_choice is VoteChoice.reserve and not holds_reservations)
     )
 
 
@@ -219,7 +221,9 @@ def is_quorum_met_without(session: Session, round_id: str, gone: Collection[str]
         for member, signoff in current_signoffs(session, round_id, at).items()
         if member not in gone
     }
-    votes = {member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None}
+    votes = {
+        member: signoff.vote_choice for member, signoff in signoffs.items() if signoff.vote_choice is not None
+    }
     verdict = evaluate_quorum(row.rule, load_voters(session, row, signoffs), votes)
     return _require_any_signature(session, row, at, verdict, gone).reached
 
@@ -353,7 +357,7 @@ def get_displayed_verdict(session: Session, view: RoundView, now: datetime) -> V
     if not view.amendments:
         return actual
     expected = get_verdict(session, view.id, view.displayed_at(now))
-    return replace(expected, provisional=expected.reached and not actual.certain)
+    return replace(expected, provisional=expected.reached and not actual.is_certain)
 
 
 def get_objection_deadline(session: Session, view: RoundView, now: datetime) -> datetime | None:
@@ -361,7 +365,7 @@ def get_objection_deadline(session: Session, view: RoundView, now: datetime) -> 
     until = view.displayed_at(now)
     return (
         until
-        if until > now and view.takes_acts(now) and get_pending_approvals(session, view.id, now)
+        if until > now and view.accepts_answers(now) and get_pending_approvals(session, view.id, now)
         else None
     )
 
@@ -370,7 +374,11 @@ def _load_votes(session: Session, row: Round, at: datetime) -> tuple[Sequence[Vo
     """Return the roll and the votes that count: grouped in SQL, unless the rule counts works."""
     if counts_works(row.rule["condition"]):  # Removed works are subtracted from each signed submission.
         signoffs = current_signoffs(session, row.id, at)
-        votes = {member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None}
+        votes = {
+            member: signoff.vote_choice
+            for member, signoff in signoffs.items()
+            if signoff.vote_choice is not None
+        }
         return load_voters(session, row, signoffs), votes
     return vote_groups.load_vote_groups(session, row, get_answer_reader(session, row.id, at))
 

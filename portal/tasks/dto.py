@@ -104,13 +104,13 @@ class TaskView:
         return int(self.share * 100)
 
     @property
-    def current(self) -> TaskStep | None:
+    def current_step(self) -> TaskStep | None:
         """The current step, or None if the task is not running."""
         running = self.state is TaskState.running and self.step < len(self.steps)
         return self.steps[self.step] if running else None
 
     @property
-    def left(self) -> LazyMessage | None:
+    def time_left(self) -> LazyMessage | None:
         """The estimated time left, based on the rate up to the last progress report, or None if unknown."""
         if self.state is not TaskState.running or self.begun_at is None or self.progressed_at is None:
             return None
@@ -118,7 +118,7 @@ class TaskView:
             progress.estimate_time_left(self.share, self.progressed_at - self.begun_at)
         )
 
-    def is_quiet(self, now: datetime) -> bool:
+    def is_stalled(self, now: datetime) -> bool:
         """Return True if the task's worker appears to have died."""
         return (
             self.state is TaskState.running

@@ -37,7 +37,7 @@ _NOTIFIED_SESSION_KEY = "errands-told"
 @bp.app_template_global("errand_counts")
 def counts(errand: TaskView) -> LazyMessage | None:
     """Return the current step's progress in its unit, or None if the step has no count."""
-    step = errand.current
+    step = errand.current_step
     if step is None or step.unit is None or errand.total is None:
         return None
     done, total = format_decimal(errand.done), format_decimal(errand.total)

@@ -103,7 +103,7 @@ def _check_seat(permission: Permission) -> ResponseReturnValue | None:
     _require_same_seat()
     if get_signed_in_user().seat_id is None:
         return redirect(url_for("members.seats", next=request.full_path.rstrip("?")), 303)
-    if get_signed_in_user().lacks_factor:
+    if get_signed_in_user().needs_second_factor:
         if request.method not in SAFE_METHODS:
             raise SecondFactorRequiredError
         return redirect(url_for("identity.second_factor", next=request.full_path.rstrip("?")), 303)

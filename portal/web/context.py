@@ -89,7 +89,7 @@ class SignedInUser(UserMixin):  # type: ignore[misc]  # flask-login ships no typ
         return any(factor.kind in SECOND_FACTORS for factor in self.factors)
 
     @property
-    def lacks_factor(self) -> bool:
+    def needs_second_factor(self) -> bool:
         """Whether the seat's roles or the association require a second factor that the session lacks."""
         if self.grant is not None:  # The request has its own rule, which was checked when it was loaded.
             return False
@@ -156,7 +156,7 @@ def current_actor() -> Actor:
         person_name=user.person_name if user else "",
         member_id=user.member_id if user else None,
         # Until the second factor is given, the user has no roles, even on public pages.
-        roles=user.roles if user and not user.lacks_factor else frozenset(),
+        roles=user.roles if user and not user.needs_second_factor else frozenset(),
         language=current_language(),
         address=(request.remote_addr or "")[:64] or None,  # Behind a proxy, it comes from a header.
         user_agent=(request.user_agent.string or "")[:300] or None,

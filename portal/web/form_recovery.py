@@ -79,7 +79,7 @@ class SavedForm:
     has_files: bool
 
     @property
-    def typed(self) -> tuple[tuple[str, str], ...]:
+    def filled_fields(self) -> tuple[tuple[str, str], ...]:
         """The fields that the user appears to have filled in, as (label, value). A label may be empty."""
         filled = (
             _format_field(name, value)

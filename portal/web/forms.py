@@ -178,7 +178,7 @@ def find_form_field(name: str) -> Field | None:
 class StepUpForm(Form):
     """A form for a binding action, which requires step-up authentication for that action and object.
 
-    The credential fields are part of the form itself, so no input is lost in a redirect. Call `binds` with
+    The credential fields are part of the form itself, so no input is lost in a redirect. Call `bind_to` with
     the same parts that the service function passes to `step_up_binding`.
     """
 
@@ -194,13 +194,13 @@ class StepUpForm(Form):
     typed: tuple[str, ...] = ()
     """Fields whose values are also bound to the proof (see `step_up_binding_with_input`)."""
 
-    def binds(self, *parts: str | None) -> Self:
+    def bind_to(self, *parts: str | None) -> Self:
         """Set the parts that identify the action's object, and return the form."""
         self.parts = parts
         return self
 
     @property
-    def settled(self) -> str:
+    def target_digest(self) -> str:
         """The digest of the bound parts that do not depend on user input."""
         return step_up_binding(*self.parts)
 
@@ -208,25 +208,25 @@ class StepUpForm(Form):
     def about(self) -> str:
         """The digest that the step-up proof is bound to."""
         if not self.typed:
-            return self.settled
+            return self.target_digest
         return step_up_binding_with_input(
-            self.settled, *(_to_string_list(self[name].data) for name in self.typed)
+            self.target_digest, *(_to_string_list(self[name].data) for name in self.typed)
         )
 
     @property
-    def asks_proof(self) -> bool:
+    def needs_step_up(self) -> bool:
         """Whether step-up authentication is still required for this action."""
         return self._standing(current_actor()) is None
 
     @cached_property
-    def ways(self) -> frozenset[FactorKind]:
+    def available_factors(self) -> frozenset[FactorKind]:
         """The factors that the user can use for step-up authentication."""
         return get_hooks().list_step_up_factors(get_signed_in_user().token, self.permission, current_actor())
 
     @property
-    def leads_to_a_factor(self) -> bool:
+    def needs_enrolment(self) -> bool:
         """Whether the user has no usable factor and must enrol one first."""
-        return self.permission is not Permission.factor_change and not self.ways
+        return self.permission is not Permission.factor_change and not self.available_factors
 
     @property
     def sign_in_again(self) -> str | None:
@@ -240,7 +240,7 @@ class StepUpForm(Form):
     def _standing(self, act: Actor) -> StepUpProof | None:
         return get_hooks().find_recent_step_up(get_signed_in_user().token, self.permission, self.about, act)
 
-    def prove(self) -> Actor:
+    def verify_step_up(self) -> Actor:
         """Return the actor with a step-up proof, from the submitted credentials or a recent step-up.
 
         Verifying credentials rotates the session token and updates the cookie. If there are neither
@@ -260,7 +260,7 @@ class StepUpForm(Form):
             return self._prove_with_emailed_code(act)
         if not any(credentials.values()):
             recent_proof = self._standing(act)
-            if recent_proof is None and self.leads_to_a_factor:
+            if recent_proof is None and self.needs_enrolment:
                 raise SecondFactorRequiredError
             return replace(act, proof=recent_proof)
         return self._verify(act, credentials)

@@ -76,7 +76,7 @@ class ImportPreview:
     def skipped_groups(self) -> Sequence[SkippedRange]:
         """The skipped rows. Long runs are collapsed, so that they do not push other rows off the page."""
         runs: list[list[SkippedRow]] = []
-        for row in self.report.left_out:
+        for row in self.report.reported_skips:
             if runs and runs[-1][-1].line + 1 == row.line and runs[-1][-1].reason == row.reason:
                 runs[-1].append(row)
             else:

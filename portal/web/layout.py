@@ -110,7 +110,7 @@ def list_navigation_items() -> list[NavigationItem]:
     if (
         not user.is_authenticated
         or user.seat_id is None
-        or user.lacks_factor
+        or user.needs_second_factor
         or user.grant is not None  # A signature request opens only its own campaign.
     ):
         return []

@@ -195,7 +195,7 @@ def _render_fallback_page(heading: LazyMessage, sentence: LazyMessage) -> str:
         sentence=sentence.render(page_language),
         you_typed=msg("Your input").render(page_language),
         unlabelled=msg("You typed").render(page_language),
-        typed=form.typed if form else (),
+        typed=form.filled_fields if form else (),
         files=msg("Your files were not saved. Select them again.").render(page_language)
         if form and form.has_files
         else "",

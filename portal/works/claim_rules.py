@@ -28,7 +28,7 @@ class ClaimAnswer:
     until: str = ""
 
     @classmethod
-    def of(cls, row: WorkRow) -> Self:
+    def from_row(cls, row: WorkRow) -> Self:
         """Build the answer implied by the member's list entry."""
         return cls(
             ours=True,
@@ -108,7 +108,7 @@ class ClaimResolution:
     ruled: bool = False
 
     @property
-    def settled(self) -> bool:
+    def is_resolved(self) -> bool:
         """Whether no further answer or ruling is needed."""
         return self.state not in {ClaimState.waits, ClaimState.excess}
 
@@ -231,7 +231,7 @@ def claim_status_for_member(
     answer = answers[member_id]
     if answer is not None and not answer.ours:
         return MemberClaimStatus.given_up
-    if finding.settled:
+    if finding.is_resolved:
         return (
             MemberClaimStatus(finding.state.value)
             if member_id in finding.owners

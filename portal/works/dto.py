@@ -156,12 +156,12 @@ class WorkClaim:
     reason: str | None
 
     @property
-    def settled(self) -> bool:
+    def is_resolved(self) -> bool:
         """Whether no further answer or ruling is needed."""
-        return self.finding.settled
+        return self.finding.is_resolved
 
     @property
-    def claiming(self) -> frozenset[str]:
+    def claimant_ids(self) -> frozenset[str]:
         """The IDs of the members that have not disclaimed the work."""
         return frozenset(
             member_id for member_id, answer in self.answers.items() if answer is None or answer.ours
@@ -188,7 +188,7 @@ class OwnClaim:
     ruled: bool
 
     @property
-    def asked(self) -> bool:
+    def needs_action(self) -> bool:
         """Whether the member needs to act."""
         return self.stands in {MemberClaimStatus.asked, MemberClaimStatus.excess}
 

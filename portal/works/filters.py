@@ -99,7 +99,7 @@ def works_query_args(wanted: TableQuery) -> dict[str, Any]:
     """Convert a table query to keyword arguments for the functions that page through works."""
     return {
         "search": wanted.text,
-        "kind": wanted.of("kind"),
+        "kind": wanted.get_filter("kind"),
         "sort": wanted.sort,
         "descending": wanted.descending,
         "page": wanted.page,
@@ -114,7 +114,7 @@ def paginate_member_lists(
     matches = [
         entry
         for entry in sort_members(lists, OrderRule.gojuon if language == "ja" else OrderRule.alphabetical)
-        if wanted.of("state") in {"", entry.state}
+        if wanted.get_filter("state") in {"", entry.state}
         and (
             not wanted.text
             or normalization.matches_search(

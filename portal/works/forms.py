@@ -141,7 +141,7 @@ class WorkForm(Form):
         self.consent.choices = [*default, *_offer_listings(self.consent, for_statement=for_statement)]
         return self
 
-    def apart(self, suffix: str) -> None:
+    def add_id_suffix(self, suffix: str) -> None:
         """Append *suffix* to each field's ID, so that a page can show the form more than once."""
         for field in self:
             field.id += suffix
@@ -165,7 +165,7 @@ class WorkForm(Form):
         }
 
     @staticmethod
-    def of(row: WorkRow) -> dict[str, str | list[str]]:
+    def get_initial_data(row: WorkRow) -> dict[str, str | list[str]]:
         """Return the initial form data for *row*."""
         return {
             **{column.value: text for column, text in work_to_cells(row).items()},
@@ -238,16 +238,16 @@ class ClaimAnswerForm(Form):
         if self.whose.data == "none":
             return NOT_OURS
         return replace(
-            ClaimAnswer.of(row),
+            ClaimAnswer.from_row(row),
             share=cell_parsers.parse_ownership_share(self.share.data or ""),
             rights=tuple(right for right in WorkRight if right.value in self.rights.data),
             territories=cell_parsers.parse_territories(self.territories.data or ""),
         )
 
     @staticmethod
-    def of(claim: OwnClaim) -> dict[str, Any]:
+    def get_initial_data(claim: OwnClaim) -> dict[str, Any]:
         """Return the initial form data: the member's answer, or else the values from its list."""
-        initial = claim.answer if claim.answer and claim.answer.ours else ClaimAnswer.of(claim.row)
+        initial = claim.answer if claim.answer and claim.answer.ours else ClaimAnswer.from_row(claim.row)
         return {
             "whose": None if claim.answer is None else "joint" if claim.answer.ours else "none",
             "share": "" if initial.share is None else format_share(initial.share),

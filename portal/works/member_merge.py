@@ -125,7 +125,7 @@ def _find_new_works(session: Session, row: WorksList, target: WorksList) -> Work
     If the two lists have different default consents, make the consent of each work explicit.
     """
     works = load_draft_works(session, row.id)[1]
-    new = works.only(_flag_missing(load_draft_works(session, target.id)[1], works))
+    new = works.select(_flag_missing(load_draft_works(session, target.id)[1], works))
     return new if row.consent is target.consent else apply_default_consent(new, row.consent)
 
 

@@ -166,10 +166,10 @@ def _locate_in_draft(
         candidates = _load_draft_rows(session, row, DraftWork.title.in_(titles) | DraftWork.code.in_(codes))
         numbers, works = (
             [number for number, _current in candidates],
-            WorkColumns.of(current for _number, current in candidates),
+            WorkColumns.from_rows(current for _number, current in candidates),
         )
         targets = match_imported_works(
-            works, numbers, WorkColumns.of(original for _number, original in lost)
+            works, numbers, WorkColumns.from_rows(original for _number, original in lost)
         ).targets
         current = dict(candidates)
         located |= {

@@ -174,7 +174,7 @@ def works_from_raw_rows(rows: Iterable[Sequence[Any]]) -> WorkColumns:
     """Convert rows selected with `raw_work_columns` to works."""
     columns = dict(zip(STORED_COLUMNS, zip(*rows, strict=True), strict=False))
     if not columns:
-        return WorkColumns.of(())
+        return WorkColumns.from_rows(())
     defaults = {name: getattr(WorkRow(""), name) for name in DETAIL_FIELDS}
     details = [
         defaults if text == "{}" else defaults | details_from_json(json.loads(text))

@@ -217,7 +217,10 @@ def make_error_report_handler(files: TempFileStore) -> TaskHandler:
             data, preview.how, preview.mapping.row, preview.remarks, act.language
         )
         file = TaskFile(
-            files.put(report.data), report.named(preview.upload.file_name), report.mimetype, len(report.data)
+            files.put(report.data),
+            report.get_file_name(preview.upload.file_name),
+            report.mimetype,
+            len(report.data),
         )
         message = msg_plural(
             "The report lists %(n)s problem.", "The report lists %(n)s problems.", len(preview.remarks)

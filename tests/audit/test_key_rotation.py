@@ -29,7 +29,7 @@ def test_old_and_new_log_keys_both_sign_until_the_old_key_is_removed(database, p
     early = proof("letters:letter:issued", "s1")
     new = rotate(path)
     assert new.vkey != old.vkey
-    assert (new.first, new.verifiers) == (old.verifier, (new.verifier, old.verifier))
+    assert (new.original_verifier, new.verifiers) == (old.verifier, (new.verifier, old.verifier))
 
     db.run(lambda s, a: add(s, a, count=1, start=3), ACT)
     both = db.run(sign, ACT, key=new).text
@@ -50,7 +50,7 @@ def test_old_and_new_log_keys_both_sign_until_the_old_key_is_removed(database, p
     text = db.run(sign, ACT, key=new_only).text
     with pytest.raises(NoteError):
         verify_checkpoint(text, old.verifier)
-    assert check(new_only).is_sound, [str(problem) for problem in check(new_only).problems]
+    assert check(new_only).is_intact, [str(problem) for problem in check(new_only).problems]
     served = db.read(
         lambda s, _a: log.find_inclusion_proof(s, "letters:letter:issued", "s1", vkey=old.vkey), ACT
     )
@@ -69,7 +69,7 @@ def test_checkpoint_of_an_unlisted_earlier_key_is_rejected(database, path):
     assert unlisted.verifier == new.verifier
     with pytest.raises(log.LogInconsistentError):
         db.read(lambda s, _a: log.require_consistent(s, unlisted), ACT)
-    assert not check(unlisted).is_sound
+    assert not check(unlisted).is_intact
 
 
 def test_log_key_cannot_be_rotated_again_until_the_previous_key_is_removed(path):

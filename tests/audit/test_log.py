@@ -92,7 +92,7 @@ def test_rolled_back_transaction_leaves_no_entries_or_position_gaps(database, ke
         with pytest.raises(ZeroDivisionError):
             db.run(fails, ACT)
     assert [e.position for e in all_entries()] == list(range(9))
-    assert check(key).is_sound
+    assert check(key).is_intact
 
 
 def test_concurrent_appends_are_each_stored_once_without_gaps(database, key):
@@ -201,7 +201,7 @@ def test_signing_an_unchanged_log_returns_the_same_checkpoint(database, key):
     second = db.run(sign, ACT, key=key)
     assert second.size == 4
     assert db.read(lambda s, _a: log.get_latest_checkpoint(s), ACT) == second
-    assert check(key).is_sound
+    assert check(key).is_intact
 
 
 def test_an_empty_log_can_be_signed_and_grows_from_there(database, key):

@@ -14,14 +14,14 @@ def load_key(folder: Path, wanted: str, *, insisted: bool = False):
 
 
 def sign(key) -> None:
-    key.remember(sign_checkpoint(key.signer, 0, b"\0" * 32))
+    key.save_checkpoint(sign_checkpoint(key.signer, 0, b"\0" * 32))
 
 
 def test_log_origin_is_unchanged_when_the_portal_url_changes(tmp_path):
     sign(load_key(tmp_path, "localhost:8000/log"))
     moved = load_key(tmp_path, "localhost:8001/log")
     assert moved.origin == "localhost:8000/log"
-    assert moved.last() is not None
+    assert moved.read_last_checkpoint() is not None
 
 
 def test_installation_without_an_origin_file_keeps_its_log_origin(tmp_path):
@@ -46,7 +46,7 @@ def test_origin_that_conflicts_with_a_signed_checkpoint_is_rejected(tmp_path, wa
     sign(load_key(tmp_path, "localhost:8000/log"))
     with pytest.raises(NoteError, match="localhost:8000/log"):
         load_key(tmp_path, wanted, insisted=insisted)
-    assert load_key(tmp_path, "localhost:8001/log").last() is not None
+    assert load_key(tmp_path, "localhost:8001/log").read_last_checkpoint() is not None
 
 
 def test_rehearsal_origin_is_adopted_before_the_first_checkpoint(tmp_path):

@@ -136,7 +136,7 @@ def prepare_letter(root: Path, count: int, number: int = 0) -> Path:
     blocks = {
         "title": metadata.title,
         "head": f"{letter.reference}   {metadata.author}",
-        "day": format_western_date(letter.day, letter.main),
+        "day": format_western_date(letter.day, letter.main_language),
         "edition": letter.edition,
         "blocks": [
             _block_as_json(block, letter)

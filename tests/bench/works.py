@@ -33,14 +33,17 @@ def rows(folder: Path, *, trial: bool) -> Iterator[Row]:
         ours = Attempts([sum(done[step] for step in steps) for _, done in measured.rounds])
         yield Row(f"import of {count:,} rows, XLSX: {name}", ours, 6, "reading with python-calamine", reading)
     yield _matching(
-        folder, TRIAL if trial else LARGEST, WorkColumns.of(spreadsheet.read_works_file(data).rows), times
+        folder,
+        TRIAL if trial else LARGEST,
+        WorkColumns.from_rows(spreadsheet.read_works_file(data).rows),
+        times,
     )
 
 
 def _matching(folder: Path, size: Size, own: WorkColumns, times: int) -> Row:
     """Time a resubmission by the first member, in which one work in a hundred is also the last's."""
     theirs = list(spreadsheet.read_works_file(size.listed(size.members - 1).encode()).rows)[: len(own) // 100]
-    works = WorkColumns.of([*theirs, *list(own)[len(theirs) :]])
+    works = WorkColumns.from_rows([*theirs, *list(own)[len(theirs) :]])
     with open_installation(folder, size), db.get_database().sessions() as session:
         packed = [pack_match_keys(works)[0], *session.scalars(sa.select(SubmittedKeys.keys))]
         keys = unpack_match_keys(b"".join(packed)).tolist()

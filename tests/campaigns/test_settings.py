@@ -117,4 +117,6 @@ def test_member_among_recipients_is_reported_before_vote(sqlite_database, tmp_pa
     preview = db.read(
         preview_round, scenario.staff, letter_id=scenario.letter_id, rule="2/3", terms=RoundTerms(DEADLINE)
     )
-    assert "Company 1, Inc." in next(str(item.told) for item in preview.items if item.fix == "addressee")
+    assert "Company 1, Inc." in next(
+        str(item.located_message) for item in preview.items if item.fix == "addressee"
+    )

@@ -104,7 +104,7 @@ def test_database_behind_its_checkpoint_stops_startup_with_a_clear_error(data: P
     if is_newer:
         apply_next_migration(data)
     key = load_or_make_signer(data / "keys/log.seed", "localhost:8000/log")
-    key.remember(sign_checkpoint(key.signer, 1, b"\1" * 32))  # The database lacks this entry.
+    key.save_checkpoint(sign_checkpoint(key.signer, 1, b"\1" * 32))  # The database lacks this entry.
     result = run_command(data, "doctor")
     assert result.returncode == 3, result.stderr
     assert "Restore the latest backup" in result.stderr

@@ -57,7 +57,10 @@ def test_late_joiner_signs_the_original_text_and_addressee_and_counts_once(issue
         issued.run(letters.publish_issue, issue_id=second.id)
     issued.run(letters.publish_issue)
     issued.run(letters.publish_issue, issue_id=second.id)
-    assert [names["en"] for names in issued.get_addenda().backers] == ["Company 0, Inc.", "Company 3, Inc."]
+    assert [names["en"] for names in issued.get_addenda().signatory_names] == [
+        "Company 0, Inc.",
+        "Company 3, Inc.",
+    ]
     scenario.withdraw(3)
     assert issued.get_addenda().total == 3
     with pytest.raises(Conflict, match="the original letter"):
@@ -133,7 +136,7 @@ def test_notice_is_recorded_once_and_cannot_name_a_hidden_member(issued):
         ["correction", "withdrawal"],
     )
     assert (
-        verification.look_up_reference(issued.scenario.staff, issued.letter.reference).sequel.sentences()
+        verification.look_up_reference(issued.scenario.staff, issued.letter.reference).sequel.list_messages()
         == []
     )  # unpublished
 
@@ -159,7 +162,7 @@ def test_name_removal_is_announced_publicly_without_revealing_the_name(app_and_l
     for member in (0, 1, 3):  # already removed, never public, did not sign
         with pytest.raises(Conflict, match="is not named on"):
             issued.run(supplements.withdraw_name, issued.member(member))
-    assert (issued.get_addenda().total, len(issued.get_addenda("addressee").backers)) == (3, 3)
+    assert (issued.get_addenda().total, len(issued.get_addenda("addressee").signatory_names)) == (3, 3)
     issued.scenario.withdraw(0)  # withdrawing does not restore the name
     for path in ("/letters/{}", "/verify/{}", "/letters/{}/press"):
         page = app.test_client().get(path.format(issued.letter.reference)).text

@@ -27,7 +27,7 @@ def test_sql_grouped_tally_equals_per_member_tally(database, make_scenario):
         answers = tally.current_signoffs(session, round_.id, act.at)
         voters = tally.build_voters(get_roll(session, round_.id), answers)
         expected = evaluate_quorum(
-            round_.rule, voters, {key: answer.voice for key, answer in answers.items()}
+            round_.rule, voters, {key: answer.vote_choice for key, answer in answers.items()}
         )
         verdict = tally.get_verdict(session, round_.id, act.at)
         assert verdict.tally == expected.tally
@@ -39,7 +39,7 @@ def test_sql_grouped_tally_equals_per_member_tally(database, make_scenario):
         ]
 
         board = progress.get_campaign_board(session, act, scenario.campaign_id)
-        assert board.sums == progress.BoardTotals.of(board.lines)
+        assert board.sums == progress.BoardTotals.from_lines(board.lines)
         member_ids = tuple(progress.list_board_member_ids(session, act, scenario.campaign_id))
         assert progress.load_board_rows(session, act, board, member_ids) == board.lines
 

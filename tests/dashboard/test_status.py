@@ -193,9 +193,7 @@ def test_polled_page_links_to_the_countersigning_form_instead_of_showing_it(app)
 
 def list_todos(scenario):
     status = db.read(progress.get_campaign_status, scenario.staff, scenario.campaign_id)
-    return [
-        str(item.sentence) for item in db.read(todo.get_campaign_todos, scenario.staff, status).everything
-    ]
+    return [str(item.sentence) for item in db.read(todo.get_campaign_todos, scenario.staff, status).all_items]
 
 
 def test_issued_letter_stays_on_status_while_its_supplement_is_a_todo(app_and_letter):

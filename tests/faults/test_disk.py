@@ -74,7 +74,7 @@ def assert_data_is_intact(installation: FaultyInstallation, uploads: ExhibitUplo
     assert [title for title in uploads.not_kept if title in stored] == []
     key = installation.app.extensions["rensho-log-key"]
     act = system_actor(datetime.now(UTC))
-    assert db.read(lambda session, _act: integrity.verify_log(session, key), act).is_sound
+    assert db.read(lambda session, _act: integrity.verify_log(session, key), act).is_intact
     with installation.database.read.connect() as connection:
         assert connection.scalar(sa.text("PRAGMA integrity_check")) == "ok"
 

@@ -396,7 +396,7 @@ def audit_work(
         broken.append(f"letters have the numbers {numbers}")
     act = system_actor(datetime.now(UTC))
     expected = db.read(lambda session, _act: list(letters.list_registered_digests(session)), act)
-    lost += [f"file {digest}" for digest in expected if not installation.files.sound(digest)]
+    lost += [f"file {digest}" for digest in expected if not installation.files.is_intact(digest)]
     broken += db.read(partial(_find_log_problems, installation=installation, work=work), act)
     return WorkloadAudit(
         tuple(lost), tuple(duplicated), tuple(broken), len(arrived), arrived.total() - len(arrived)

@@ -85,7 +85,8 @@ def render_specimen_certificate():
         ["Confirmed for this act with", "Passkey Nov 3, 2026, 05:00 UTC"],
     ]
     stages = [
-        {"words": words.in_each(("en", "ja")), "at": None, "here": False} for words in STAGE_LABELS.values()
+        {"words": words.render_by_language(("en", "ja")), "at": None, "here": False}
+        for words in STAGE_LABELS.values()
     ]
     stages[0] |= {"at": at, "here": True}
     record["counted"] = COUNTED | {
@@ -95,7 +96,7 @@ def render_specimen_certificate():
         "territories": {"works": {"JP": 5, "US": 2, "SG": 1}, "worldwide": 3, "members": {"JP": 11, "FR": 1}},
         "stages": stages,
         "timeline": [
-            {"words": msg(text, n=1).in_each(("en", "ja")), "at": at}
+            {"words": msg(text, n=1).render_by_language(("en", "ja")), "at": at}
             for text in ("Campaign created", "Vote %(n)s opened")
         ],
     }

@@ -163,7 +163,7 @@ def test_worker_purges_each_kind_of_data_after_configured_period(app):
             counts = [
                 session.scalar(sa.select(sa.func.count(item.id))) for item in (SignInSession, AccountEvent)
             ]
-        return [*counts, installation.passing.sound(file)]
+        return [*counts, installation.passing.is_intact(file)]
 
     db.run(insert_old_rows, system_actor(now))
     assert remaining_after_purge(files=11) == [1, 1, True]

@@ -371,7 +371,7 @@ def test_review_warns_and_sending_invites_when_a_setting_needs_accounts(app, let
     configure(**{setting: True})
     terms = signoffs.RoundTerms(letter.staff.at + timedelta(days=7))
     checks = db.read(sending.check_review, letter.staff, review=letter.review(), rule="1", terms=terms)
-    assert any(warning in check.told.render("en") for check in checks)
+    assert any(warning in check.located_message.render("en") for check in checks)
     letter.send()
     assert [role in str(roles) for roles in letter.column("SELECT roles FROM invitation")] == [True, True]
     assert Visitor(app).follow("Set up your account").status == 200

@@ -81,7 +81,7 @@ def test_every_invalid_signer_line_is_reported(office):
     lines = "Delta, A, a@x.example\nNova, B, b@x.example\nNOVA Ltd, C, c@x.example\nOrbit, D, d@\nE\u202e, E, e@x.example"
     with pytest.raises(ValidationError) as raised:
         office.send(lines)
-    assert [str(problem.place) for problem in raised.value.problems] == [f"Line {n}" for n in (1, 3, 4, 5)]
+    assert [str(problem.location) for problem in raised.value.problems] == [f"Line {n}" for n in (1, 3, 4, 5)]
 
 
 def test_rule_can_name_company_that_is_not_yet_a_member(office):

@@ -46,7 +46,7 @@ def test_signer_line_is_parsed_in_common_formats(text, company):
 )
 def test_unparsable_signer_line_is_reported_with_line_number(line):
     signers, (error,) = parse_signers(f"Beta, Bo, bo@beta.example\n\n{line}")
-    assert (len(signers), str(error.place)) == (1, "Line 3")
+    assert (len(signers), str(error.location)) == (1, "Line 3")
 
 
 def test_company_names_match_regardless_of_case_width_and_legal_form():

@@ -122,7 +122,7 @@ def test_concurrent_freeze_and_withdrawal_are_serialized(scenario):
     )
     frozen = [result for result in results if isinstance(result, signoffs.IssuanceSnapshot)]
     withdrawn = [result.signoff for result in results if isinstance(result, signoffs.ReceiptView)]
-    in_time = [result for result in withdrawn if not result.after_number]
+    in_time = [result for result in withdrawn if not result.is_after_numbering]
     assert bool(frozen) != bool(in_time)  # either the letter was reserved, or somebody withdrew before
     if frozen:
         assert frozen[0] == frozen[-1]

@@ -82,13 +82,13 @@ def test_round_without_minimum_needs_one_signature_and_reports_no_milestone(scen
     with pytest.raises(Conflict, match="1 more signature"):
         db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     (accepted,) = scenario.support("Ink Society")
-    assert get_verdict(scenario).certain
+    assert get_verdict(scenario).is_certain
     assert db.read(progress.list_rounds_to_report, scenario.staff) == ()
     db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
     without = (scenario.round.id, {accepted.member_id}, AT)
     assert not db.read(lambda session, _act: tally.is_quorum_met_without(session, *without), scenario.staff)
     void(scenario, accepted)
-    assert scenario.now().sent_back
+    assert scenario.now().was_returned
 
 
 def test_round_without_minimum_lapses_if_nobody_signs(scenario):

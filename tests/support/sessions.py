@@ -40,7 +40,7 @@ APP_SECRET = "JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP"
 def ensure_authenticator(person_id: str) -> None:
     """Enrol an authenticator app for the user, unless they already have a second factor."""
     actor = system_actor(datetime.now(UTC))
-    if not db.read(lambda session, _act: mfa.enrolled_factors(session, person_id).has_second, actor):
+    if not db.read(lambda session, _act: mfa.enrolled_factors(session, person_id).has_second_factor, actor):
         db.run(identity.store_totp_secret, actor, person_id=person_id, secret=APP_SECRET)
 
 

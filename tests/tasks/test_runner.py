@@ -32,7 +32,7 @@ pytestmark = pytest.mark.both_databases
 def test_task_runs_as_its_owner_and_gives_a_message_file_and_next_link(scenario):
     task_id = scenario.enqueue(scenario.owner)
     task = scenario.get_task(scenario.owner, task_id)
-    assert (task.state, task.percent, task.is_open, task.left) == (TaskState.waiting, 0, True, None)
+    assert (task.state, task.percent, task.is_open, task.time_left) == (TaskState.waiting, 0, True, None)
     scenario.worker().drain(time_after(seconds=1))
     task = scenario.get_task(scenario.owner, task_id)
     assert (task.state, task.percent, str(task.said)) == (TaskState.done, 100, "3 works exported.")
@@ -97,8 +97,8 @@ def test_task_progress_is_saved_at_most_once_a_second_with_the_time_left(scenari
     assert 24 <= len({view.progressed_at for view in snapshots}) <= 26
     assert [view.percent for view in snapshots] == sorted(view.percent for view in snapshots)
     assert snapshots[-1].percent > 90
-    assert str(snapshots[50].left) == "less than a minute"
-    assert snapshots[2].left is None  # too soon to know
+    assert str(snapshots[50].time_left) == "less than a minute"
+    assert snapshots[2].time_left is None  # too soon to know
 
 
 @pytest.mark.parametrize("error", [Conflict(msg("Somebody else did something.")), DatabaseBusyError()])
@@ -351,12 +351,12 @@ def test_task_file_is_deleted_after_the_retention_period(scenario):
     )
     assert db.read(tasks.has_expired_tasks, day_eight, kept=week)
     tasks.clean_up_tasks(day_eight, scenario.files, kept=2 * week)
-    assert scenario.files.sound(db.read(tasks.get_task_file, day_eight, errand_id=task_id).digest)
+    assert scenario.files.is_intact(db.read(tasks.get_task_file, day_eight, errand_id=task_id).digest)
     tasks.clean_up_tasks(day_eight, scenario.files, kept=week)
-    assert not scenario.files.sound(file.digest)
+    assert not scenario.files.is_intact(file.digest)
     with pytest.raises(NotFound, match="file has expired"):
         db.read(tasks.get_task_file, day_eight, errand_id=task_id)
-    assert scenario.files.sound(scenario.files.put(b"given"))  # Another task still needs this file.
+    assert scenario.files.is_intact(scenario.files.put(b"given"))  # Another task still needs this file.
     tasks.clean_up_tasks(replace(scenario.owner, at=time_after(days=31)), scenario.files, kept=week)
     assert [view.id for view in db.read(tasks.list_own_tasks, scenario.owner)] == [later_id]
 
@@ -396,7 +396,7 @@ def test_task_of_a_killed_worker_restarts_and_finishes_once(scenario, database, 
     process.join(20)
     task = scenario.get_task(scenario.owner, task_id)
     assert (task.state, task.done > 0) == (TaskState.running, True)
-    assert task.is_quiet(time_after(minutes=5))
+    assert task.is_stalled(time_after(minutes=5))
     worker = scenario.worker()
     worker.drain(time_after(seconds=30))
     assert scenario.get_task(scenario.owner, task_id).state is TaskState.running  # its lease has not ended
@@ -422,4 +422,4 @@ def test_removing_a_missing_file_from_the_store_is_not_an_error(tmp_path):
     digest = store.put(b"x")
     store.remove(digest)
     store.remove(digest)
-    assert not store.sound(digest)
+    assert not store.is_intact(digest)

@@ -80,7 +80,7 @@ def test_baseline_is_small_and_has_no_local_paths(baseline):
     scope="session",
 )
 def test_stored_receipt_verifies_after_translations_change(baseline, kind, language):
-    assert verify_receipt_pdf(*read_receipt(baseline, f"{kind}.{language}.pdf")).holds
+    assert verify_receipt_pdf(*read_receipt(baseline, f"{kind}.{language}.pdf")).is_valid
 
 
 @pytest.mark.parametrize("baseline", ["8d64eb5a"], indirect=True)
@@ -97,21 +97,21 @@ def test_receipt_is_not_checked_if_this_installation_compresses_differently(base
     assert (result.returncode, result.stdout.count("  ok ")) == (3, 4)
     assert "could not be checked" in result.stdout
     forged = verify_receipt_pdf(data, {**proof, "text": {}}, vkey)
-    assert (forged.holds, forged.finished) == (False, True)
+    assert (forged.is_valid, forged.finished) == (False, True)
 
 
 def test_receipt_verifies_without_its_ui_language(baseline, monkeypatch):
     monkeypatch.setattr("portal.signoffs.receipts.pdf_verification.LANGUAGES", ("en",))
-    assert verify_receipt_pdf(*read_receipt(baseline, "abstain.ja.pdf")).holds
+    assert verify_receipt_pdf(*read_receipt(baseline, "abstain.ja.pdf")).is_valid
 
 
 @pytest.mark.parametrize("baseline", ["cbf6230"], indirect=True)
 def test_unversioned_receipt_in_a_third_language_needs_the_operators_catalogue(baseline, monkeypatch):
     receipt = read_receipt(baseline, "third-language.pdf")
-    assert not verify_receipt_pdf(*receipt).holds
+    assert not verify_receipt_pdf(*receipt).is_valid
     monkeypatch.setattr("portal.core.i18n.messages.load_catalogue", PrefixCatalogue)
     monkeypatch.setattr("portal.signoffs.receipts.pdf_verification.LANGUAGES", ("en", "de", "ja"))
-    assert verify_receipt_pdf(*receipt).holds
+    assert verify_receipt_pdf(*receipt).is_valid
 
 
 @pytest.mark.usefixtures("garbled_wording")
@@ -126,8 +126,8 @@ def test_a_new_layout_prints_new_receipts_and_old_ones_still_verify(baseline, mo
     layout = ReceiptLayout(lambda _proof, language: f"new layout in {language}".encode(), ("en", "de"))
     monkeypatch.setitem(pdf.LAYOUTS, max(pdf.LAYOUTS) + 1, layout)
     assert render_receipt_pdf(proof, "de") == b"new layout in de"
-    assert verify_receipt_pdf(b"new layout in de", proof, vkey).holds
-    assert verify_receipt_pdf(old_pdf, proof, vkey).holds
+    assert verify_receipt_pdf(b"new layout in de", proof, vkey).is_valid
+    assert verify_receipt_pdf(old_pdf, proof, vkey).is_valid
 
 
 @pytest.mark.usefixtures("garbled_wording")
@@ -136,7 +136,7 @@ def test_stored_letter_renders_identically_after_translations_change(baseline, e
     pdf = SealedPdf((baseline.snapshot / "downloads" / f"letter.{edition}.pdf").read_bytes())
     files = pdf.embedded_files()
     record = json.loads(files[f"record.{edition}.json"])
-    pictures = pdf.pictures(frozenset(picture["drawn"] for picture in images.iter_image_refs(record)))
+    pictures = pdf.read_images(frozenset(picture["drawn"] for picture in images.iter_image_refs(record)))
     assert pdf.differs_from(render_letter_pdf(record, files[f"schedule.{edition}.csv"], pictures)) is None
 
 

@@ -82,7 +82,7 @@ HALF = share_answer("1/2")
 def test_claim_state_and_owners_follow_from_members_answers(answers, state, owners):
     finding = resolve_claim(answers)
     assert (finding.state, "".join(sorted(finding.owners))) == (state, owners)
-    assert finding.settled is (state not in {ClaimState.waits, ClaimState.excess})
+    assert finding.is_resolved is (state not in {ClaimState.waits, ClaimState.excess})
 
 
 @pytest.mark.parametrize(
@@ -203,4 +203,4 @@ def test_default_claim_answer_is_derived_from_listed_row():
         since="2012",
         until="2030",
     )
-    assert ClaimAnswer.of(row) == share_answer("1/3", [WorkRight.adaptation], ["JP"], "2012", "2030")
+    assert ClaimAnswer.from_row(row) == share_answer("1/3", [WorkRight.adaptation], ["JP"], "2012", "2030")

@@ -150,7 +150,7 @@ def test_json_export_reproduces_submission_digest(database):
 def test_csv_and_xlsx_exports_escape_formulas_in_every_field():
     formula = "=1+1"
     texts = ("title", "title_ja", "title_en", "romanised", "reading", "url", "code", "notice", "reservation")
-    rows = WorkColumns.of(
+    rows = WorkColumns.from_rows(
         [
             WorkRow(
                 **dict.fromkeys(texts, formula),

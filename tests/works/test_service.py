@@ -74,7 +74,11 @@ def test_nothing_is_stored_in_the_list_before_the_preview_is_confirmed(scenario)
     assert [row.title for row in preview.sample] == ["Mist", "Salt"]
     assert [(p.line, p.column) for p in preview.problems] == [(3, "Rights from")]
     assert "20x1" in preview.problems[0].sentence.render("en")
-    assert preview.mapping.taken == (("Title", "title"), ("Kind", "kind"), ("Rights from", "since"))
+    assert preview.mapping.imported_columns == (
+        ("Title", "title"),
+        ("Kind", "kind"),
+        ("Rights from", "since"),
+    )
     assert db.run(works.confirm_upload, scenario.one, **scenario.scope(scenario.one), shown=saved.id) == 2
     view = scenario.list(scenario.one)
     assert (view.count, view.version, view.upload) == (2, 1, None)

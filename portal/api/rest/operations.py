@@ -49,7 +49,7 @@ class Operation:
     counted: Callable[[Actor], None] | None = None
 
     @cached_property
-    def takes(self) -> Mapping[str, Any]:
+    def parameter_types(self) -> Mapping[str, Any]:
         """The function's type annotations, by parameter name."""
         return get_type_hints(self.function, include_extras=True)
 
@@ -60,20 +60,20 @@ class Operation:
     @cached_property
     def parts(self) -> Mapping[str, TypeAdapter[str]]:
         """The validators of the path parameters, by name."""
-        return {name: TypeAdapter(self.takes[name]) for name in re.findall(r"\{(\w+)\}", self.path)}
+        return {name: TypeAdapter(self.parameter_types[name]) for name in re.findall(r"\{(\w+)\}", self.path)}
 
     @property
     def body(self) -> type[RequestModel] | None:
-        return self.takes.get("body")
+        return self.parameter_types.get("body")
 
     @property
     def paging(self) -> type[Paging] | None:
-        return self.takes.get("paging")
+        return self.parameter_types.get("paging")
 
     @property
     def answer(self) -> type[ResponseModel] | None:
         """The response schema, or None if the response is a file or empty."""
-        result = self.takes["return"]
+        result = self.parameter_types["return"]
         return result if issubclass(result, ResponseModel) else None
 
     @property
@@ -92,7 +92,7 @@ class Operation:
     @property
     def edits(self) -> bool:
         """Whether the operation requires ``If-Match``."""
-        return "if_match" in self.takes
+        return "if_match" in self.parameter_types
 
     @property
     def status(self) -> int:
@@ -108,7 +108,7 @@ class OperationGroup:
     title: LazyMessage
     operations: list[Operation] = field(default_factory=list)
 
-    def at(self, address: str, scope: Scope | None, summary: LazyMessage, **more: Any) -> Callable[[F], F]:
+    def route(self, address: str, scope: Scope | None, summary: LazyMessage, **more: Any) -> Callable[[F], F]:
         """Declare an operation at *address*, such as ``GET /members/{member_id}``.
 
         *more* is passed to `Operation`.

@@ -149,9 +149,9 @@ class Paging(RequestModel):
 
     def page(self, items: Iterable[S], key: Callable[[Any], str] = lambda item: item.id) -> Page[S]:
         """Sort a complete list by *key* and return the requested page."""
-        return self.cut(sorted((item for item in items if key(item) > self.cursor), key=key), key)
+        return self.build_page(sorted((item for item in items if key(item) > self.cursor), key=key), key)
 
-    def cut(self, rest: list[S], key: Callable[[S], str]) -> Page[S]:
+    def build_page(self, rest: list[S], key: Callable[[S], str]) -> Page[S]:
         """Return the first page of *rest*, which must exceed ``limit`` items if another page follows."""
         following = key(rest[self.limit - 1]) if len(rest) > self.limit else None
         return Page.model_construct(items=rest[: self.limit], next_cursor=following)
@@ -165,7 +165,7 @@ class Counting(Paging):
     ] = ""
 
     @property
-    def first(self) -> int:
+    def first_number(self) -> int:
         """The lowest item number requested."""
         return int(self.cursor) + 1 if self.cursor else 0
 

@@ -203,25 +203,25 @@ def _serialize_campaign(view: campaigns.CampaignView) -> Campaign:
     return Campaign.of(view, addressee=texts | lists | details)
 
 
-@api.at("GET /campaigns", READ, msg("List campaigns"))
+@api.route("GET /campaigns", READ, msg("List campaigns"))
 def list_campaigns(session: Session, act: Actor, paging: Paging) -> Page[Campaign]:
     """List the campaigns, oldest first."""
     return paging.page(map(_serialize_campaign, campaigns.list_campaigns(session, act)))
 
 
-@api.at("POST /campaigns", WRITE, msg("Create a campaign"), creates="/campaigns/{id}")
+@api.route("POST /campaigns", WRITE, msg("Create a campaign"), creates="/campaigns/{id}")
 def create_campaign(session: Session, act: Actor, body: CampaignEntry) -> Campaign:
     """Create a campaign at the quiet outreach stage. Members are not notified yet."""
     return _serialize_campaign(campaigns.create_campaign(session, act, **body.values()))
 
 
-@api.at("GET /campaigns/{campaign_id}", READ, msg("Get a campaign"))
+@api.route("GET /campaigns/{campaign_id}", READ, msg("Get a campaign"))
 def get_campaign(session: Session, act: Actor, campaign_id: Id) -> Campaign:
     """Return a campaign with its addressee and stage."""
     return _serialize_campaign(campaigns.get_campaign(session, act, campaign_id))
 
 
-@api.at("PUT /campaigns/{campaign_id}", WRITE, msg("Update a campaign"))
+@api.route("PUT /campaigns/{campaign_id}", WRITE, msg("Update a campaign"))
 def edit_campaign(
     session: Session, act: Actor, campaign_id: Id, body: CampaignEntry, if_match: IfMatch
 ) -> Campaign:
@@ -233,7 +233,7 @@ def edit_campaign(
     )
 
 
-@api.at("POST /campaigns/{campaign_id}/stage", WRITE, msg("Change a campaign’s stage"))
+@api.route("POST /campaigns/{campaign_id}/stage", WRITE, msg("Change a campaign’s stage"))
 def move_stage(session: Session, act: Actor, campaign_id: Id, body: StageMove) -> Campaign:
     """Change the campaign's stage. Returns 409 if the transition is not allowed."""
     return _serialize_campaign(
@@ -241,7 +241,7 @@ def move_stage(session: Session, act: Actor, campaign_id: Id, body: StageMove) -
     )
 
 
-@api.at("GET /campaigns/{campaign_id}/participants", READ, msg("List invited members"))
+@api.route("GET /campaigns/{campaign_id}/participants", READ, msg("List invited members"))
 def list_participants(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Participant]:
     """List the invited members and their answers."""
     require_permission(act, Permission.board_read)
@@ -254,7 +254,7 @@ def list_participants(session: Session, act: Actor, campaign_id: Id, paging: Pag
     return paging.page(items, lambda participant: participant.member_id)
 
 
-@api.at("POST /campaigns/{campaign_id}/participants", WRITE, msg("Invite members to take part"))
+@api.route("POST /campaigns/{campaign_id}/participants", WRITE, msg("Invite members to take part"))
 def ask_members(session: Session, act: Actor, campaign_id: Id, body: Asking) -> Asked:
     """Invite members and email their users. Members that were already invited are skipped."""
     if set(body.member_ids) - members.load_members(session, body.member_ids).keys():
@@ -264,13 +264,13 @@ def ask_members(session: Session, act: Actor, campaign_id: Id, body: Asking) -> 
     )
 
 
-@api.at("GET /campaigns/{campaign_id}/exhibits", READ, msg("List exhibits"))
+@api.route("GET /campaigns/{campaign_id}/exhibits", READ, msg("List exhibits"))
 def list_exhibits(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Exhibit]:
     """List the exhibits in the order in which they were added."""
     return paging.page(map(Exhibit.of, evidence.list_exhibits(session, act, campaign_id=campaign_id)))
 
 
-@api.at(
+@api.route(
     "POST /campaigns/{campaign_id}/exhibits",
     WRITE,
     msg("Add exhibit"),
@@ -287,13 +287,13 @@ def add_exhibit(
     )
 
 
-@api.at("GET /exhibits/{exhibit_id}", READ, msg("Get an exhibit"))
+@api.route("GET /exhibits/{exhibit_id}", READ, msg("Get an exhibit"))
 def get_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Exhibit:
     """Return an exhibit's details, without its file."""
     return Exhibit.of(evidence.get_exhibit(session, act, exhibit_id=exhibit_id))
 
 
-@api.at("PATCH /exhibits/{exhibit_id}", WRITE, msg("Update an exhibit"))
+@api.route("PATCH /exhibits/{exhibit_id}", WRITE, msg("Update an exhibit"))
 def edit_exhibit(
     session: Session, act: Actor, exhibit_id: Id, body: ExhibitChange, if_match: IfMatch
 ) -> Exhibit:
@@ -304,13 +304,13 @@ def edit_exhibit(
     return Exhibit.of(evidence.edit_exhibit(session, act, exhibit_id=exhibit_id, **body.model_dump()))
 
 
-@api.at("DELETE /exhibits/{exhibit_id}", WRITE, msg("Remove an exhibit"))
+@api.route("DELETE /exhibits/{exhibit_id}", WRITE, msg("Remove an exhibit"))
 def remove_exhibit(session: Session, act: Actor, exhibit_id: Id) -> None:
     """Remove an exhibit. Its number is not reused. Votes that have opened and issued letters keep it."""
     evidence.remove_exhibit(session, act, exhibit_id=exhibit_id)
 
 
-@api.at("GET /exhibits/{exhibit_id}/file", READ, msg("Download an exhibit file"))
+@api.route("GET /exhibits/{exhibit_id}/file", READ, msg("Download an exhibit file"))
 def download_exhibit(session: Session, act: Actor, exhibit_id: Id) -> Download:
     """Download the exhibit's file exactly as it was uploaded."""
     view = evidence.get_exhibit(session, act, exhibit_id=exhibit_id)

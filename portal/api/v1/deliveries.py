@@ -192,7 +192,7 @@ def _store_attachment(upload: Upload | None, house: Installation) -> corresponde
     return correspondence.Attachment(upload.safe_name, house.files.put(upload.read())) if upload else None
 
 
-@api.at("GET /campaigns/{campaign_id}/deliveries", READ, msg("List deliveries"))
+@api.route("GET /campaigns/{campaign_id}/deliveries", READ, msg("List deliveries"))
 def list_deliveries(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Delivery]:
@@ -201,7 +201,7 @@ def list_deliveries(
     return paging.page(Delivery.of(delivery) for issue in issues for delivery in issue.deliveries)
 
 
-@api.at("GET /issues/{issue_id}/deliveries", READ, msg("List a letter’s deliveries"))
+@api.route("GET /issues/{issue_id}/deliveries", READ, msg("List a letter’s deliveries"))
 def list_letter_deliveries(
     session: Session, act: Actor, issue_id: Id, paging: Paging, house: Installation
 ) -> Page[Delivery]:
@@ -211,7 +211,7 @@ def list_letter_deliveries(
     return paging.page(map(Delivery.of, letter.deliveries))
 
 
-@api.at("POST /issues/{issue_id}/send", SEND, msg("Send to recipient"))
+@api.route("POST /issues/{issue_id}/send", SEND, msg("Send to recipient"))
 def send_to_recipient(
     session: Session, act: Actor, issue_id: Id, body: OutgoingLetter, house: Installation
 ) -> SentEmail:
@@ -227,7 +227,7 @@ def send_to_recipient(
     return SentEmail(deliveries=[*map(Delivery.of, sent)])
 
 
-@api.at(
+@api.route(
     "POST /issues/{issue_id}/sent",
     SEND,
     msg("Record a letter sent another way"),
@@ -244,19 +244,19 @@ def record_delivery(
     return Delivery.of(correspondence.record_delivery(session, act, issue_id=issue_id, sent=sent))
 
 
-@api.at("POST /issues/{issue_id}/deliveries", WRITE, msg("Prepare delivery"), creates="/deliveries/{id}")
+@api.route("POST /issues/{issue_id}/deliveries", WRITE, msg("Prepare delivery"), creates="/deliveries/{id}")
 def prepare_delivery(session: Session, act: Actor, issue_id: Id, body: Preparing) -> Delivery:
     """Record a planned delivery, without sending anything. Returns 409 until the letter is sealed."""
     return Delivery.of(correspondence.prepare_delivery(session, act, issue_id=issue_id, **body.model_dump()))
 
 
-@api.at("GET /deliveries/{delivery_id}", READ, msg("Get a delivery"))
+@api.route("GET /deliveries/{delivery_id}", READ, msg("Get a delivery"))
 def get_delivery(session: Session, act: Actor, delivery_id: Id) -> Delivery:
     """Return a delivery, including the digest of its proof."""
     return Delivery.of(correspondence.get_delivery(session, act, delivery_id=delivery_id))
 
 
-@api.at(
+@api.route(
     "POST /deliveries/{delivery_id}/dispatch",
     WRITE,
     msg("Mark a delivery as sent"),
@@ -271,7 +271,7 @@ def dispatch_delivery(
     return Delivery.of(correspondence.dispatch_delivery(session, act, delivery_id=delivery_id, **values))
 
 
-@api.at(
+@api.route(
     "POST /deliveries/{delivery_id}/confirm",
     WRITE,
     msg("Mark a delivery as received"),
@@ -288,7 +288,7 @@ def confirm_delivery(
     )
 
 
-@api.at("POST /deliveries/{delivery_id}/fail", WRITE, msg("Mark a delivery as failed"))
+@api.route("POST /deliveries/{delivery_id}/fail", WRITE, msg("Mark a delivery as failed"))
 def fail_delivery(session: Session, act: Actor, delivery_id: Id, body: Failing) -> Delivery:
     """Mark a delivery as failed. To try again, prepare a new delivery."""
     return Delivery.of(
@@ -296,7 +296,7 @@ def fail_delivery(session: Session, act: Actor, delivery_id: Id, body: Failing) 
     )
 
 
-@api.at("GET /campaigns/{campaign_id}/responses", READ, msg("List responses"))
+@api.route("GET /campaigns/{campaign_id}/responses", READ, msg("List responses"))
 def list_responses(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[LetterResponse]:
@@ -305,7 +305,7 @@ def list_responses(
     return paging.page(LetterResponse.of(response) for issue in issues for response in issue.responses)
 
 
-@api.at(
+@api.route(
     "POST /issues/{issue_id}/responses",
     WRITE,
     msg("Record response"),
@@ -327,13 +327,13 @@ def record_response(
     return LetterResponse.of(correspondence.record_response(session, act, issue_id=issue_id, **values))
 
 
-@api.at("GET /responses/{response_id}", READ, msg("Get a response"))
+@api.route("GET /responses/{response_id}", READ, msg("Get a response"))
 def get_response(session: Session, act: Actor, response_id: Id) -> LetterResponse:
     """Return a response, including the digest of its file."""
     return LetterResponse.of(correspondence.get_response(session, act, response_id=response_id))
 
 
-@api.at("GET /campaigns/{campaign_id}/demands", READ, msg("List demands and their statuses"))
+@api.route("GET /campaigns/{campaign_id}/demands", READ, msg("List demands and their statuses"))
 def list_demands(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Demand]:
@@ -347,7 +347,7 @@ def list_demands(
     return paging.page(demands, lambda demand: f"{demand.issue_id}-{demand.number:04}")
 
 
-@api.at("GET /campaigns/{campaign_id}/inquiries", READ, msg("List members’ enquiries"))
+@api.route("GET /campaigns/{campaign_id}/inquiries", READ, msg("List members’ enquiries"))
 def list_inquiries(
     session: Session, act: Actor, campaign_id: Id, paging: Paging, house: Installation
 ) -> Page[Inquiry]:

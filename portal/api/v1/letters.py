@@ -296,13 +296,13 @@ def _serialize_revision(view: drafting.RevisionView) -> RevisionText:
     return RevisionText.of(view, document=view.document.as_json())
 
 
-@api.at("GET /campaigns/{campaign_id}/drafts", READ, msg("List drafts"))
+@api.route("GET /campaigns/{campaign_id}/drafts", READ, msg("List drafts"))
 def list_drafts(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Draft]:
     """List the drafts, including issued and abandoned ones."""
     return paging.page(map(Draft.of, drafting.list_letters(session, act, campaign_id=campaign_id)))
 
 
-@api.at("POST /campaigns/{campaign_id}/drafts", WRITE, msg("Create a draft"), creates="/drafts/{id}")
+@api.route("POST /campaigns/{campaign_id}/drafts", WRITE, msg("Create a draft"), creates="/drafts/{id}")
 def create_draft(
     session: Session, act: Actor, campaign_id: Id, body: Briefing, house: Installation | None = None
 ) -> NewDraft:
@@ -328,19 +328,19 @@ def create_draft(
     )
 
 
-@api.at("GET /drafts/{letter_id}", READ, msg("Get a draft"))
+@api.route("GET /drafts/{letter_id}", READ, msg("Get a draft"))
 def get_draft(session: Session, act: Actor, letter_id: Id) -> Draft:
     """Return a draft's details, without its text."""
     return Draft.of(drafting.get_letter(session, act, letter_id=letter_id))
 
 
-@api.at("GET /drafts/{letter_id}/text", READ, msg("Get the working copy"))
+@api.route("GET /drafts/{letter_id}/text", READ, msg("Get the working copy"))
 def get_text(session: Session, act: Actor, letter_id: Id) -> WorkingCopy:
     """Return the working copy. Requires a seat that may edit it."""
     return _serialize_working_copy(working_copy.get_working_copy(session, act, letter_id=letter_id))
 
 
-@api.at("PUT /drafts/{letter_id}/text", WRITE, msg("Update the working copy"))
+@api.route("PUT /drafts/{letter_id}/text", WRITE, msg("Update the working copy"))
 def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_match: IfMatch) -> WorkingCopy:
     """Save the working copy. The text is validated when it is published."""
     drafting.lock_letter(session, letter_id)
@@ -355,13 +355,13 @@ def edit_text(session: Session, act: Actor, letter_id: Id, body: Rewording, if_m
     )
 
 
-@api.at("GET /drafts/{letter_id}/revisions", READ, msg("List revisions"))
+@api.route("GET /drafts/{letter_id}/revisions", READ, msg("List revisions"))
 def list_revisions(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Revision]:
     """List the revisions, oldest first."""
     return paging.page(map(Revision.of, drafting.get_letter(session, act, letter_id=letter_id).revisions))
 
 
-@api.at("POST /drafts/{letter_id}/revisions", WRITE, msg("Publish revision"), creates="/revisions/{id}")
+@api.route("POST /drafts/{letter_id}/revisions", WRITE, msg("Publish revision"), creates="/revisions/{id}")
 def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishing) -> RevisionText:
     """Publish a material revision, which ends any open vote.
 
@@ -374,13 +374,13 @@ def publish_revision(session: Session, act: Actor, letter_id: Id, body: Publishi
     )
 
 
-@api.at("GET /revisions/{revision_id}", READ, msg("Get a revision"))
+@api.route("GET /revisions/{revision_id}", READ, msg("Get a revision"))
 def get_revision(session: Session, act: Actor, revision_id: Id) -> RevisionText:
     """Return a revision in all of its languages."""
     return _serialize_revision(drafting.get_revision(session, act, revision_id=revision_id))
 
 
-@api.at("GET /drafts/{letter_id}/comments", READ, msg("List comments"))
+@api.route("GET /drafts/{letter_id}/comments", READ, msg("List comments"))
 def list_comments(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Comment]:
     """List the comments on all revisions that the token's seat is allowed to read."""
     latest = drafting.get_letter(session, act, letter_id=letter_id).latest
@@ -392,7 +392,7 @@ def list_comments(session: Session, act: Actor, letter_id: Id, paging: Paging) -
     )
 
 
-@api.at("GET /drafts/{letter_id}/proposals", READ, msg("List proposals"))
+@api.route("GET /drafts/{letter_id}/proposals", READ, msg("List proposals"))
 def list_proposals(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[Proposal]:
     """List the proposals for all revisions that the token's seat is allowed to read."""
     latest = drafting.get_letter(session, act, letter_id=letter_id).latest
@@ -403,7 +403,7 @@ def list_proposals(session: Session, act: Actor, letter_id: Id, paging: Paging) 
     )
 
 
-@api.at("GET /clauses", READ, msg("List clauses"))
+@api.route("GET /clauses", READ, msg("List clauses"))
 def list_clauses(session: Session, act: Actor, paging: Paging) -> Page[Clause]:
     """List the built-in clauses and the association's own, in a stable but arbitrary order."""
     clauses = (
@@ -419,7 +419,7 @@ def list_clauses(session: Session, act: Actor, paging: Paging) -> Page[Clause]:
     )  # Not every clause id is a valid cursor.
 
 
-@api.at("GET /campaigns/{campaign_id}/issues", READ, msg("List issued letters"))
+@api.route("GET /campaigns/{campaign_id}/issues", READ, msg("List issued letters"))
 def list_issues(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Issue]:
     """List the issued letters, published or not."""
     require_permission(act, Permission.record_read)
@@ -427,13 +427,13 @@ def list_issues(session: Session, act: Actor, campaign_id: Id, paging: Paging) -
     return paging.page(map(Issue.of, issues))
 
 
-@api.at("GET /issues/{issue_id}", READ, msg("Get an issued letter"))
+@api.route("GET /issues/{issue_id}", READ, msg("Get an issued letter"))
 def get_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
     """Return an issued letter. It has editions once it is sealed."""
     return Issue.of(letters.get_issue(session, act, issue_id))
 
 
-@api.at("GET /issues/{issue_id}/editions/{edition}", READ, msg("Download a sealed PDF"))
+@api.route("GET /issues/{issue_id}/editions/{edition}", READ, msg("Download a sealed PDF"))
 def download_edition(
     session: Session, act: Actor, issue_id: Id, edition: Literal["addressee", "public"]
 ) -> Download:
@@ -442,7 +442,7 @@ def download_edition(
     return Download(f"{projection['reference']}.{edition}.pdf", view.file_digest)
 
 
-@api.at("POST /issues/{issue_id}/publish", WRITE, msg("Publish an issued letter"))
+@api.route("POST /issues/{issue_id}/publish", WRITE, msg("Publish an issued letter"))
 def publish_issue(session: Session, act: Actor, issue_id: Id) -> Issue:
     """Publish the public edition permanently. Returns 409 while the letter is under embargo."""
     return Issue.of(letters.publish_issue(session, act, issue_id=issue_id))

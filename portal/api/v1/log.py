@@ -80,20 +80,24 @@ class Checkpoint(ResponseModel):
     gaps: list[Gap] = Field(default_factory=list)
 
 
-@api.at("GET /log/entries", Scope.log_read, msg("List log entries"))
+@api.route("GET /log/entries", Scope.log_read, msg("List log entries"))
 def list_log(session: Session, act: Actor, paging: Counting) -> Page[LogEntry]:
     """List the entries, oldest first and without gaps.
 
     To follow the log, pass the last position seen as `cursor`.
     """
     size = log.get_log_size(session)
-    end = min(size, paging.first + paging.limit)
-    entries = reversed(log.list_log_entries(session, act, before=end, limit=end - paging.first))
-    items = [LogEntry.of(entry, leaf=entry.leaf.hex()) for entry in entries if entry.position >= paging.first]
+    end = min(size, paging.first_number + paging.limit)
+    entries = reversed(log.list_log_entries(session, act, before=end, limit=end - paging.first_number))
+    items = [
+        LogEntry.of(entry, leaf=entry.leaf.hex())
+        for entry in entries
+        if entry.position >= paging.first_number
+    ]
     return Page[LogEntry](items=items, next_cursor=str(end - 1) if end < size else None)
 
 
-@api.at("GET /log/checkpoint", None, msg("Get the latest checkpoint"))
+@api.route("GET /log/checkpoint", None, msg("Get the latest checkpoint"))
 def get_checkpoint(session: Session, _act: Actor, house: Installation) -> Checkpoint:
     """Return the latest checkpoint. Returns 404 if none has been signed yet."""
     signed = log.get_latest_checkpoint(session)
@@ -108,8 +112,8 @@ def get_checkpoint(session: Session, _act: Actor, house: Installation) -> Checkp
     )
 
 
-@api.at("GET /messages", Scope.log_read, msg("List emails"))
+@api.route("GET /messages", Scope.log_read, msg("List emails"))
 def list_messages(session: Session, act: Actor, paging: Paging) -> Page[Message]:
     """List the portal's email messages, oldest first."""
     messages = outbox.list_messages_after(session, act, after=paging.cursor, limit=paging.limit + 1)
-    return paging.cut([Message.of(message) for message in messages], lambda message: message.id)
+    return paging.build_page([Message.of(message) for message in messages], lambda message: message.id)

@@ -203,26 +203,26 @@ def _serialize_invitation(view: members.InvitationView) -> Invitation:
     return Invitation.of(view, roles=sorted(view.roles))
 
 
-@api.at("GET /members", READ, msg("List members"))
+@api.route("GET /members", READ, msg("List members"))
 def list_members(session: Session, act: Actor, paging: Paging) -> Page[Member]:
     """List the members, excluding those that have left."""
     return paging.page(map(_serialize_member, members.list_members(session, act)))
 
 
-@api.at("POST /members", WRITE, msg("Create a member"), creates="/members/{id}")
+@api.route("POST /members", WRITE, msg("Create a member"), creates="/members/{id}")
 def create_member(session: Session, act: Actor, body: MemberEntry) -> Member:
     """Create a member. Returns 409 if another member has the same code, corporate number or LEI."""
     row = body.row(members.get_default_country(session))
     return _serialize_member(members.create_member(session, act, row=row))
 
 
-@api.at("GET /members/{member_id}", READ, msg("Get a member"))
+@api.route("GET /members/{member_id}", READ, msg("Get a member"))
 def get_member(session: Session, act: Actor, member_id: Id) -> Member:
     """Return a member, even if it has left."""
     return _serialize_member(members.get_member(session, act, member_id=member_id))
 
 
-@api.at("PUT /members/{member_id}", WRITE, msg("Update a member"))
+@api.route("PUT /members/{member_id}", WRITE, msg("Update a member"))
 def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, if_match: IfMatch) -> Member:
     """Replace the member's entire entry. Documents that are already signed keep the old names."""
     view = members.get_member(session, act, member_id=member_id)
@@ -238,7 +238,7 @@ def edit_member(session: Session, act: Actor, member_id: Id, body: MemberEntry, 
     )
 
 
-@api.at(
+@api.route(
     "POST /registry/difference",
     WRITE,
     msg("Preview a member import"),
@@ -262,7 +262,7 @@ def compare_registry(session: Session, act: Actor, body: RegistryFile) -> Differ
     )
 
 
-@api.at("POST /registry/import", WRITE, msg("Import members"), most_bytes=6 << 20)
+@api.route("POST /registry/import", WRITE, msg("Import members"), most_bytes=6 << 20)
 def import_registry(session: Session, act: Actor, body: RegistryImport) -> Imported:
     """Import all rows or none. Returns 409 if the difference no longer matches `digest`."""
     plan = _plan_import(session, act, body)
@@ -273,20 +273,20 @@ def import_registry(session: Session, act: Actor, body: RegistryImport) -> Impor
     )
 
 
-@api.at("GET /members/{member_id}/seats", READ, msg("List a member’s users"))
+@api.route("GET /members/{member_id}/seats", READ, msg("List a member’s users"))
 def list_seats(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Seat]:
     """List a member's users, excluding those whose seats have ended."""
     members.get_member(session, act, member_id=member_id)
     return paging.page(_list_seat_models(session, act, member_id))
 
 
-@api.at("GET /association/seats", READ, msg("List the association’s users"))
+@api.route("GET /association/seats", READ, msg("List the association’s users"))
 def list_staff(session: Session, act: Actor, paging: Paging) -> Page[Seat]:
     """List the association's users, excluding those whose seats have ended."""
     return paging.page(_list_seat_models(session, act, None))
 
 
-@api.at("GET /authorities", READ, msg("List requests to verify signing authority"))
+@api.route("GET /authorities", READ, msg("List requests to verify signing authority"))
 def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Authority]:
     """List the claims of signing authority, oldest first, including those of seats that have ended."""
     authorities = [
@@ -299,10 +299,10 @@ def list_authorities(session: Session, act: Actor, paging: Paging) -> Page[Autho
         )
         for claim in members.list_claims_after(session, act, after=paging.cursor, limit=paging.limit + 1)
     ]
-    return paging.cut(authorities, lambda claim: claim.id)
+    return paging.build_page(authorities, lambda claim: claim.id)
 
 
-@api.at("GET /members/{member_id}/invitations", READ, msg("List a member’s invitations"))
+@api.route("GET /members/{member_id}/invitations", READ, msg("List a member’s invitations"))
 def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging) -> Page[Invitation]:
     """List a member's invitations, excluding withdrawn ones."""
     members.get_member(session, act, member_id=member_id)
@@ -312,7 +312,7 @@ def list_invitations(session: Session, act: Actor, member_id: Id, paging: Paging
     )
 
 
-@api.at("GET /invitations/{invitation_id}", READ, msg("Get an invitation"))
+@api.route("GET /invitations/{invitation_id}", READ, msg("Get an invitation"))
 def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
     """Return an invitation. Returns 404 once it has been withdrawn."""
     view, *_earlier = members.get_invitation(session, act, invitation_id=invitation_id)
@@ -321,14 +321,14 @@ def get_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitatio
     return _serialize_invitation(view)
 
 
-@api.at("POST /invitations/{invitation_id}/resend", WRITE, msg("Resend an invitation"))
+@api.route("POST /invitations/{invitation_id}/resend", WRITE, msg("Resend an invitation"))
 def resend_invitation(session: Session, act: Actor, invitation_id: Id) -> Invitation:
     """Resend the invitation with a new link. The old link stops working."""
     get_invitation(session, act, invitation_id)
     return _serialize_invitation(members.resend_invitation(session, act, invitation_id=invitation_id))
 
 
-@api.at("DELETE /invitations/{invitation_id}", WRITE, msg("Revoke an invitation"))
+@api.route("DELETE /invitations/{invitation_id}", WRITE, msg("Revoke an invitation"))
 def revoke_invitation(session: Session, act: Actor, invitation_id: Id) -> None:
     """Withdraw an invitation. Returns 409 if it has already been answered."""
     get_invitation(session, act, invitation_id)

@@ -116,7 +116,7 @@ class Registration(ResponseModel):
     since: Sequel | None = None
 
 
-@api.at("GET /letters", None, msg("List published letters"))
+@api.route("GET /letters", None, msg("List published letters"))
 def list_letters(session: Session, _act: Actor, paging: Paging) -> Page[PublishedLetter]:
     """List the published letters by reference, including those that were later withdrawn."""
     published = (
@@ -131,7 +131,7 @@ def list_letters(session: Session, _act: Actor, paging: Paging) -> Page[Publishe
     return paging.page(published, lambda letter: letter.reference)
 
 
-@api.at("GET /letters/{reference}", None, msg("Get a published letter"))
+@api.route("GET /letters/{reference}", None, msg("Get a published letter"))
 def get_letter(
     session: Session, _act: Actor, reference: Annotated[str, Field(pattern="^[A-Z0-9-]{1,40}$")]
 ) -> PublishedRecord:
@@ -148,12 +148,12 @@ def get_letter(
         editions={"public": PublicFile(sha256=public.file_digest, bytes=public.size)},
         withdrawn_since=page.withdrawn.as_json(),
         since=page.sequel.as_json(),
-        signatories=page.sequel.backers,
+        signatories=page.sequel.signatory_names,
         record=None if any(name.unnamed_at for name in names) else page.projection,
     )
 
 
-@api.at(
+@api.route(
     "POST /verify",
     None,
     msg("Verify a letter file"),

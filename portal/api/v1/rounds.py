@@ -176,7 +176,7 @@ def _get_tally_time(session: Session, act: Actor, round_id: str) -> datetime:
     return signoffs.get_round(session, act, round_id=round_id).counted_at(act.at)
 
 
-@api.at("GET /campaigns/{campaign_id}/rounds", READ, msg("List votes"))
+@api.route("GET /campaigns/{campaign_id}/rounds", READ, msg("List votes"))
 def list_rounds(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Round]:
     """List the votes on all of the campaign's letters, oldest first."""
     return paging.page(
@@ -184,7 +184,7 @@ def list_rounds(session: Session, act: Actor, campaign_id: Id, paging: Paging) -
     )
 
 
-@api.at(
+@api.route(
     "POST /revisions/{revision_id}/rounds", WRITE, msg("Open a vote on a revision"), creates="/rounds/{id}"
 )
 def open_round(
@@ -204,13 +204,13 @@ def open_round(
     return _OpenedRound.of(_serialize_round(view), notices=list_text_notices(session, act, view))
 
 
-@api.at("GET /rounds/{round_id}", READ, msg("Get a vote"))
+@api.route("GET /rounds/{round_id}", READ, msg("Get a vote"))
 def get_round(session: Session, act: Actor, round_id: Id) -> Round:
     """Return a vote's terms and state. The ETag does not change when a member answers."""
     return _serialize_round(signoffs.get_round(session, act, round_id=round_id))
 
 
-@api.at("PATCH /rounds/{round_id}", WRITE, msg("Extend a vote’s deadline"))
+@api.route("PATCH /rounds/{round_id}", WRITE, msg("Extend a vote’s deadline"))
 def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if_match: IfMatch) -> Round:
     """Extend the deadline and notify everyone on the roll."""
     present = get_round(session, act, round_id)
@@ -220,15 +220,15 @@ def extend_round(session: Session, act: Actor, round_id: Id, body: Extending, if
     )
 
 
-@api.at("GET /rounds/{round_id}/quorum", READ, msg("Get a vote’s tally"))
+@api.route("GET /rounds/{round_id}/quorum", READ, msg("Get a vote’s tally"))
 def get_quorum(session: Session, act: Actor, round_id: Id) -> Quorum:
     """Return the current tally, or the final one if the vote lapsed or was cancelled."""
     verdict = signoffs.get_verdict(session, round_id, _get_tally_time(session, act, round_id))
     missing = [message.render(act.language) for message in verdict.missing]
-    return Quorum.of(verdict.tally, reached=verdict.reached, certain=verdict.certain, missing=missing)
+    return Quorum.of(verdict.tally, reached=verdict.reached, certain=verdict.is_certain, missing=missing)
 
 
-@api.at("GET /rounds/{round_id}/signoffs", READ, msg("List members’ answers"))
+@api.route("GET /rounds/{round_id}/signoffs", READ, msg("List members’ answers"))
 def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) -> Page[SignoffState]:
     """List the answer of each member on the roll.
 
@@ -249,7 +249,7 @@ def list_signoffs(session: Session, act: Actor, round_id: Id, paging: Paging) ->
     return paging.page(lines, lambda member: member.member_id)
 
 
-@api.at("POST /rounds/{round_id}/remind", WRITE, msg("Send a reminder to members that have not answered"))
+@api.route("POST /rounds/{round_id}/remind", WRITE, msg("Send a reminder to members that have not answered"))
 def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
     """Remind the members that have not answered.
 
@@ -258,13 +258,13 @@ def remind_round(session: Session, act: Actor, round_id: Id) -> Reminded:
     return Reminded.of(reminders.send_manual_reminder_batch(session, act, round_id=round_id))
 
 
-@api.at("POST /rounds/{round_id}/close", WRITE, msg("Close a vote and declare it passed"))
+@api.route("POST /rounds/{round_id}/close", WRITE, msg("Close a vote and declare it passed"))
 def close_round(session: Session, act: Actor, round_id: Id) -> Round:
     """Close the vote as passed. Returns 409 unless the quorum is met and certain to remain met."""
     return _serialize_round(signoffs.close_round(session, act, round_id=round_id))
 
 
-@api.at("POST /rounds/{round_id}/cancel", WRITE, msg("Cancel a vote"))
+@api.route("POST /rounds/{round_id}/cancel", WRITE, msg("Cancel a vote"))
 def cancel_round(session: Session, act: Actor, round_id: Id, body: Reason) -> Round:
     """Cancel the vote and notify everyone on the roll."""
     return _serialize_round(signoffs.cancel_round(session, act, round_id=round_id, reason=body.reason))

@@ -155,7 +155,7 @@ def _get_or_create_letter(
     return letter, imported
 
 
-@api.at(
+@api.route(
     "POST /letters/send",
     Scope.requests_write,
     msg("Send for signature"),
@@ -202,7 +202,7 @@ def send_for_signature(session: Session, act: Actor, body: Sending, house: Insta
     )
 
 
-@api.at("POST /rounds/{round_id}/signers", Scope.requests_write, msg("Add a company to a vote"))
+@api.route("POST /rounds/{round_id}/signers", Scope.requests_write, msg("Add a company to a vote"))
 def add_signer(session: Session, act: Actor, round_id: Id, body: SignerEntry) -> AddedSigner:
     """Add a company to an open vote and email its signer. It counts towards the quorum from now on.
 

@@ -48,7 +48,7 @@ class SignOnOutcome(ResponseModel):
     skipped: list[str]
 
 
-@api.at(f"GET {_PATH}", Scope.sign_on_read, msg("List pending requests to sign"))
+@api.route(f"GET {_PATH}", Scope.sign_on_read, msg("List pending requests to sign"))
 def list_sign_on_requests(session: Session, act: Actor, letter_id: Id, paging: Paging) -> Page[SignOnRequest]:
     """List the requests that await review."""
     found = queue.find_queue(session, act, letter_id=letter_id)
@@ -60,7 +60,7 @@ def list_sign_on_requests(session: Session, act: Actor, letter_id: Id, paging: P
     )
 
 
-@api.at(f"POST {_PATH}/accept", Scope.sign_on_write, msg("Accept requests to sign"))
+@api.route(f"POST {_PATH}/accept", Scope.sign_on_write, msg("Accept requests to sign"))
 def accept_sign_on_requests(
     session: Session, act: Actor, letter_id: Id, body: SignOnSelection
 ) -> SignOnOutcome:
@@ -71,7 +71,7 @@ def accept_sign_on_requests(
     return SignOnOutcome.of(review.accept_requests(session, act, letter_id=letter_id, **body.model_dump()))
 
 
-@api.at(f"POST {_PATH}/reject", Scope.sign_on_write, msg("Reject requests to sign"))
+@api.route(f"POST {_PATH}/reject", Scope.sign_on_write, msg("Reject requests to sign"))
 def reject_sign_on_requests(
     session: Session, act: Actor, letter_id: Id, body: SignOnSelection
 ) -> SignOnOutcome:

@@ -77,7 +77,14 @@ class Claim(ResponseModel):
 
 def _serialize_claim(claim: works.WorkClaim, campaign_id: str) -> Claim:
     titles, key = [row.title for row in claim.rows.values()], digest_of([campaign_id, claim.key])[-32:]
-    return Claim.of(claim, id=key, campaign_id=campaign_id, member_ids=list(claim.rows), titles=titles)
+    return Claim.of(
+        claim,
+        id=key,
+        campaign_id=campaign_id,
+        member_ids=list(claim.rows),
+        titles=titles,
+        settled=claim.is_resolved,
+    )
 
 
 def _serialize_work(numbered: works.NumberedRow) -> Work:
@@ -88,7 +95,7 @@ def _serialize_work(numbered: works.NumberedRow) -> Work:
     return Work.of(numbered.row, number=numbered.number, co_owners=owners, details=details)
 
 
-@api.at("GET /campaigns/{campaign_id}/submissions", READ, msg("List submitted works lists"))
+@api.route("GET /campaigns/{campaign_id}/submissions", READ, msg("List submitted works lists"))
 def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Submission]:
     """List each member's latest submission."""
     require_permission(act, Permission.board_read)
@@ -97,16 +104,16 @@ def list_submissions(session: Session, act: Actor, campaign_id: Id, paging: Pagi
     return paging.page(map(Submission.of, latest.values()))
 
 
-@api.at("GET /submissions/{submission_id}/works", READ, msg("List the entries in a works list"))
+@api.route("GET /submissions/{submission_id}/works", READ, msg("List the entries in a works list"))
 def list_works(session: Session, act: Actor, submission_id: Id, paging: Counting) -> Page[Work]:
     """List a submission's works, ordered by number."""
     rows = works.get_submitted_range(
-        session, act, submission_id=submission_id, first=paging.first, limit=paging.limit + 1
+        session, act, submission_id=submission_id, first=paging.first_number, limit=paging.limit + 1
     )
-    return paging.cut([_serialize_work(work) for work in rows], lambda work: str(work.number))
+    return paging.build_page([_serialize_work(work) for work in rows], lambda work: str(work.number))
 
 
-@api.at("POST /submissions/{submission_id}/accept", WRITE, msg("Accept a works list"))
+@api.route("POST /submissions/{submission_id}/accept", WRITE, msg("Accept a works list"))
 def accept_submission(session: Session, act: Actor, submission_id: Id) -> Submission:
     """Accept a submission. Returns 409 if the member has submitted a newer one."""
     return Submission.of(
@@ -114,14 +121,14 @@ def accept_submission(session: Session, act: Actor, submission_id: Id) -> Submis
     )
 
 
-@api.at("POST /submissions/{submission_id}/return", WRITE, msg("Return a works list"))
+@api.route("POST /submissions/{submission_id}/return", WRITE, msg("Return a works list"))
 def return_submission(session: Session, act: Actor, submission_id: Id, body: Reason) -> Submission:
     """Return a submission to the member, who is notified by email and can edit the list again."""
     target = works.get_submission_scope(session, act, submission_id)
     return Submission.of(works.return_submission(session, act, reason=body.reason, **target))
 
 
-@api.at("GET /campaigns/{campaign_id}/claims", READ, msg("List works claimed by more than one member"))
+@api.route("GET /campaigns/{campaign_id}/claims", READ, msg("List works claimed by more than one member"))
 def list_claims(session: Session, act: Actor, campaign_id: Id, paging: Paging) -> Page[Claim]:
     """List the works that several members claim. A work is left out of the letter until it is settled."""
     campaign_claims = works.list_work_claims(

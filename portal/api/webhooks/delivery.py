@@ -63,7 +63,7 @@ class WebhookAttemptView:
     again_at: datetime | None
 
     @property
-    def taken(self) -> bool:
+    def succeeded(self) -> bool:
         return _is_success(self.status)
 
 

@@ -98,7 +98,7 @@ class LazyMessage:
         # Skip formatting when there are no parameters, so that a literal "100 %" is left intact.
         return text % values if values else text
 
-    def in_each(self, languages: Iterable[str]) -> dict[str, str]:
+    def render_by_language(self, languages: Iterable[str]) -> dict[str, str]:
         """Return the text keyed by language, the form in which records store it."""
         return {language: self.render(language) for language in languages}
 

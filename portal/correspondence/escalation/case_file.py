@@ -124,9 +124,9 @@ def _iter_letter_events(session: Session, act: Actor, issue: IssueView) -> Itera
     # Record the letter's status at the time of the export.
     addenda = letters.get_addenda(session, act, issue_id=issue.id, name="addressee")
     yield from (
-        _ChronologyEntry(act.at, message, (reference,)) for message in addenda.sentences(withdrawals=True)
+        _ChronologyEntry(act.at, message, (reference,)) for message in addenda.list_messages(withdrawals=True)
     )
-    if not issue.stands:
+    if not issue.is_in_force:
         yield _ChronologyEntry(
             act.at, msg("This letter is no longer in effect."), (reference, issue.end_reason)
         )

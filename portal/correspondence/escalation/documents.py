@@ -47,7 +47,7 @@ class EscalationCase:
         return bool(self.letter["delivery"])
 
     @property
-    def who(self) -> dict[str, object]:
+    def placeholders(self) -> dict[str, object]:
         """The placeholder values that most messages use."""
         return {
             "association": multilingual_message(self.letter["association"]["names"]),
@@ -58,21 +58,21 @@ class EscalationCase:
         }
 
     @property
-    def lead(self) -> LazyMessage:
+    def summary(self) -> LazyMessage:
         """A one-sentence summary of the letter."""
         if not self.letter["signatories"]["total"]:
             return msg_plural(
                 "%(association)s issued %(reference)s on %(day)s, with %(n)s supporter.",
                 "%(association)s issued %(reference)s on %(day)s, with %(n)s supporters.",
                 count_supporters(self.letter),
-                **self.who,
+                **self.placeholders,
             )
         if is_statement(self.letter["addressee"]):
             return msg_plural(
                 "%(association)s issued the statement %(reference)s on %(day)s, on behalf of %(n)s member.",
                 "%(association)s issued the statement %(reference)s on %(day)s, on behalf of %(n)s members.",
                 self.letter["signatories"]["total"],
-                **self.who,
+                **self.placeholders,
             )
         return msg_plural(
             "%(association)s issued the letter %(reference)s to %(addressee)s on %(day)s, on behalf of "
@@ -80,16 +80,16 @@ class EscalationCase:
             "%(association)s issued the letter %(reference)s to %(addressee)s on %(day)s, on behalf of "
             "%(n)s members.",
             self.letter["signatories"]["total"],
-            **self.who,
+            **self.placeholders,
         )
 
 
 def build_press_statement(case: EscalationCase) -> Document:
     """Build the press statement. It omits the addressee's responses, which are not public."""
     demands = [_describe_demand(status) for status in case.demands]
-    title = msg("%(association)s writes to %(addressee)s: “%(subject)s”", **case.who)
+    title = msg("%(association)s writes to %(addressee)s: “%(subject)s”", **case.placeholders)
     if is_statement(case.letter["addressee"]):
-        title = msg("%(association)s issues a statement: “%(subject)s”", **case.who)
+        title = msg("%(association)s issues a statement: “%(subject)s”", **case.placeholders)
     return _build_document(
         case,
         title,
@@ -117,7 +117,7 @@ def build_public_statement(case: EscalationCase) -> Document:
         _build_supporters_part(case),
         _build_verification_part(case),
     ]
-    return _build_document(case, msg("Statement on our letter to %(addressee)s", **case.who), parts)
+    return _build_document(case, msg("Statement on our letter to %(addressee)s", **case.placeholders), parts)
 
 
 def build_regulator_letter(case: EscalationCase) -> Document:
@@ -126,7 +126,7 @@ def build_regulator_letter(case: EscalationCase) -> Document:
         msg(
             "We ask you to investigate the conduct described in the enclosed letter, seek an "
             "explanation from %(addressee)s and take such measures as are within your powers.",
-            **case.who,
+            **case.placeholders,
         ),
         msg(
             "The association makes this request in its own name and can provide the supporting exhibits "
@@ -143,7 +143,7 @@ def build_regulator_letter(case: EscalationCase) -> Document:
         _build_verification_part(case),
     ]
     return _build_document(
-        case, msg("Request to investigate the conduct of %(addressee)s", **case.who), parts
+        case, msg("Request to investigate the conduct of %(addressee)s", **case.placeholders), parts
     )
 
 
@@ -189,11 +189,11 @@ def build_term_sheet(case: EscalationCase, mandators: Sequence[Text]) -> Documen
     """Build a licence term sheet for the members that gave the mandate. It has no common price."""
     parties = msg(
         "%(association)s is negotiating with %(addressee)s on behalf of the following members only:",
-        **case.who,
+        **case.placeholders,
     )
     terms = _TERMS if case.from_template else (_GENERAL_SCOPE, *_TERMS[3:])
     parts = [(msg("Parties"), [parties, *map(multilingual_message, mandators)]), *terms]
-    return _build_document(case, msg("Term sheet for a licence to %(addressee)s", **case.who), parts)
+    return _build_document(case, msg("Term sheet for a licence to %(addressee)s", **case.placeholders), parts)
 
 
 def build_addressee_notice(case: EscalationCase, gone: Sequence[Text]) -> Document:
@@ -203,7 +203,7 @@ def build_addressee_notice(case: EscalationCase, gone: Sequence[Text]) -> Docume
         (msg("Members that withdrew"), [*map(multilingual_message, gone)]),
         _build_verification_part(case),
     ]
-    return _build_document(case, msg("Supplement to %(reference)s", **case.who), parts)
+    return _build_document(case, msg("Supplement to %(reference)s", **case.placeholders), parts)
 
 
 def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
@@ -212,7 +212,7 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
     unmet = [status for status in case.demands if status.assessment is not Assessment.met]
     recalled = (
         msg("Our previous letter"),
-        [case.lead, *(_describe_demand_status(status) for status in case.demands)],
+        [case.summary, *(_describe_demand_status(status) for status in case.demands)],
     )
 
     # Only a template letter's untitled opening is a summary; in any other letter it may be the whole text.
@@ -230,7 +230,7 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
         yield Section("demands", msg("Outstanding demands").render(language), again)
         yield from (section for section in first.sections[language] if section.id in ending)
 
-    title = msg("Follow-up to our letter %(reference)s", **case.who)
+    title = msg("Follow-up to our letter %(reference)s", **case.placeholders)
     return replace(
         first,
         subject={language: title.render(language) for language in first.languages},
@@ -252,11 +252,11 @@ def render_document_text(document: Document, language: str) -> str:
 
 def _build_summary_part(case: EscalationCase) -> DocumentPart:
     heading = msg("Statement") if is_statement(case.letter["addressee"]) else msg("Letter")
-    return heading, [case.lead, *case.sequel.sentences(withdrawals=True)]
+    return heading, [case.summary, *case.sequel.list_messages(withdrawals=True)]
 
 
 def _build_supporters_part(case: EscalationCase) -> DocumentPart:
-    names = case.sequel.backers
+    names = case.sequel.signatory_names
     paragraphs = [*map(multilingual_message, names)]
     if unnamed := case.sequel.total + case.sequel.supporter_total - len(names):
         paragraphs.append(

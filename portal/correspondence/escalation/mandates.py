@@ -50,7 +50,7 @@ class NegotiationClearance:
     reason: str = ""
 
     @property
-    def closed(self) -> LazyMessage | None:
+    def unavailable_reason(self) -> LazyMessage | None:
         """The reason why the term sheet is unavailable, or None if it is available."""
         if not self.names:
             return _NO_MANDATE

@@ -33,7 +33,7 @@ def build_public_case(page: PublicLetterPage) -> documents.EscalationCase:
 def build_link_preview(page: PublicLetterPage, language: str) -> str:
     """Return the text for a link preview of the letter."""
     ended = [] if page.sequel.stands else [msg("This letter is no longer in effect.")]
-    messages = [*ended, build_public_case(page).lead, *page.sequel.sentences()[-1:]]
+    messages = [*ended, build_public_case(page).summary, *page.sequel.list_messages()[-1:]]
     return " ".join(message.render(language) for message in messages)
 
 
@@ -49,13 +49,15 @@ def build_press_kit(session: Session, _act: Actor, *, page: PublicLetterPage, ho
     statement = documents.build_press_statement(build_public_case(page))
     paths: dict[str, Callable[[], bytes]] = {}
     for language in documents.LANGUAGES:
-        names = "".join(f"{get_localized_text(supporter, language)}\n" for supporter in page.sequel.backers)
+        names = "".join(
+            f"{get_localized_text(supporter, language)}\n" for supporter in page.sequel.signatory_names
+        )
         paths[f"statement.{language}.txt"] = (
             _format_embargo_line(page, language, members.get_time_zone(session, house.settings))
             + documents.render_document_text(statement, language)
         ).encode
         paths[f"signatories.{language}.txt"] = names.encode
-    joined = [letters.get_public_letter(session, reference) for reference in page.sequel.joined]
+    joined = [letters.get_public_letter(session, reference) for reference in page.sequel.active_supplements]
     for letter in (page, *joined):
         stem = archive.sanitize_file_name(letter.issue.reference)
         paths[f"{stem}.public.pdf"] = partial(house.files.get, letter.edition.file_digest)

@@ -41,8 +41,8 @@ def build_escalation_draft(
         case EscalationStep.terms:
             campaigns.require_collects_works(session, issue.campaign_id)  # A licence covers listed works.
             clearance = mandates.get_negotiation_clearance(session, act, campaign_id=issue.campaign_id)
-            if clearance.closed is not None:
-                raise Conflict(clearance.closed)
+            if clearance.unavailable_reason is not None:
+                raise Conflict(clearance.unavailable_reason)
             return documents.build_term_sheet(case, clearance.names)
         case "supplement":
             addenda = letters.get_addenda(session, act, issue_id=issue_id, name="addressee")

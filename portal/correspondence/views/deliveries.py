@@ -283,7 +283,7 @@ def respond(issue_id: str) -> ResponseReturnValue:
                 received_at=form_time_to_utc(form.received_at.data),
                 from_text=form.from_text.data or "",
                 summary=form.summary.data or "",
-                assessed=form.assessed(),
+                assessed=form.get_assessments(),
                 file=_store_upload(form.file.data),
             )
             return flash_and_redirect(msg("Response recorded."), ".index", campaign_id=issue.campaign_id)

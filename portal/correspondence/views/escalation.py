@@ -29,7 +29,7 @@ def steps(campaign_id: str) -> ResponseReturnValue:
     campaign = db.read(campaigns.get_campaign, act, campaign_id)
     view = db.read(service.get_correspondence, act, campaign_id=campaign_id, today=get_association_date())
     entries = () if campaign.is_statement else reversed(view.issues)
-    last = next((entry for entry in entries if entry.issue.stands and not entry.issue.supplements), None)
+    last = next((entry for entry in entries if entry.issue.is_in_force and not entry.issue.supplements), None)
     return render_template(
         "correspondence/steps.html",
         campaign=campaign,
@@ -95,9 +95,10 @@ def mandate(campaign_id: str) -> ResponseReturnValue:
     since = db.read(mandates.get_mandate_time, current_actor(), campaign_id=campaign_id)
     # Follow the button, not the current state, so that submitting twice does not undo the change.
     is_giving = request.form.get("do") == "give" if request.method == "POST" else since is None
-    form = forms.MandateForm().binds(campaign_id, str(is_giving))
+    form = forms.MandateForm().bind_to(campaign_id, str(is_giving))
     result = submit_form(
-        form, lambda: db.run(mandates.set_mandate, form.prove(), campaign_id=campaign_id, given=is_giving)
+        form,
+        lambda: db.run(mandates.set_mandate, form.verify_step_up(), campaign_id=campaign_id, given=is_giving),
     )
     if isinstance(result, FormRedisplay):
         return render_template(

@@ -30,12 +30,16 @@ def supplements(issue_id: str) -> ResponseReturnValue:
     """Show a letter's addenda, and offer to add a notice."""
     act = current_actor()
     view = db.read(letter_supplements.get_supplement_options, act, issue_id=issue_id)
-    form = forms.NoticeForm(kind="withdrawal" if view.unentered else "correction").binds(issue_id)
+    form = forms.NoticeForm(kind="withdrawal" if view.unentered else "correction").bind_to(issue_id)
     text = {"ja": form.text_ja.data or "", "en": form.text_en.data or ""}
     result = submit_form(
         form,
         lambda: db.run(
-            letter_supplements.add_notice, form.prove(), issue_id=issue_id, kind=form.kind.data, text=text
+            letter_supplements.add_notice,
+            form.verify_step_up(),
+            issue_id=issue_id,
+            kind=form.kind.data,
+            text=text,
         ),
     )
     if isinstance(result, FormRedisplay):
@@ -60,9 +64,9 @@ def joining(issue_id: str) -> ResponseReturnValue:
 def withdraw_name(issue_id: str) -> ResponseReturnValue:
     """Let a member remove its name from the letter's public page."""
     issue = db.read(letters.get_issue, current_actor(), issue_id)
-    form = forms.NameRemovalForm().binds(issue_id)
+    form = forms.NameRemovalForm().bind_to(issue_id)
     result = submit_form(
-        form, lambda: db.run(letter_supplements.withdraw_name, form.prove(), issue_id=issue_id)
+        form, lambda: db.run(letter_supplements.withdraw_name, form.verify_step_up(), issue_id=issue_id)
     )
     if isinstance(result, FormRedisplay):
         page = render_template(

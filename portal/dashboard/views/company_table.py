@@ -43,5 +43,5 @@ def load_company_table(
     }
     export_url = url_for("desk.export", campaign_id=campaign_id, **arguments)  # type: ignore[arg-type]  # none of them is an option of url_for
     return CompanyTable(
-        status, listing, rows, bool(status.round and status.round.takes_acts(act.at)), export_url
+        status, listing, rows, bool(status.round and status.round.accepts_answers(act.at)), export_url
     )

@@ -50,7 +50,7 @@ def home() -> ResponseReturnValue:
         )
     if get_signed_in_user().seat_id is None:
         return redirect(url_for("members.seats"), 303)
-    if get_signed_in_user().lacks_factor:
+    if get_signed_in_user().needs_second_factor:
         return redirect(url_for("identity.second_factor", next=url_for("desk.home")), 303)
     if act.is_staff:
         return _render_letters(act)
@@ -140,7 +140,7 @@ def export_figures(campaign_id: str, name: str) -> ResponseReturnValue:
     )
     if chart is None:
         raise NotFound
-    return _build_csv_response(chart.table.plain(), name)
+    return _build_csv_response(chart.table.to_export_rows(), name)
 
 
 @route(bp, "/calendar.ics", Permission.desk_open)
@@ -191,7 +191,7 @@ def _build_checklist(steps: MemberChecklist) -> list[dict[str, Any]]:
 def _is_signature_wanted(steps: MemberChecklist) -> bool:
     """Return True if a vote is open and the member has yet to answer it."""
     ballot = steps.ballot
-    return ballot is not None and not ballot.answered and ballot.round.takes_acts(datetime.now(UTC))
+    return ballot is not None and not ballot.answered and ballot.round.accepts_answers(datetime.now(UTC))
 
 
 def _build_participation_item(steps: MemberChecklist) -> dict[str, Any]:
@@ -264,23 +264,23 @@ def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
     if ballot is None:
         return {**task, "text": msg("We will email you when the letter is ready to sign.")}
     href = url_for("signoffs.sign", round_id=ballot.round.id)
-    if ballot.round.sent_back:
+    if ballot.round.was_returned:
         text = msg("The letter is being revised. We will contact you when it is ready to sign.")
         return {**task, "href": href, "action": msg("View"), "text": text}
     if ballot.has_unsigned_list:
         text = msg("Your works list has changed since your company signed. Review the list and sign again.")
         return {**task, "state": "now", "href": href, "action": msg("Review and sign"), "text": text}
-    if ballot.answered or (ballot.stands is not None and not ballot.round.takes_acts(datetime.now(UTC))):
+    if ballot.answered or (ballot.stands is not None and not ballot.round.accepts_answers(datetime.now(UTC))):
         return {
             **task,
             "state": "done",
             "href": href,
             "action": msg("View or change answer")
-            if ballot.round.takes_acts(datetime.now(UTC))
+            if ballot.round.accepts_answers(datetime.now(UTC))
             else msg("View"),
             "text": msg("Your company has answered."),
         }
-    if ballot.round.takes_acts(datetime.now(UTC)):
+    if ballot.round.accepts_answers(datetime.now(UTC)):
         text = msg("Signing is open until %(date)s.", date=format_deadline_text(ballot.round.deadline))
         return {**task, "state": "now", "href": href, "action": msg("Review and sign"), "text": text}
     return {

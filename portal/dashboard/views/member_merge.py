@@ -42,12 +42,12 @@ def merge(member_id: str) -> ResponseReturnValue:
         )
     plan = db.read(member_merge.preview_member_merge, act, kept_id=member_id, twin_id=twin_id)
     form = MemberMergeForm()
-    form.binds(member_id, twin_id, form.shown.data or plan.digest)
+    form.bind_to(member_id, twin_id, form.shown.data or plan.digest)
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded):
             db.run(
                 member_merge.merge_members,
-                form.prove(),
+                form.verify_step_up(),
                 kept_id=member_id,
                 twin_id=twin_id,
                 shown=form.shown.data or "",
@@ -55,6 +55,6 @@ def merge(member_id: str) -> ResponseReturnValue:
             return flash_and_redirect(msg("Members merged."), "members.show", member_id=member_id)
     plan = db.read(member_merge.preview_member_merge, current_actor(), kept_id=member_id, twin_id=twin_id)
     form.twin.data, form.shown.data = twin_id, plan.digest
-    form.binds(member_id, twin_id, plan.digest)
+    form.bind_to(member_id, twin_id, plan.digest)
     page = render_template("desk/merge.html", member=view, plan=plan, form=form, problems=form.problems)
     return page, form.status_code

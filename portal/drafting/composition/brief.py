@@ -251,8 +251,8 @@ def parse_partial_brief(value: Mapping[str, Any]) -> tuple[Brief, list[FieldErro
     """
     reader = BriefFieldReader(_parse_languages(value.get("languages")))
     if value.get("format") != FORMAT:
-        reader.refuse("format", msg("Set “format” to “%(format)s”.", format=FORMAT))
-    reader.known(value, "", {"format", "jurisdiction", *Brief.__dataclass_fields__})
+        reader.add_error("format", msg("Set “format” to “%(format)s”.", format=FORMAT))
+    reader.check_known_keys(value, "", {"format", "jurisdiction", *Brief.__dataclass_fields__})
     exhibits = _parse_exhibits(reader, value)
     brief = Brief(
         languages=reader.languages,
@@ -276,12 +276,12 @@ def parse_partial_brief(value: Mapping[str, Any]) -> tuple[Brief, list[FieldErro
         ),
         clauses=reader.words(value, "clauses", "clauses"),
         coalition=_parse_coalition(reader, value),
-        channel=reader.text_if_any(value, "channel", "channel", most=200),
+        channel=reader.optional_text(value, "channel", "channel", most=200),
         publication=_parse_optional_choice(reader, value, "publication", Publication),
         paper=_parse_optional_choice(reader, value, "paper", PaperSize),
         translation=_parse_optional_choice(reader, value, "translation", TranslationLayout),
         opt_out_notice=reader.day(value, "opt_out_notice", "opt_out_notice"),
-        about=reader.text_if_any(value, "about", "about"),
+        about=reader.optional_text(value, "about", "about"),
     )
     return brief, reader.problems
 
@@ -305,10 +305,10 @@ def _parse_jurisdictions(reader: BriefFieldReader, value: Mapping[str, Any]) -> 
     if "jurisdictions" not in value:
         return (reader.choice(value, "jurisdiction", "jurisdiction", JURISDICTIONS),)
     if "jurisdiction" in value:
-        reader.refuse("jurisdiction", msg("Use either “jurisdiction” or “jurisdictions”, not both."))
+        reader.add_error("jurisdiction", msg("Use either “jurisdiction” or “jurisdictions”, not both."))
     codes = reader.words(value, "jurisdictions", "jurisdictions")
     if not codes or len(set(codes)) != len(codes) or not set(codes) <= set(JURISDICTIONS):
-        reader.refuse(
+        reader.add_error(
             "jurisdictions",
             msg(
                 "Choose one or more of these values, without duplicates: %(names)s.",
@@ -330,38 +330,38 @@ def _parse_coalition(reader: BriefFieldReader, value: Mapping[str, Any]) -> Coal
     if value.get("coalition") is None:
         return Coalition()
     table = reader.table(value, "coalition", "coalition")
-    reader.known(table, "coalition.", {"categories", "flagships"})
+    reader.check_known_keys(table, "coalition.", {"categories", "flagships"})
     categories = table.get("categories", False)
     if not isinstance(categories, bool):
-        reader.refuse("coalition.categories", msg("Enter true or false."))
+        reader.add_error("coalition.categories", msg("Enter true or false."))
     flagships = []
     for n, flagship in enumerate(reader.tables(table, "flagships", least=0, within="coalition."), 1):
         where = f"coalition.flagships[{n}]"
-        reader.known(flagship, f"{where}.", {"member", "works"})
+        reader.check_known_keys(flagship, f"{where}.", {"member", "works"})
         member = reader.line(flagship, "member", f"{where}.member")
         if member is None:
-            reader.refuse(f"{where}.member", msg("Enter the member’s name."))
+            reader.add_error(f"{where}.member", msg("Enter the member’s name."))
         flagships.append(Flagship(member or "", reader.words(flagship, "works", f"{where}.works")))
     return Coalition(categories is True, tuple(flagships))
 
 
 def _parse_addressee(reader: BriefFieldReader, value: Mapping[str, Any]) -> Addressee:
-    reader.known(value, "addressee.", set(Addressee.__dataclass_fields__))
+    reader.check_known_keys(value, "addressee.", set(Addressee.__dataclass_fields__))
     agent = None
     if value.get("agent") is not None:
         agent_table = reader.table(value, "agent", "addressee.agent")
-        reader.known(agent_table, "addressee.agent.", {"names", "address"})
+        reader.check_known_keys(agent_table, "addressee.agent.", {"names", "address"})
         agent = ServiceAgent(
             names=reader.text(agent_table, "names", "addressee.agent.names", most=200),
             address=reader.address(agent_table, "addressee.agent.address"),
         )
     language = reader.line(value, "language", "addressee.language")
     if language is not None and not LANGUAGE.fullmatch(language):
-        reader.refuse("addressee.language", msg("Use a language code such as en or ja."))
+        reader.add_error("addressee.language", msg("Use a language code such as en or ja."))
     return Addressee(
         names=reader.text(value, "names", "addressee.names", most=200),
-        office=reader.text_if_any(value, "office", "addressee.office", most=200),
-        person=reader.text_if_any(value, "person", "addressee.person", most=200),
+        office=reader.optional_text(value, "office", "addressee.office", most=200),
+        person=reader.optional_text(value, "person", "addressee.person", most=200),
         # The agent is printed under the addressee's address, and would be lost without one.
         address=reader.address(value, "addressee.address", required=agent is not None),
         agent=agent,
@@ -370,10 +370,10 @@ def _parse_addressee(reader: BriefFieldReader, value: Mapping[str, Any]) -> Addr
 
 
 def _parse_product(reader: BriefFieldReader, value: Mapping[str, Any]) -> Product:
-    reader.known(value, "product.", set(Product.__dataclass_fields__))
+    reader.check_known_keys(value, "product.", set(Product.__dataclass_fields__))
     launched = reader.day(value, "launched", "product.launched")
     if launched is None:
-        reader.refuse("product.launched", msg("Enter the release date."))
+        reader.add_error("product.launched", msg("Enter the release date."))
     return Product(
         names=reader.text(value, "names", "product.names", most=200),
         kind=reader.text(value, "kind", "product.kind", most=200),
@@ -387,17 +387,17 @@ def _parse_fact(
     reader: BriefFieldReader, value: Mapping[str, Any], n: int, exhibit_numbers: set[int]
 ) -> Fact:
     where = f"facts[{n}]"
-    reader.known(value, f"{where}.", {"text", "basis", "exhibits"})
+    reader.check_known_keys(value, f"{where}.", {"text", "basis", "exhibits"})
     basis = FactBasis(reader.choice(value, "basis", f"{where}.basis", tuple(FactBasis)))
     exhibits = value.get("exhibits", [])
     if not isinstance(exhibits, list) or any(not isinstance(item, int) for item in exhibits):
-        reader.refuse(f"{where}.exhibits", msg("List the exhibit numbers, for example [1, 2]."))
+        reader.add_error(f"{where}.exhibits", msg("List the exhibit numbers, for example [1, 2]."))
         exhibits = []
     for number in exhibits:
         if number not in exhibit_numbers:
-            reader.refuse(f"{where}.exhibits", msg("Exhibit %(n)s is not in this brief.", n=number))
+            reader.add_error(f"{where}.exhibits", msg("Exhibit %(n)s is not in this brief.", n=number))
     if basis is FactBasis.observed and not exhibits:
-        reader.refuse(
+        reader.add_error(
             f"{where}.exhibits",
             msg("Add an exhibit that supports this fact, or state the fact as the members’ belief."),
         )
@@ -414,17 +414,17 @@ def _parse_exhibits(reader: BriefFieldReader, value: Mapping[str, Any]) -> tuple
 
 def _parse_exhibit(reader: BriefFieldReader, value: Mapping[str, Any], n: int, lowest: int) -> BriefExhibit:
     where = f"exhibits[{n}]"
-    reader.known(value, f"{where}.", set(BriefExhibit.__dataclass_fields__))
+    reader.check_known_keys(value, f"{where}.", set(BriefExhibit.__dataclass_fields__))
     number = value.get("number")
     if not isinstance(number, int) or not lowest <= number <= _MAX_EXHIBIT_NUMBER:
         number = lowest
-        reader.refuse(
+        reader.add_error(
             f"{where}.number",
             msg("Number the exhibits consecutively. This exhibit should be number %(n)s.", n=lowest),
         )
     sha256 = reader.line(value, "sha256", f"{where}.sha256")
     if sha256 is not None and not re.fullmatch(r"sha256:[0-9a-f]{64}", sha256):
-        reader.refuse(f"{where}.sha256", msg("Enter a hash in the format sha256:0123…"))
+        reader.add_error(f"{where}.sha256", msg("Enter a hash in the format sha256:0123…"))
     return BriefExhibit(
         number=number,
         title=reader.text(value, "title", f"{where}.title", most=200),
@@ -433,7 +433,7 @@ def _parse_exhibit(reader: BriefFieldReader, value: Mapping[str, Any], n: int, l
         url=reader.line(value, "url", f"{where}.url"),
         prompt=reader.line(value, "prompt", f"{where}.prompt"),
         version=reader.line(value, "version", f"{where}.version"),
-        note=reader.text_if_any(value, "note", f"{where}.note"),
+        note=reader.optional_text(value, "note", f"{where}.note"),
         sha256=sha256,
         work=reader.line(value, "work", f"{where}.work"),
     )
@@ -441,9 +441,9 @@ def _parse_exhibit(reader: BriefFieldReader, value: Mapping[str, Any], n: int, l
 
 def _parse_demand(reader: BriefFieldReader, value: Mapping[str, Any], n: int) -> Demand:
     where = f"demands[{n}]"
-    reader.known(value, f"{where}.", {"clause", "text", "deadline"})
+    reader.check_known_keys(value, f"{where}.", {"clause", "text", "deadline"})
     clause = reader.line(value, "clause", f"{where}.clause")
-    text = reader.text_if_any(value, "text", f"{where}.text")
+    text = reader.optional_text(value, "text", f"{where}.text")
     if (clause is None) == ("text" not in value):
-        reader.refuse(where, msg("Specify either a clause or custom text for this demand."))
+        reader.add_error(where, msg("Specify either a clause or custom text for this demand."))
     return Demand(clause, text, reader.day(value, "deadline", f"{where}.deadline"))

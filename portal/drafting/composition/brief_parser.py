@@ -77,14 +77,14 @@ class BriefFieldReader:
         self.languages = languages
         self.problems: list[FieldError] = []
 
-    def refuse(self, where: str, sentence: LazyMessage) -> None:
+    def add_error(self, where: str, sentence: LazyMessage) -> None:
         self.problems.append(FieldError(where, sentence))
 
     def table(self, value: Mapping[str, Any], key: str, where: str) -> Mapping[str, Any]:
         raw = value.get(key)
         if isinstance(raw, Mapping):
             return raw
-        self.refuse(where, msg("This section is required."))
+        self.add_error(where, msg("This section is required."))
         return {}
 
     def tables(
@@ -92,13 +92,13 @@ class BriefFieldReader:
     ) -> list[Mapping[str, Any]]:
         items, where = value.get(key, []), f"{within}{key}"
         if not isinstance(items, list) or not all(isinstance(item, Mapping) for item in items):
-            self.refuse(
+            self.add_error(
                 where,
                 msg("This value must be a list. Start each entry with the line [[%(key)s]].", key=where),
             )
             return []
         if len(items) < least:
-            self.refuse(where, msg("Add at least one entry."))
+            self.add_error(where, msg("Add at least one entry."))
         return items
 
     def words(self, value: Mapping[str, Any], key: str, where: str) -> tuple[str, ...]:
@@ -106,7 +106,7 @@ class BriefFieldReader:
         if not isinstance(items, list) or any(
             not isinstance(item, str) or check_text(item, 200) for item in items
         ):
-            self.refuse(
+            self.add_error(
                 where, msg('Enter a list of short values in quotation marks, for example ["opt-out"].')
             )
             return ()
@@ -120,37 +120,41 @@ class BriefFieldReader:
         raw = value.get("address", {})
         for language, lines in raw.items() if isinstance(raw, Mapping) else ():
             if language not in self.languages:
-                self.refuse(f"{where}.{language}", msg("This language is not one of the letter’s languages."))
+                self.add_error(
+                    f"{where}.{language}", msg("This language is not one of the letter’s languages.")
+                )
             elif not isinstance(lines, list) or any(
                 not isinstance(line, str) or check_text(line, 200) for line in lines
             ):
-                self.refuse(f"{where}.{language}", msg("Enter the postal address as a list of lines."))
+                self.add_error(f"{where}.{language}", msg("Enter the postal address as a list of lines."))
             elif lines:
                 address[language] = tuple(lines)
         if not address and (required or not isinstance(raw, Mapping)):
-            self.refuse(where, msg("Enter the postal address in at least one language."))
+            self.add_error(where, msg("Enter the postal address in at least one language."))
         return address
 
-    def known(self, value: Mapping[str, Any], where: str, names: set[str]) -> None:
+    def check_known_keys(self, value: Mapping[str, Any], where: str, names: set[str]) -> None:
         for key in value:
             if key not in names:
-                self.refuse(f"{where}{key}", msg("Unknown field. Check the spelling."))
+                self.add_error(f"{where}{key}", msg("Unknown field. Check the spelling."))
 
     def text(self, value: Mapping[str, Any], key: str, where: str, *, most: int = 2_000) -> Text:
-        texts = self.text_if_any(value, key, where, most=most)
+        texts = self.optional_text(value, key, where, most=most)
         if texts is None:
-            self.refuse(where, msg("This text is required."))
+            self.add_error(where, msg("This text is required."))
             return dict.fromkeys(self.languages, "")
         return texts
 
-    def text_if_any(
+    def optional_text(
         self, value: Mapping[str, Any], key: str, where: str, *, most: int = 2_000
     ) -> Text | None:
         raw = value.get(key)
         if raw is None:
             return None
         if not isinstance(raw, Mapping):
-            self.refuse(where, msg('Enter the text for each language in the format { en = "…", ja = "…" }.'))
+            self.add_error(
+                where, msg('Enter the text for each language in the format { en = "…", ja = "…" }.')
+            )
             return None
         result = {}
         for language in self.languages:
@@ -161,9 +165,9 @@ class BriefFieldReader:
                 else check_text(text, most)
             )
             if error is not None:
-                self.refuse(f"{where}.{language}", error)
+                self.add_error(f"{where}.{language}", error)
             result[language] = text if isinstance(text, str) else ""
-        self.known(raw, f"{where}.", set(self.languages))
+        self.check_known_keys(raw, f"{where}.", set(self.languages))
         return result
 
     def day(self, value: Mapping[str, Any], key: str, where: str) -> date | None:
@@ -176,7 +180,7 @@ class BriefFieldReader:
             except ValueError:
                 pass
         if raw is not None:
-            self.refuse(where, msg("Enter a date in the format YYYY-MM-DD, for example 2026-12-18."))
+            self.add_error(where, msg("Enter a date in the format YYYY-MM-DD, for example 2026-12-18."))
         return None
 
     def instant(self, value: Mapping[str, Any], key: str, where: str) -> datetime | None:
@@ -184,7 +188,9 @@ class BriefFieldReader:
         at = parse_instant(raw) if isinstance(raw, str | datetime) else None
         if at is not None:
             return at
-        self.refuse(where, msg("Enter a date and time with a time zone, for example 2026-10-01T03:04:05Z."))
+        self.add_error(
+            where, msg("Enter a date and time with a time zone, for example 2026-10-01T03:04:05Z.")
+        )
         return None
 
     def line(self, value: Mapping[str, Any], key: str, where: str) -> str | None:
@@ -193,12 +199,12 @@ class BriefFieldReader:
             return None
         error = check_text(raw, 2_000) if isinstance(raw, str) else msg("This value must be text.")
         if error is not None:
-            self.refuse(where, error)
+            self.add_error(where, error)
         return str(raw)
 
     def choice(self, value: Mapping[str, Any], key: str, where: str, names: tuple[str, ...]) -> str:
         raw = value.get(key)
         if isinstance(raw, str) and raw in names:
             return raw
-        self.refuse(where, msg("Use one of these values: %(names)s.", names=", ".join(names)))
+        self.add_error(where, msg("Use one of these values: %(names)s.", names=", ".join(names)))
         return names[0]

@@ -304,7 +304,7 @@ def list_threads(session: Session, act: Actor, *, revision_id: str) -> tuple[Thr
             tuple(_to_comment_view(act, row, authors_by_id[row.id], held) for row in thread_rows),
         )
         for thread_rows in rows_by_thread.values()
-        if passages.has(thread_rows[0])
+        if passages.covers(thread_rows[0])
     )
 
 
@@ -336,11 +336,11 @@ def _select_open_comment(letter_id: str, member_id: str | None) -> sa.Executable
 def _to_thread_view(
     session: Session, passages: PassageTracker, row: Comment, comments: tuple[CommentView, ...]
 ) -> ThreadView:
-    original = passages.then(row)
+    original = passages.get_original_text(row)
     return ThreadView(
         id=row.id,
         language=row.language,
-        place=passages.now(row),
+        place=passages.get_current_location(row),
         heading=original.heading,
         passage=original.source,
         quote=row.quote,

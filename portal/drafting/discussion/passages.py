@@ -83,11 +83,11 @@ class PassageTracker:
         self._documents = {revision.id: revision.document}
         self._now: dict[tuple[str, str, PassageLocation], PassageLocation | None] = {}
 
-    def has(self, row: Comment | Proposal) -> bool:
+    def covers(self, row: Comment | Proposal) -> bool:
         """Return True if *row* refers to this revision or an earlier one."""
         return row.revision_id in self._ids
 
-    def then(self, row: Comment | Proposal) -> PassageText:
+    def get_original_text(self, row: Comment | Proposal) -> PassageText:
         """Return the passage as it was in the revision that *row* refers to."""
         return get_passage(self._document(row.revision_id), row.language, (row.section_id, row.block_id))
 
@@ -95,7 +95,7 @@ class PassageTracker:
         """Return the full text that *row* refers to, in its language."""
         return get_language_text(self._document(row.revision_id), row.language)
 
-    def now(self, row: Comment | Proposal) -> PassageLocation | None:
+    def get_current_location(self, row: Comment | Proposal) -> PassageLocation | None:
         """Return the passage's location in this revision, or None if it was deleted."""
         place = (row.section_id, row.block_id)
         key = (row.revision_id, row.language, place)

@@ -128,14 +128,14 @@ def build_proposal_views(
     return tuple(
         _to_proposal_view(act, row, passages, authors_by_id[row.id], held)
         for row in rows
-        if passages.has(row)
+        if passages.covers(row)
     )
 
 
 def _to_proposal_view(
     act: Actor, row: Proposal, passages: PassageTracker, author: ContributionAuthor, held: Mapping[str, str]
 ) -> ProposalView:
-    change, original = change_from_json(row.change), passages.then(row)
+    change, original = change_from_json(row.change), passages.get_original_text(row)
     text = passages.text(row)
     after = get_source_after_change(text, change)
     is_privileged = can_read_all(act) or author.is_mine
@@ -145,7 +145,7 @@ def _to_proposal_view(
         written_at=row.written_at,
         language=row.language,
         change=change,
-        place=passages.now(row),
+        place=passages.get_current_location(row),
         heading=original.heading,
         passage=original.source,
         after=after,

@@ -134,7 +134,7 @@ class AcceptedText:
     def number(self, passage: DocxPassage) -> int:
         return self._number[passage.language, passage.place]
 
-    def settle(self) -> None:
+    def assign_passages(self) -> None:
         """Assign each paragraph its passage, its edits and the passage that precedes it."""
         assigned = self._assign_passages()
         self._assign_cells(assigned)

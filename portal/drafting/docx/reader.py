@@ -100,7 +100,7 @@ def read_docx_edits(file: DocxParts, document: Document, revision: int) -> DocxI
         raise make_file_error(
             msg("The file does not match this letter. Download the letter as a Word file and edit that copy.")
         )
-    text.settle()
+    text.assign_passages()
     changes = sorted(text.changes(), key=lambda item: (item[0], item[1].change.kind is ChangeKind.insert))
     comments, lost = _place_comments(remarks, text)
     return DocxImportResult(

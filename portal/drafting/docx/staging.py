@@ -17,7 +17,7 @@ class WordUploadStore:
     def __init__(self, passing: FileStore) -> None:
         self._files = passing.below("word")
 
-    def of(self, act: Actor) -> FileStore:
+    def get_member_store(self, act: Actor) -> FileStore:
         """Return the store of the actor's member. Knowing a digest does not give access to another's file."""
         return self._files.below(act.member_id or "association")
 
@@ -27,4 +27,4 @@ class WordUploadStore:
 
     def sweep(self, act: Actor) -> None:
         """Delete uploads that were not confirmed or discarded in time."""
-        self._files.forget_older(act.at - UPLOAD_RETENTION)
+        self._files.delete_older_than(act.at - UPLOAD_RETENTION)

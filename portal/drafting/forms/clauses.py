@@ -75,7 +75,7 @@ class ClauseForm(Form):
     )
     after = IntegerField(validators=[Optional()], widget=HiddenInput())
 
-    def offer(self) -> None:
+    def set_choices(self) -> None:
         """Set the choices, translated into the user's language."""
         user_language = current_language()
         self.purpose.choices = [
@@ -92,7 +92,7 @@ class ClauseForm(Form):
             ("yes", _l("Only letters where this clause is selected")),
         ]
 
-    def show(self, clause: Clause, number: int) -> None:
+    def prefill_from(self, clause: Clause, number: int) -> None:
         """Populate the form from *clause*, whose version is *number*."""
         for name in ("id", "jurisdiction", "citation", "source", "source_url", "contested_by", "order"):
             self[name].data = getattr(clause, name)

@@ -40,7 +40,7 @@ def read_upload(name: str = "file") -> tuple[bytes, str] | None:
 
 def get_upload_store() -> FileStore:
     """Return the store for the pending uploads of the current actor's member."""
-    return WordUploadStore(current_app.extensions["rensho-passing"]).of(current_actor())
+    return WordUploadStore(current_app.extensions["rensho-passing"]).get_member_store(current_actor())
 
 
 class ImportForm(Form):

@@ -24,7 +24,7 @@ class RichTextField(TextAreaField):  # type: ignore[misc]  # wtforms ships no ty
         super().__init__(label, **kwargs)
         self.mode, self.language, self._is_plain = mode, language, False
 
-    def show_as(self, language: str, *, is_plain: bool = False) -> None:
+    def set_language(self, language: str, *, is_plain: bool = False) -> None:
         """Set the text's language. A plain text, such as a heading, gets no editor."""
         self.language, self._is_plain = language, is_plain
 

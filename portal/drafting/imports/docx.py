@@ -67,23 +67,23 @@ def read_docx(file: DocxParts) -> WordBody:
             source = image.description if is_export else escape_inline(" ".join(image.description.split()))
             _add_image(body, image, normalize_inline(source), [language, *body.languages.values()][-1])
     for item in reader.loose:
-        body.lose(item.loss, item.text)
+        body.record_loss(item.loss, item.text)
     if reader.hidden:
-        body.lose(Loss.invisible)
+        body.record_loss(Loss.invisible)
     changes = (f"{{{W}}}{name}" for name in ("ins", "del", "moveFrom", "moveTo"))
     if any(
         next(part.iter(name), None) is not None
         for name in changes
         for part in (file.body, *file.notes.values())
     ):
-        body.lose(Loss.tracked_changes)
+        body.record_loss(Loss.tracked_changes)
     for comment in () if file.comments is None else file.comments:
-        body.lose(Loss.comments, _extract_lines(comment))
+        body.record_loss(Loss.comments, _extract_lines(comment))
     for part in () if is_export else file.others:
         if (text := _extract_lines(part)) or next(
             part.iter(f"{{{W}}}drawing", f"{{{W}}}pict"), None
         ) is not None:
-            body.lose(Loss.header, text)
+            body.record_loss(Loss.header, text)
     return body
 
 
@@ -109,11 +109,11 @@ def _add_image(body: WordBody, image: DocxImage, description: str, language: str
     with suppress(ValidationError, ValueError):
         prepared = prepare_imported_image(image) if body.image_count <= MAX_IMAGES else None
     if prepared is None:
-        body.lose(Loss.image, image.description)
+        body.record_loss(Loss.image, image.description)
         return
     if not description:
         description = msg("Image %(n)s", n=body.image_count).render(language)
-        body.lose(Loss.image_description, description)
+        body.record_loss(Loss.image_description, description)
     body_image, data = prepared
     body.images[body_image.file] = data
     body.entries.append(Block("", BlockKind.image, description, image=body_image))

@@ -103,7 +103,7 @@ class _Reader:
         if context.position in {"super", "sub"}:
             words, is_lost = to_script_digits(words, raised=context.position == "super")
             if is_lost:
-                self.body.lose(Loss.raised_text, words)
+                self.body.record_loss(Loss.raised_text, words)
         self._runs.append(replace(context.style, text=words.upper() if context.is_upper else words))
 
     def _read_children(self, element: Any, context: _Context) -> None:
@@ -123,7 +123,7 @@ class _Reader:
         if tag in _IGNORED or element in self._note_elements or css.get("mso-list") == "ignore":
             return
         if loss is not None:
-            self.body.lose(loss, "".join(element.itertext()) or element.get("alt", ""))
+            self.body.record_loss(loss, "".join(element.itertext()) or element.get("alt", ""))
         elif tag == "input" and element.get("type", "").lower() in {"checkbox", "radio"}:
             self._add_text("☒" if "checked" in element.attrib else "☐", outer)
         elif tag == "br":
@@ -150,11 +150,11 @@ class _Reader:
         if tag == "a" and (href := element.get("href", "")) and not href.startswith("#"):
             style = replace(style, link=clean_url(href))
             if not style.link:
-                self.body.lose(Loss.link, "".join(element.itertext()))
+                self.body.record_loss(Loss.link, "".join(element.itertext()))
         if (tag == "u" or "underline" in css.get("text-decoration", "")) and not style.link:
-            self.body.lose(Loss.underline, "".join(element.itertext()))
+            self.body.record_loss(Loss.underline, "".join(element.itertext()))
         if css.get("font-variant") == "small-caps":
-            self.body.lose(Loss.small_capitals, "".join(element.itertext()))
+            self.body.record_loss(Loss.small_capitals, "".join(element.itertext()))
         position = {"sup": "super", "sub": "sub"}.get(tag) or css.get("vertical-align", context.position)
         is_note_mark = (
             any(_NOTE_LINK.search(link.get("href", "")) for link in element.iter("a"))
@@ -172,7 +172,7 @@ class _Reader:
     def _read_block(self, element: Any, css: dict[str, str], outer: _Context) -> None:
         context, tag, names = self._apply_style(element, css, outer), element.tag, element.get("class", "")
         if tag == "table":
-            self.body.lose(Loss.nested_table)
+            self.body.record_loss(Loss.nested_table)
         if outer.block.kind is BlockKind.item and tag not in {"ul", "ol"}:
             self._read_children(element, context)  # An item is a single block.
             self._runs.append(Run("\n"))
@@ -256,7 +256,7 @@ class _Reader:
                     column += 1
                 across, down = (_parse_span(cell.get(name, "")) for name in ("colspan", "rowspan"))
                 if across * down > 1:
-                    self.body.lose(Loss.merged_cells)
+                    self.body.record_loss(Loss.merged_cells)
                 text = write_inline(self._read_inline(cell, context))
                 self.body.entries.append(
                     Block("", BlockKind.cell, text, row=number, column=column, header=header)

@@ -94,14 +94,14 @@ class Body:
     losses: list[tuple[Loss, str]] = field(default_factory=list)
     images: dict[str, bytes] = field(default_factory=dict, kw_only=True)
 
-    def lose(self, loss: Loss, text: str = "") -> None:
+    def record_loss(self, loss: Loss, text: str = "") -> None:
         self.losses.append((loss, text))
 
     def add_heading(self, runs: Sequence[Run], level: int, *, appendix: bool = False) -> None:
         """Add a heading, which is plain text. Its footnotes are put in parentheses."""
         text = " ".join(to_plain_text(write_inline(runs), notes=True).split("\n"))
         if any(iter_links(runs)) or any(run.note for run in runs):
-            self.lose(Loss.heading_markup, text)
+            self.record_loss(Loss.heading_markup, text)
         if text:
             self.entries.append(Heading(text, level, appendix=appendix))
 
@@ -109,12 +109,12 @@ class Body:
         """Return what *text* shows in *font*, without the invisible characters that a letter forbids."""
         text, is_lost = decode_symbols(text, font)
         if is_lost:
-            self.lose(Loss.symbol)
+            self.record_loss(Loss.symbol)
         if text.isprintable():
             return text
         printable = "".join(char for char in text if char.isspace() or find_unprintable(char) is None)
         if printable != text:
-            self.lose(Loss.invisible)
+            self.record_loss(Loss.invisible)
         return printable
 
 

@@ -45,7 +45,7 @@ def read_markdown(source: str) -> Body:
     body = Body()
     if front_matter := _FRONT_MATTER.match(source):
         title = re.search(r"(?m)^(?:title|subject):\s*[\"']?(.*?)[\"']?$", front_matter[1])
-        body.lose(Loss.preamble, front_matter[1])
+        body.record_loss(Loss.preamble, front_matter[1])
         source = (f"# {title[1]}\n\n" if title else "") + source[front_matter.end() :]
     referenced = set(re.findall(r"\[\^([^\]\s]{1,40})\](?!:)", source))
     notes = {name: text for name, text in _NOTE_DEFINITION.findall(source) if name in referenced}
@@ -176,11 +176,11 @@ def _to_runs(tokens: Sequence[Token], body: Body) -> list[Run]:
         elif name == "link":
             link = clean_url(url := str(token.attrGet("href") or ""))
             if url and not link:
-                body.lose(Loss.link, url)
+                body.record_loss(Loss.link, url)
         elif token.type == "image":
-            body.lose(Loss.image, token.content)
+            body.record_loss(Loss.image, token.content)
         elif depth["s"]:
-            body.lose(Loss.struck_text, token.content)
+            body.record_loss(Loss.struck_text, token.content)
         elif token.type == "footnote":
             runs.append(Run("", note=tuple(_to_runs(token.children or (), body))))
         elif token.type == "group":

@@ -145,7 +145,7 @@ def build_letter(
     else:
         found = find_letter_parts(body.entries, parts)
         for line in found.preamble:
-            body.lose(Loss.preamble, line)
+            body.record_loss(Loss.preamble, line)
         text = ParsedText(found.subject, build_sections(fit_to_model(found.entries, body)))
         words = " ".join([text.subject, *(to_plain_text(entry.text) for entry in found.entries)])
         texts = {language or detect_language(words): text}
@@ -196,6 +196,6 @@ def fit_to_model(entries: Sequence[Entry], body: Body, *, rank_headings: bool = 
 def _fit_table(cells: list[Block], body: Body) -> list[Block]:
     if all(cell.column < MAX_COLUMNS for cell in cells):
         return cells
-    body.lose(Loss.wide_table)
+    body.record_loss(Loss.wide_table)
     rows = (" | ".join(cell.text for cell in row if cell.text) for row in group_rows(cells))
     return [Block("", BlockKind.paragraph, text) for text in rows if text]

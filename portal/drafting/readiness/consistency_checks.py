@@ -42,15 +42,15 @@ _STATING_KINDS: Final = frozenset({BlockKind.paragraph, BlockKind.item, BlockKin
 def check_facts(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that each custom paragraph in a factual section cites an exhibit or is stated as a belief."""
     for language in reading.languages:
-        passages = [passage for passage in reading.of(language) if not passage.is_demand]
-        with_exhibits = {passage.place for passage in passages if passage.exhibits}
+        passages = [passage for passage in reading.get_passages(language) if not passage.is_demand]
+        with_exhibits = {passage.location for passage in passages if passage.exhibits}
         fact_sections = {section for section, _ in with_exhibits} | {"facts"}
         for passage in passages:
             if (
                 passage.source is None
                 and passage.block.kind in _STATING_KINDS
                 and passage.section.id in fact_sections
-                and passage.place not in with_exhibits
+                and passage.location not in with_exhibits
                 and not matches_pattern("belief", passage)
             ):
                 sentence = msg("Cite an exhibit for this fact, or state it as the members’ belief.")
@@ -100,18 +100,18 @@ def check_translations(reading: CheckContext) -> Iterator[CheckResult]:
     A translation need not match paragraph by paragraph.
     """
     document = reading.given.document
-    original = reading.of(document.prevails)
+    original = reading.get_passages(document.prevails)
     texts = {passage.text for passage in original}
     deadlines = [passage.block.deadline for passage in original if passage.is_demand]
     for language in reading.languages if len(reading.languages) > 1 else ():
-        demands = [passage for passage in reading.of(language) if passage.is_demand]
+        demands = [passage for passage in reading.get_passages(language) if passage.is_demand]
         if len(demands) != len(deadlines):
             sentence = msg("The number of demands differs between languages.")
             yield CheckResult("languages", Severity.mind, sentence, "text", None, language)
         for passage, deadline in zip(demands, deadlines, strict=False):
             if passage.block.deadline != deadline:
                 yield passage.item("languages", Severity.mind, msg("The deadline differs between languages."))
-        for passage in reading.of(language):
+        for passage in reading.get_passages(language):
             is_copy = language != document.prevails and passage.text in texts
             is_prose = (
                 passage.block.kind in {BlockKind.paragraph, BlockKind.demand}
@@ -143,10 +143,10 @@ def check_quantities(reading: CheckContext) -> Iterator[CheckResult]:
         if passage.language in languages
     ]
     found = {
-        (scope, passage.language, figure.key) for scope, passage in passages for figure in passage.figures
+        (scope, passage.language, figure.key) for scope, passage in passages for figure in passage.quantities
     }
     for scope, passage in passages:
-        for figure in passage.figures:
+        for figure in passage.quantities:
             if any((scope, language, figure.key) not in found for language in languages):
                 sentence = msg(
                     "The text in the other language has no equivalent of “%(words)s”.", words=figure.written
@@ -159,7 +159,7 @@ def check_quantities(reading: CheckContext) -> Iterator[CheckResult]:
 
 def check_source_clauses(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that letters may use every source clause today."""
-    for passage in reading.of(reading.languages[0]):
+    for passage in reading.get_passages(reading.languages[0]):
         reason = None if passage.source is None else check_clause_usable(passage.source, reading.given.today)
         if reason is not None:
             yield passage.item("clauses", Severity.mind, reason, "clauses")
@@ -184,7 +184,7 @@ def check_hedges(reading: CheckContext) -> Iterator[CheckResult]:
 def check_deadlines(reading: CheckContext) -> Iterator[CheckResult]:
     """Check that each deadline is after the letter can be sent, and on a working day for the addressee."""
     inputs = reading.given
-    for passage in reading.of(reading.languages[0]):
+    for passage in reading.get_passages(reading.languages[0]):
         day = passage.block.deadline
         if day is None:
             continue

@@ -33,7 +33,7 @@ def _warn_if_missing(
 ) -> Iterator[CheckResult]:
     """Yield a warning for the first language whose passages fail the test *has*."""
     for language in context.languages:
-        if not has(context.of(language), language):
+        if not has(context.get_passages(language), language):
             yield CheckResult(code, Severity.mind, sentence, "text", language=language)
             return
 
@@ -44,7 +44,7 @@ def check_sender(reading: CheckContext) -> Iterator[CheckResult]:
 
     def has(passages: tuple[CheckedPassage, ...], _language: str) -> bool:
         purposes = (ClausePurpose.summary, ClausePurpose.standing)
-        candidates = [passage for passage in passages if any(map(passage.is_of, purposes))]
+        candidates = [passage for passage in passages if any(map(passage.matches_purpose, purposes))]
         named = any(name in passage.text for passage in candidates for name in names)
         return named and any(matches_pattern("elements.sender", passage) for passage in candidates)
 
@@ -65,7 +65,7 @@ def check_categories(reading: CheckContext) -> Iterator[CheckResult]:
         text = " ".join(
             passage.text
             for passage in passages
-            if passage.is_of(ClausePurpose.standing) and passage.section.id not in fact_sections
+            if passage.matches_purpose(ClausePurpose.standing) and passage.section.id not in fact_sections
         )
         return any(field.strip() in text for field in fields if field.strip())
 
@@ -80,9 +80,9 @@ def check_product(reading: CheckContext) -> Iterator[CheckResult]:
     def has(passages: tuple[CheckedPassage, ...], language: str) -> bool:
         return any(
             normalize_for_matching(names[language]) in passage.text
-            and any(figure.kind == "date" for figure in passage.figures)
+            and any(figure.kind == "date" for figure in passage.quantities)
             for passage in passages
-            if passage.is_of(ClausePurpose.trigger)
+            if passage.matches_purpose(ClausePurpose.trigger)
         )
 
     sentence = msg("The product name or release date is missing.")
@@ -107,13 +107,13 @@ def check_law(reading: CheckContext) -> Iterator[CheckResult]:
         def has(
             passages: tuple[CheckedPassage, ...], _language: str, name: str = f"laws.{jurisdiction}"
         ) -> bool:
-            candidates = [passage for passage in passages if passage.is_of(ClausePurpose.law)]
+            candidates = [passage for passage in passages if passage.matches_purpose(ClausePurpose.law)]
             sections = {passage.section.id for passage in candidates if matches_pattern(name, passage)}
             return any(
                 figure.kind == "article"
                 for passage in candidates
                 if passage.section.id in sections
-                for figure in passage.figures
+                for figure in passage.quantities
             )
 
         sentence = msg("The letter does not cite any provision of %(law)s.", law=LAW_NAMES[jurisdiction])
@@ -166,7 +166,7 @@ def check_talks_offer(reading: CheckContext) -> Iterator[CheckResult]:
         return any(
             matches_pattern("elements.talks", passage)
             for passage in passages
-            if passage.is_of(ClausePurpose.talks)
+            if passage.matches_purpose(ClausePurpose.talks)
         )
 
     yield from _warn_if_missing(
@@ -183,7 +183,7 @@ def check_demand_count(reading: CheckContext) -> Iterator[CheckResult]:
     elif count > (_MAX_REQUESTS if is_request else MAX_RECOMMENDED_DEMANDS):
         sentence = msg("The letter has %(n)s demands. Consider making fewer.", n=count)
         yield CheckResult("demands", Severity.mind, sentence, "text")
-    for passage in reading.of(reading.languages[0]):
+    for passage in reading.get_passages(reading.languages[0]):
         if is_request and passage.source and passage.source.id in _LITIGATION_DEMANDS:
             sentence = msg("This demand suggests legal action. Leave it out of a request letter.")
             yield passage.item("demands", Severity.mind, sentence)

@@ -58,7 +58,7 @@ class CheckResult:
     target: str = ""
 
     @property
-    def told(self) -> LazyMessage:
+    def located_message(self) -> LazyMessage:
         """The message, prefixed with its location."""
         if self.where is None:
             return self.sentence
@@ -113,24 +113,24 @@ class CheckedPassage:
     source: Clause | None
 
     @cached_property
-    def figures(self) -> tuple[Quantity, ...]:
+    def quantities(self) -> tuple[Quantity, ...]:
         """The passage's dates, articles, exhibits, amounts and periods."""
         return extract_quantities(to_plain_text(self.block.text, notes=True), self.language)
 
     @property
     def exhibits(self) -> frozenset[int]:
         """The numbers of the exhibits that the passage cites."""
-        return frozenset(int(figure.value) for figure in self.figures if figure.kind == "exhibit")
+        return frozenset(int(figure.value) for figure in self.quantities if figure.kind == "exhibit")
 
     @property
-    def place(self) -> PassageLocation:
+    def location(self) -> PassageLocation:
         return self.section.id, self.block.id
 
     @property
     def is_demand(self) -> bool:
         return self.block.kind is BlockKind.demand
 
-    def is_of(self, purpose: ClausePurpose) -> bool:
+    def matches_purpose(self, purpose: ClausePurpose) -> bool:
         """Return True for a paragraph that is custom text or comes from a clause with this *purpose*."""
         return not self.is_demand and (self.source is None or self.source.purpose is purpose)
 
@@ -202,7 +202,7 @@ class CheckContext:
     def languages(self) -> tuple[str, ...]:
         return self.given.document.languages
 
-    def of(self, language: str) -> tuple[CheckedPassage, ...]:
+    def get_passages(self, language: str) -> tuple[CheckedPassage, ...]:
         """Return the passages in one language."""
         return tuple(passage for passage in self.passages if passage.language == language)
 

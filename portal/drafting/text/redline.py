@@ -115,7 +115,7 @@ class RedlineRow:
         return self.change not in {DiffKind.added, DiffKind.moved}
 
     @property
-    def told(self) -> LazyMessage | None:
+    def note(self) -> LazyMessage | None:
         """A message giving the origin or destination of a moved passage or noting a new style or image."""
         if None not in self.images and self.images[0] != self.images[1]:
             return msg("Image replaced.")
@@ -126,7 +126,7 @@ class RedlineRow:
         return replace(_MOVE_MESSAGES[self.other.kind, here], params=where)
 
     @property
-    def shown(self) -> tuple[DiffPiece, ...]:
+    def displayed_pieces(self) -> tuple[DiffPiece, ...]:
         """The pieces to display. A moved passage is truncated at its old position."""
         if self.change is not DiffKind.left:
             return self.pieces

@@ -73,12 +73,12 @@ class RedlinePdfContent:
     style: DateStyle
     rehearsal: bool = False
 
-    def says(self, sentence: LazyMessage) -> str:
+    def translate(self, sentence: LazyMessage) -> str:
         return sentence.render(self.style.language)
 
     @property
     def title(self) -> str:
-        return self.says(
+        return self.translate(
             msg("Changes from revision %(old)s to %(new)s", old=self.old.number, new=self.new.number)
         )
 
@@ -113,12 +113,12 @@ def _build_blocks(content: RedlinePdfContent) -> Iterator[FlowBlock | PageBreak]
     for revision in (content.old, content.new):
         at = " ".join(format_instant(revision.published_at, content.style))
         label = msg("Revision %(n)s", n=revision.number)
-        yield make_small_text(f"{content.says(label)}   {at}   {revision.digest}", language)
+        yield make_small_text(f"{content.translate(label)}   {at}   {revision.digest}", language)
     for number, note in content.notes:
         label = msg("Change summary for revision %(n)s:", n=number)
-        yield make_small_text(f"{content.says(label)} {note}", language, size=9, colour=BLACK, before=5)
+        yield make_small_text(f"{content.translate(label)} {note}", language, size=9, colour=BLACK, before=5)
     legend = msg("Additions are underlined and deletions are struck through.")
-    yield make_small_text(content.says(legend), language, before=5, after=12)
+    yield make_small_text(content.translate(legend), language, before=5, after=12)
     for number, (code, lines) in enumerate(content.lines.items()):
         if number:
             yield PageBreak()
@@ -129,14 +129,14 @@ def _build_blocks(content: RedlinePdfContent) -> Iterator[FlowBlock | PageBreak]
 def lay_out_redline_row(line: RedlineRow, code: str, language: str) -> Iterator[FlowBlock]:
     """Lay out a line in the letter's language *code*, below any move notice in the reader's *language*."""
     is_heading = line.kind in {"subject", "heading"}
-    if line.told is not None:
-        move_notice = line.told.render(language)
+    if line.note is not None:
+        move_notice = line.note.render(language)
         yield make_small_text(
             move_notice, language, colour=INK, keep=True, before=10 if is_heading else 2, after=1
         )
     pieces = [
         replace(piece, text="\n".join(replace_missing_glyphs(text, code) for text in piece.text.split("\n")))
-        for piece in line.shown
+        for piece in line.displayed_pieces
     ]
     size = 13.0 if line.kind == "subject" else 11.5 if is_heading else SIZE
     yield RedlineParagraph(
@@ -145,7 +145,7 @@ def lay_out_redline_row(line: RedlineRow, code: str, language: str) -> Iterator[
         size,
         size * (1.66 if code == "ja" else 1.43),
         tag={"subject": "H2", "heading": "H3"}.get(line.kind, "P"),
-        before=11.0 if is_heading and line.told is None else 0.0,
+        before=11.0 if is_heading and line.note is None else 0.0,
         after=5.0 if is_heading else 6.5,
         keep=is_heading,
         bar=line.other is not None,
@@ -259,10 +259,10 @@ def _draw_header_and_footer(content: RedlinePdfContent, sheet: PdfCanvas, page: 
     with sheet.artifact("Pagination"):
         if content.rehearsal:
             font, red = get_sans_family("ja"), COLOURS[DiffKind.removed]
-            sheet.words(PAGE[0] / 2, PAGE[1] - 32, REHEARSAL, 10, style=font, align="centre", colour=red)
+            sheet.draw_text(PAGE[0] / 2, PAGE[1] - 32, REHEARSAL, 10, style=font, align="centre", colour=red)
         if page > 1:
-            sheet.words(FRAME.left, PAGE[1] - 52, content.title, 8.5, style=style, colour=GREY)
-        footer = content.says(msg("Page %(page)s of %(pages)s", page=page, pages=pages))
-        sheet.words(FRAME.right, 42, footer, 8.5, style=style, align="right", colour=GREY)
+            sheet.draw_text(FRAME.left, PAGE[1] - 52, content.title, 8.5, style=style, colour=GREY)
+        footer = content.translate(msg("Page %(page)s of %(pages)s", page=page, pages=pages))
+        sheet.draw_text(FRAME.right, 42, footer, 8.5, style=style, align="right", colour=GREY)
     if page > 1:
         sheet.rule(FRAME.left, PAGE[1] - 58, FRAME.right, weight=0.4, colour=HAIRLINE_GREY)

@@ -62,7 +62,7 @@ def clauses() -> ResponseReturnValue:
         "drafting/clauses.html",
         index=count_clauses(entries) if is_index else None,
         entries=page.rows,
-        table=table.of(page),
+        table=table.with_page(page),
         newest=get_newest_clause,
         beginning=get_first_sentence,
         **TEMPLATE_LABELS,
@@ -127,7 +127,7 @@ def _diff_versions(versions: tuple[ClauseVersionView, ...]) -> dict[int, dict[st
 def new_clause() -> ResponseReturnValue:
     """Create a custom clause."""
     form = ClauseForm()
-    form.offer()
+    form.set_choices()
     if request.method == "GET":
         form.tones.data = [tone.value for tone in TONE_LABELS]
     return _handle_clause_form(form, None)
@@ -138,9 +138,9 @@ def edit_clause(clause_id: str) -> ResponseReturnValue:
     """Create the next version of a clause."""
     history = db.read(library.get_clause_history, current_actor(), clause_id=clause_id)
     form = ClauseForm()
-    form.offer()
+    form.set_choices()
     if request.method == "GET":
-        form.show(history.newest.clause, history.newest.number)
+        form.prefill_from(history.newest.clause, history.newest.number)
     form.id.data = clause_id  # The id cannot be changed, whatever is submitted.
     return _handle_clause_form(form, history)
 

@@ -68,7 +68,7 @@ def discussion(letter_id: str) -> ResponseReturnValue:
         letter=letter,
         revision=revision,
         said=page.rows,
-        table=table.of(page),
+        table=table.with_page(page),
         some=bool(items),
         address=request.full_path.rstrip("?"),
         titles=passages.get_passage_titles(revision.document, current_language()),
@@ -267,7 +267,7 @@ def _render_adapt_page(
     """Render the form in which staff rewrite the passage, next to its current wording."""
     view, now = db.read(proposals.get_proposal_with_passage, current_actor(), proposal_id=proposal_id)
     adapt_form = form or AdaptForm(None, text=view.after)
-    adapt_form.text.show_as(view.language, is_plain=view.block is None and view.change.kind == "reword")
+    adapt_form.text.set_language(view.language, is_plain=view.block is None and view.change.kind == "reword")
     adapt_form.back.data = validate_local_path(request.values.get("back")) or ""
     adapt_form.instead_of.data = now or ""  # The next submission is checked against the wording shown here.
     letter = db.read(proposals.get_proposal_letter, current_actor(), proposal_id=proposal_id)

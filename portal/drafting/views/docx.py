@@ -117,7 +117,7 @@ def _render_page(act: Actor, revision: RevisionView, form: WordUploadForm) -> st
             reading = _read_upload(revision, get_upload_store().get(f"sha256:{file}"))
         except NotFound:
             problems = (FieldError("file", msg("The file is no longer available. Upload it again.")),)
-    take_form = WordImportForm(None, file=file, name=request.args.get("name", "")).heard_by(
+    take_form = WordImportForm(None, file=file, name=request.args.get("name", "")).set_audience_choices(
         get_letter_rules(revision.letter_id)
     )
     return render_template(
@@ -143,7 +143,7 @@ def take_word(revision_id: str) -> ResponseReturnValue:
     """Import the selected changes and comments, or discard the file."""
     act = current_actor()
     revision = db.read(service.get_revision, act, revision_id=revision_id)
-    form = WordImportForm().heard_by(get_letter_rules(revision.letter_id))
+    form = WordImportForm().set_audience_choices(get_letter_rules(revision.letter_id))
     if not form.validate_on_submit():
         return redirect(url_for(".word", revision_id=revision_id), 303)
     digest = f"sha256:{form.file.data}"

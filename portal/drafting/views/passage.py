@@ -45,7 +45,7 @@ class AudienceForm(Form):
 
     audience = RadioField(_l("Share with"), default=Audience.staff.value)
 
-    def heard_by(self, how: DiscussionRules) -> Any:
+    def set_audience_choices(self, how: DiscussionRules) -> Any:
         """Set the audience choices available to the actor in this campaign, and return the form."""
         is_staff = current_actor().is_staff
         shared_label = _l("All members taking part")
@@ -132,7 +132,7 @@ def comment(revision_id: str, section_id: str, block_id: str) -> ResponseReturnV
     """Comment on the passage."""
     act, place = current_actor(), parse_passage_location(section_id, block_id)
     revision = db.read(service.get_revision, act, revision_id=revision_id)
-    form = CommentForm().heard_by(get_letter_rules(revision.letter_id))
+    form = CommentForm().set_audience_choices(get_letter_rules(revision.letter_id))
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, inline=False):
             created = db.run(
@@ -155,7 +155,7 @@ def propose(revision_id: str, section_id: str, block_id: str, code: str) -> Resp
     act, place = current_actor(), parse_passage_location(section_id, block_id)
     revision = db.read(service.get_revision, act, revision_id=revision_id)
     source = passages.get_passage(revision.document, code, place).source
-    form = ProposeForm(prefix=f"{code}-").heard_by(get_letter_rules(revision.letter_id))
+    form = ProposeForm(prefix=f"{code}-").set_audience_choices(get_letter_rules(revision.letter_id))
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, inline=False):
             (created,) = db.run(
@@ -210,12 +210,12 @@ def _render_page(
     codes = _list_languages(revision.document, place)
     texts = {code: passages.get_passage(revision.document, code, place) for code in codes}
     forms = {
-        code: ProposeForm(None, prefix=f"{code}-", text=texts[code].source).heard_by(settings)
+        code: ProposeForm(None, prefix=f"{code}-", text=texts[code].source).set_audience_choices(settings)
         for code in codes
     }
     forms |= propose_forms or {}
     for code, form in forms.items():
-        form.text.show_as(code, is_plain=not place[1])
+        form.text.set_language(code, is_plain=not place[1])
     where: dict[str, Any] = {"section_id": place[0] or "-", "block_id": place[1] or "-"}
     page = render_template(
         "drafting/passage.html",
@@ -237,7 +237,7 @@ def _render_page(
             for proposal in db.read(proposals.list_proposals, act, revision_id=revision_id)
             if proposal.place == place
         ],
-        comment_form=comment_form or CommentForm(None).heard_by(settings),
+        comment_form=comment_form or CommentForm(None).set_audience_choices(settings),
         propose_forms=forms,
         wrong=tuple(propose_forms or ()),
         problems=problems,

@@ -129,11 +129,11 @@ def _build_task_list(campaign_id: str, view: WizardState) -> list[dict[str, Any]
     ]
     last = {
         "title": msg("Preview and create the letter").render(current_language()),
-        "state": "now" if view.is_whole else "later",
+        "state": "now" if view.is_complete else "later",
         "text": msg("Preview the letter, then open it in the editor.").render(current_language()),
         "action": msg("Preview").render(current_language()),
     }
-    if view.is_whole:
+    if view.is_complete:
         last["href"] = url_for("drafting.brief_look", campaign_id=campaign_id)
     return [*items, last]
 

@@ -96,7 +96,9 @@ class QuestionBuilder:
             for n in range(1, len(get_at_path(self.part, path) or ()) + 1)
         ]
 
-    def one(self, path: str, kind: QuestionKind, label: LazyMessage, **more: Any) -> WizardQuestion:
+    def build_question(
+        self, path: str, kind: QuestionKind, label: LazyMessage, **more: Any
+    ) -> WizardQuestion:
         return WizardQuestion(path, kind, label, get_at_path(self.part, path), **more)
 
     def texts(self, path: str, label: LazyMessage, **more: Any) -> tuple[WizardQuestion, ...]:
@@ -135,7 +137,7 @@ def _build_coalition_questions(builder: QuestionBuilder) -> Iterable[QuestionGro
                 msg("Members’ industries"),
                 hint=msg("Your answer completes the phrase “… whose members are active in …”."),
             ),
-            builder.one(
+            builder.build_question(
                 "coalition.categories",
                 QuestionKind.yes,
                 msg("Include the named members’ industries"),
@@ -166,7 +168,7 @@ def _build_flagship_questions(builder: QuestionBuilder, row: str) -> Iterable[Wi
     }
     if selected and selected not in options:
         options[selected] = selected
-    yield builder.one(
+    yield builder.build_question(
         f"{row}.member",
         QuestionKind.one,
         msg("Member"),
@@ -174,7 +176,7 @@ def _build_flagship_questions(builder: QuestionBuilder, row: str) -> Iterable[Wi
         needed=True,
         hint=msg("This member is named in the letter only if it consents when signing."),
     )
-    yield builder.one(
+    yield builder.build_question(
         f"{row}.works",
         QuestionKind.lines,
         msg("Best-known works"),
@@ -192,14 +194,14 @@ def _build_addressee_questions(builder: QuestionBuilder) -> Iterable[QuestionGro
                 msg("Delivery method"),
                 hint=msg("Printed on the letter. For example, “By courier and email”."),
             ),
-            builder.one(
+            builder.build_question(
                 "paper",
                 QuestionKind.one,
                 msg("Paper size"),
                 options=(("", msg("A4")), (PaperSize.letter, msg("US Letter"))),
                 hint=msg("Choose US Letter for the United States and Canada."),
             ),
-            builder.one(
+            builder.build_question(
                 "addressee.language",
                 QuestionKind.one,
                 msg("Recipient’s language"),
@@ -247,9 +249,11 @@ def _build_product_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup
                 msg("Product description"),
                 hint=msg("For example, “a service that generates video from text prompts”."),
             ),
-            builder.one("product.version", QuestionKind.line, msg("Model or version"), optional=True),
-            builder.one("product.launched", QuestionKind.day, msg("Release date")),
-            builder.one("product.url", QuestionKind.line, msg("URL"), optional=True),
+            builder.build_question(
+                "product.version", QuestionKind.line, msg("Model or version"), optional=True
+            ),
+            builder.build_question("product.launched", QuestionKind.day, msg("Release date")),
+            builder.build_question("product.url", QuestionKind.line, msg("URL"), optional=True),
         ),
     )
 
@@ -269,7 +273,7 @@ def _build_facts_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
 
     def fact(row: str) -> Iterable[WizardQuestion]:
         yield from builder.texts(f"{row}.text", msg("What happened"), kind=QuestionKind.text)
-        yield builder.one(
+        yield builder.build_question(
             f"{row}.basis",
             QuestionKind.one,
             msg("Basis for this fact"),
@@ -277,7 +281,7 @@ def _build_facts_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
             needed=True,
         )
         if exhibits:
-            yield builder.one(
+            yield builder.build_question(
                 f"{row}.exhibits",
                 QuestionKind.numbers,
                 msg("Exhibits"),
@@ -325,21 +329,21 @@ def _build_law_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 optional=True,
                 options=laws,
             ),
-            builder.one(
+            builder.build_question(
                 "frames",
                 QuestionKind.many,
                 msg("Arguments to rebut"),
                 optional=True,
                 options=tuple((name, _label_argument(name, builder.known.clauses)) for name in arguments),
             ),
-            builder.one(
+            builder.build_question(
                 "opt_out_notice",
                 QuestionKind.day,
                 msg("Date the recipient announced its opt-out policy"),
                 optional=True,
                 hint=msg("The letter cites this announcement if you rebut the opt-out argument."),
             ),
-            builder.one(
+            builder.build_question(
                 "clauses",
                 QuestionKind.many,
                 msg("Optional clauses"),
@@ -372,10 +376,10 @@ def _build_demands_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup
         hint = chosen and msg(
             "Wording in the letter: %(words)s", words=_format_clause_text(chosen, builder.reader)
         )
-        yield builder.one(
+        yield builder.build_question(
             f"{row}.clause", QuestionKind.one, msg("Action requested"), options=catalogue, hint=hint
         )
-        yield builder.one(f"{row}.deadline", QuestionKind.day, msg("Deadline"), optional=True)
+        yield builder.build_question(f"{row}.deadline", QuestionKind.day, msg("Deadline"), optional=True)
         yield from builder.texts(
             f"{row}.text",
             msg("Your own wording"),
@@ -417,14 +421,14 @@ def _build_tone_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                 options=language_options,
                 needed=True,
             ),
-            builder.one(
+            builder.build_question(
                 "prevails",
                 QuestionKind.one,
                 msg("Prevailing language if the texts differ"),
                 options=language_options,
                 hint=msg("This does not apply if you select only one language."),
             ),
-            builder.one(
+            builder.build_question(
                 "translation",
                 QuestionKind.one,
                 msg("How to include the other language"),
@@ -433,8 +437,10 @@ def _build_tone_questions(builder: QuestionBuilder) -> Iterable[QuestionGroup]:
                     (TranslationLayout.annex, msg("As a translation in an annex, for information only")),
                 ),
             ),
-            builder.one("tone", QuestionKind.one, msg("Letter type"), options=tuple(TONE_CHOICES.items())),
-            builder.one(
+            builder.build_question(
+                "tone", QuestionKind.one, msg("Letter type"), options=tuple(TONE_CHOICES.items())
+            ),
+            builder.build_question(
                 "publication",
                 QuestionKind.one,
                 msg("Content to publish"),

@@ -83,7 +83,7 @@ class WizardState:
         return get_brief_languages(self.parts)
 
     @property
-    def is_whole(self) -> bool:
+    def is_complete(self) -> bool:
         return not self.lacks and len(self.parts) == len(WizardStep)
 
     def is_done(self, step: WizardStep) -> bool:

@@ -183,7 +183,7 @@ class BulkExhibitRow:
     problems: Sequence[FieldError] = ()
 
     @property
-    def is_wrong(self) -> bool:
+    def has_errors(self) -> bool:
         return bool(self.problems or self.form.errors)
 
     def add(self, act: Actor, campaign_id: str) -> int | None:
@@ -213,11 +213,11 @@ def several(campaign_id: str) -> ResponseReturnValue:
     rows, added = _build_rows(act, campaign_id), list[int]()
     submitted = form.validate_on_submit()
     if submitted:
-        chosen = [row for row in rows if row.form.is_given or (row.described is None and row.form.is_begun)]
+        chosen = [row for row in rows if row.form.has_file or (row.described is None and row.form.has_input)]
         numbers = {id(row): row.add(act, campaign_id) for row in chosen}
         added = [number for number in numbers.values() if number is not None]
         rows = [row for row in rows if numbers.get(id(row)) is None]
-        if added and not any(row.described or row.is_wrong for row in rows):
+        if added and not any(row.described or row.has_errors for row in rows):
             return _redirect_back(campaign_id, _added_message(added))
     page = render_template(
         "evidence/several.html",
@@ -236,11 +236,12 @@ def _build_rows(act: Actor, campaign_id: str) -> list[BulkExhibitRow]:
     described = db.read(get_hooks().list_missing_exhibits, act, campaign_id)
     if described:
         return [
-            BulkExhibitRow(BulkExhibitForm.of(f"exhibit{expected.number}-", expected), expected)
+            BulkExhibitRow(BulkExhibitForm.from_description(f"exhibit{expected.number}-", expected), expected)
             for expected in described
         ]
     return [
-        BulkExhibitRow(BulkExhibitForm.of(f"more{position}-", None)) for position in range(1, BLANK_ROWS + 1)
+        BulkExhibitRow(BulkExhibitForm.from_description(f"more{position}-", None))
+        for position in range(1, BLANK_ROWS + 1)
     ]
 
 

@@ -145,7 +145,7 @@ def read_reset_link(session: Session, act: Actor, *, token: str) -> ResetView:
     if person is None or person.disabled_at is not None:
         raise _invalid_link_error()
     min_length = passwords.get_min_password_length(
-        second_factor=enrolled_factors(session, person.id).has_second
+        second_factor=enrolled_factors(session, person.id).has_second_factor
     )
     return ResetView(person.id, person.email, person.name, min_length)
 
@@ -157,7 +157,7 @@ def reset_password(act: Actor, *, token: str, new: str) -> None:
     and `ValidationError` for a weak password, in which case the link stays valid.
     """
     view = db.read(read_reset_link, act, token=token)
-    has_second_factor = db.fetch(enrolled_factors, view.person_id).has_second
+    has_second_factor = db.fetch(enrolled_factors, view.person_id).has_second_factor
     problem = passwords.get_password_error(new, (view.email, view.name), second_factor=has_second_factor)
     if problem is None and _is_current_password(view, new):
         problem = msg("Your new password must be different from your current one.")

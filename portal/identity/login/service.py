@@ -83,7 +83,7 @@ def sign_in(act: Actor, *, email: str, password: str) -> SessionGrant | SecondSt
         rate_limits.refund_attempt(session, act, limits=limits)
         if session.scalar(sa.select(Person.password_hash).where(Person.id == person_id)) != password_hash:
             raise _bad_credentials_error()
-        if enrolled_factors(session, person_id).has_second:
+        if enrolled_factors(session, person_id).has_second_factor:
             return _start_second_step(session, act, person_id)
         return open_session(session, act, person_id=person_id, factors=[Factor(FactorKind.password, act.at)])
 
@@ -224,7 +224,7 @@ def change_password(act: Actor, *, token: str, old: str, new: str) -> SessionGra
     """
     current_person(act)
     view = check_own_password(token, old, act)
-    has_second_factor = db.fetch(enrolled_factors, view.person_id).has_second
+    has_second_factor = db.fetch(enrolled_factors, view.person_id).has_second_factor
     problem = passwords.get_password_error(
         new, (view.email, view.person_name), second_factor=has_second_factor
     )

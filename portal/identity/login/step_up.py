@@ -85,7 +85,7 @@ def get_step_up_factors(
     if permission is Permission.factor_change and enrolled.recovery_left:
         kinds.add(FactorKind.recovery)
     strong = view.is_strong and permission is not Permission.factor_change
-    if enrolled.has_password and (strong or not enrolled.has_second):
+    if enrolled.has_password and (strong or not enrolled.has_second_factor):
         kinds.add(FactorKind.password)
     return frozenset(kinds)
 
@@ -115,7 +115,7 @@ def _get_proof_from_sign_in(
     """
     if about != get_factor_change_binding(view.person_id):
         return None
-    is_first_factor = not enrolled_factors(session, view.person_id).has_second
+    is_first_factor = not enrolled_factors(session, view.person_id).has_second_factor
     fresh = [
         factor
         for factor in view.factors

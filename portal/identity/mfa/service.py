@@ -63,7 +63,7 @@ class EnrolledFactors:
     password_short: bool
 
     @property
-    def has_second(self) -> bool:
+    def has_second_factor(self) -> bool:
         """Whether the person has a second factor. Recovery codes alone do not count."""
         return bool(self.passkeys) or self.app_since is not None
 
@@ -297,7 +297,7 @@ def _finish_factor_removal(
 ) -> None:
     """Log a removal and revoke other sessions. Delete the recovery codes if no second factor remains."""
     session.flush()
-    if not enrolled_factors(session, person_id).has_second:
+    if not enrolled_factors(session, person_id).has_second_factor:
         session.execute(sa.delete(RecoveryCode).where(RecoveryCode.person_id == person_id))
     revoke_matching_sessions(
         session, act, SignInSession.person_id == person_id, SignInSession.id != session_id
@@ -325,7 +325,7 @@ def renew_recovery_codes(session: Session, act: Actor) -> FactorOffer:
     Raises `StepUpRequiredError` or `Conflict`.
     """
     person_id = _require_factor_change(act)
-    if not enrolled_factors(session, person_id).has_second:
+    if not enrolled_factors(session, person_id).has_second_factor:
         raise Conflict(msg("Set up two-step verification before creating recovery codes."))
     codes = totp.new_recovery_codes()
     store_recovery_codes(session, act, person_id=person_id, recovery=codes)

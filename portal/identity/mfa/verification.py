@@ -37,7 +37,7 @@ class SubmittedCredentials:
     passkey: str = ""
 
     @property
-    def is_given(self) -> bool:
+    def is_present(self) -> bool:
         """Whether any credential was submitted."""
         return bool(self.password or self.code or self.passkey)
 

@@ -36,7 +36,7 @@ def _provider_domains_query(member_id: str) -> sa.Executable:
 def has_credentials(session: Session, person_id: str) -> bool:
     """Return True if the person has a password, a second factor or a linked account."""
     factors = enrolled_factors(session, person_id)
-    return factors.has_password or factors.has_second or has_linked_account(session, person_id)
+    return factors.has_password or factors.has_second_factor or has_linked_account(session, person_id)
 
 
 def set_first_password(session: Session, act: Actor, *, person_id: str, password: str) -> None:

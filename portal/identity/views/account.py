@@ -33,12 +33,12 @@ def _render_account(
         form=form,
         password_form=password_form,
         problems=problems,
-        shortest=passwords.get_min_password_length(second_factor=factors.has_second),
+        shortest=passwords.get_min_password_length(second_factor=factors.has_second_factor),
         now=datetime.now(UTC),
         preview=_build_email_preview(),
         has=factors,
         rename=RenamePasskeyForm(formdata=None),
-        change=FactorForm(formdata=None).binds(get_signed_in_user().person_id),
+        change=FactorForm(formdata=None).bind_to(get_signed_in_user().person_id),
         **security.get_security_context(),
     )
     return page, status
@@ -68,7 +68,7 @@ def _build_email_preview() -> dict[str, Any]:
 @route(bp, "/account", Permission.own_account_use, methods=["GET", "POST"])
 def account() -> ResponseReturnValue:
     """Show the account page and save the user's name, language, time zone and appearance."""
-    form = AccountForm.showing()
+    form = AccountForm.from_current_user()
     if form.validate_on_submit():
         with form.catch_errors(ValidationError):
             db.run(
@@ -88,7 +88,7 @@ def account() -> ResponseReturnValue:
 def password() -> ResponseReturnValue:
     """Change the password and revoke the user's other sessions."""
     form = PasswordForm()
-    account_form = AccountForm.showing(formdata=None)
+    account_form = AccountForm.from_current_user(formdata=None)
     if not form.validate_on_submit():
         return _render_account(account_form, form, status=422)
     try:

@@ -67,10 +67,10 @@ def second_factor() -> ResponseReturnValue:
     """Enrol a second factor or, in a single-factor session, prompt for an existing one."""
     factors = db.read(identity.get_own_factors, current_actor())
     form: SecondFactorForm | FactorSetupForm
-    if factors.has_second and not get_signed_in_user().is_strong:
+    if factors.has_second_factor and not get_signed_in_user().is_strong:
         form = SecondFactorForm(next=request.args.get("next", ""))
         return _handle_factor_prompt(form, factors)
-    form = FactorSetupForm(next=request.args.get("next", "")).binds(get_signed_in_user().person_id)
+    form = FactorSetupForm(next=request.args.get("next", "")).bind_to(get_signed_in_user().person_id)
     return _handle_factor_setup(form, factors)
 
 
@@ -82,9 +82,9 @@ def second_factor_needed(error: SecondFactorRequiredError) -> ResponseReturnValu
         return handle_portal_error(error)
     factors = db.read(identity.get_own_factors, current_actor())
     form_args: dict[str, Any] = {"formdata": None, "next": get_return_path(), "kept": saved_form.sealed()}
-    if factors.has_second:
+    if factors.has_second_factor:
         return _render_factor_prompt(SecondFactorForm(**form_args), factors, error), 403
-    form = FactorSetupForm(**form_args).binds(get_signed_in_user().person_id)
+    form = FactorSetupForm(**form_args).bind_to(get_signed_in_user().person_id)
     return _render_factor_setup(
         form, factors, identity.create_factor_offer(current_actor(), recovery=True), error
     ), 403
@@ -163,7 +163,7 @@ def _enrol_submitted_factor(form: FactorSetupForm, offer: identity.FactorOffer |
         raise Conflict(msg("This page has expired. Scan the new QR code below."))
     if not form.new_passkey.data and not form.new_code.data:
         raise ValidationError([FieldError("new_code", msg("Enter the 6-digit code from your app."))])
-    act = form.prove()
+    act = form.verify_step_up()
     token = get_signed_in_user().token
     if form.new_passkey.data:
         return db.run(
@@ -230,10 +230,10 @@ def _redirect_to_account(message: LazyMessage) -> ResponseReturnValue:
 
 def _require_step_up() -> Actor:
     """Return the actor with the form's step-up proof for changing factors."""
-    form = FactorForm().binds(get_signed_in_user().person_id)
+    form = FactorForm().bind_to(get_signed_in_user().person_id)
     if not form.validate():
         raise Conflict(msg("The form was incomplete. Reload the page and try again."))
-    return form.prove()
+    return form.verify_step_up()
 
 
 def _is_second_factor_required() -> bool:

@@ -146,10 +146,10 @@ def get_security_context() -> dict[str, Any]:
         "sessions": sessions,
         "this": get_signed_in_user().session_id,
         "ending": {
-            browser_session.id: EndSessionForm(formdata=None).binds(browser_session.id)
+            browser_session.id: EndSessionForm(formdata=None).bind_to(browser_session.id)
             for browser_session in sessions
         },
-        "ending_others": EndSessionForm(formdata=None).binds(identity.OTHER_SESSIONS_BINDING),
+        "ending_others": EndSessionForm(formdata=None).bind_to(identity.OTHER_SESSIONS_BINDING),
         "factor_words": FACTOR_LABELS,
         "events": db.read(identity.account_events, act)[:5],
         "event_words": EVENT_LABELS,
@@ -174,7 +174,7 @@ def end_session(session_id: str) -> ResponseReturnValue:
         db.run(identity.sign_out, current_actor(), token=get_signed_in_user().token)
         logout_user()
         return flash_and_redirect(msg("You have signed out."), "identity.sign_in")
-    act = EndSessionForm().binds(session_id).prove()
+    act = EndSessionForm().bind_to(session_id).verify_step_up()
     db.run(identity.revoke_session, act, session_id=session_id)
     return flash_and_redirect(msg("Session ended."), "identity.account")
 
@@ -182,7 +182,7 @@ def end_session(session_id: str) -> ResponseReturnValue:
 @route(bp, "/account/sessions/end", Permission.own_account_use, methods=["POST"])
 def end_others() -> ResponseReturnValue:
     """End all of the user's other sessions."""
-    act = EndSessionForm().binds(identity.OTHER_SESSIONS_BINDING).prove()
+    act = EndSessionForm().bind_to(identity.OTHER_SESSIONS_BINDING).verify_step_up()
     db.run(identity.revoke_other_sessions, act, but=get_signed_in_user().session_id)
     return flash_and_redirect(msg("You have been signed out of all other browsers."), "identity.account")
 
@@ -193,12 +193,12 @@ def end_others() -> ResponseReturnValue:
 @route(bp, "/account/email", Permission.own_account_use, methods=["GET", "POST"])
 def address() -> ResponseReturnValue:
     """Send a confirmation link to a new email address."""
-    form = EmailChangeForm().binds(get_signed_in_user().person_id)
+    form = EmailChangeForm().bind_to(get_signed_in_user().person_id)
     problems: tuple[FieldError, ...] = ()
     failure = None
     if form.validate_on_submit():
         try:
-            db.run(identity.request_email_change, form.prove(), email=form.email.data)
+            db.run(identity.request_email_change, form.verify_step_up(), email=form.email.data)
         except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
             problems, failure = collect_form_errors(form, error), error
         else:

@@ -212,8 +212,8 @@ def _render_links(
         "identity/company_links.html",
         problems=problems,
         form=form or LinkForm(formdata=None),
-        links=[(link, LinkForm(formdata=None).binds("unlink", link.id)) for link in links],
-        offered=[(provider, LinkForm(formdata=None).binds("link", provider.id)) for provider in offered],
+        links=[(link, LinkForm(formdata=None).bind_to("unlink", link.id)) for link in links],
+        offered=[(provider, LinkForm(formdata=None).bind_to("link", provider.id)) for provider in offered],
     )
     return page, status
 
@@ -234,10 +234,10 @@ def company_links() -> ResponseReturnValue:
 @route(bp, "/account/company/<provider_id>/link", Permission.link_change, methods=["POST"])
 def company_link(provider_id: str) -> ResponseReturnValue:
     """Check step-up authentication, then show a link to the provider."""
-    form = LinkForm().binds("link", provider_id)
+    form = LinkForm().bind_to("link", provider_id)
     try:
         url = identity.start_sso_link(
-            form.prove(),
+            form.verify_step_up(),
             provider_id=provider_id,
             browser=_get_browser_secret(),
             setup=current_sso_config(),
@@ -252,9 +252,9 @@ def company_link(provider_id: str) -> ResponseReturnValue:
 @route(bp, "/account/company/links/<link_id>/unlink", Permission.link_change, methods=["POST"])
 def company_unlink(link_id: str) -> ResponseReturnValue:
     """Unlink a company account."""
-    form = LinkForm().binds("unlink", link_id)
+    form = LinkForm().bind_to("unlink", link_id)
     try:
-        db.run(identity.unlink_account, form.prove(), link_id=link_id)
+        db.run(identity.unlink_account, form.verify_step_up(), link_id=link_id)
     except (ValidationError, StepUpRequiredError, RateLimitExceeded, Conflict) as error:
         return _render_links(collect_form_errors(form, error), form, error.status)
     if db.fetch(identity.load_session, get_signed_in_user().token, current_actor().at) is None:

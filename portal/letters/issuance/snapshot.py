@@ -100,7 +100,10 @@ def _build_signatory(
     line: RollLine, signoff: SignoffView, frozen: IssuanceSnapshot, zone: str
 ) -> records.Signatory:
     """Return an approving member or a supporter as printed."""
-    signed = {"signer": describe_signer(signoff, frozen.frame, zone), "logo": signoff.printed.get("logo")}
+    signed = {
+        "signer": describe_signer(signoff, frozen.frame, zone),
+        "logo": signoff.printed_entry.get("logo"),
+    }
     details = _describe_member(line, frozen.frame, frozen.document.languages)
     return records.Signatory(
         member_id=line.member_id,
@@ -247,11 +250,11 @@ def _build_letter_content(
         sections=document.as_json()["sections"],
         quorum={
             "rule": dict(frozen.rule),
-            "sentence": frozen.rule_sentence.in_each(languages),
+            "sentence": frozen.rule_sentence.render_by_language(languages),
             "verdict": "reached" if frozen.verdict.reached else "not_reached",
             "tally": frozen.tally.as_json(),
         },
-        order={"rule": frame["order"], "sentence": order.in_each(languages)},
+        order={"rule": frame["order"], "sentence": order.render_by_language(languages)},
         mandate=dict(frozen.mandate),
         log=house.log_facts(),
         seal=house.seal_facts(),

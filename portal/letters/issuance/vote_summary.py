@@ -142,11 +142,16 @@ def _summarize_history(
     )
     return {
         "stages": [
-            {"words": words.in_each(languages), "at": reached.get(stage), "here": stage == campaign.stage}
+            {
+                "words": words.render_by_language(languages),
+                "at": reached.get(stage),
+                "here": stage == campaign.stage,
+            }
             for stage, words in campaigns.STAGE_LABELS.items()
         ],
         "timeline": [
-            {"words": event.what.in_each(languages), "at": _format_utc(event.at)} for event in events
+            {"words": event.what.render_by_language(languages), "at": _format_utc(event.at)}
+            for event in events
         ],
     }
 
@@ -157,7 +162,7 @@ def summarize_conditions(
     """Flatten the quorum conditions. Each is followed by its subconditions, with ``depth`` one greater."""
     rows = []
     for condition in conditions:
-        sentence = condition.sentence.in_each(languages)
+        sentence = condition.sentence.render_by_language(languages)
         rows.append(
             {
                 "sentence": sentence,

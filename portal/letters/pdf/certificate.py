@@ -63,11 +63,11 @@ def render_certificate_pdf(record: Mapping[str, Any], images: Iterable[PdfImage]
     if record["kind"] != "full":
         raise ValueError("a certificate is made from the full record")
     letter = _CertificateContext(record, {image.digest: image for image in images})
-    title = f"{label('certificate', letter.main)} {letter.reference}"
+    title = f"{label('certificate', letter.main_language)} {letter.reference}"
     metadata = PdfMetadata(
         title=f"{REHEARSAL_STAMP} {title}" if letter.rehearsal else title,
-        author=str(letter.one(record["association"]["names"], letter.main)),
-        language=letter.main,
+        author=str(letter.get_localized(record["association"]["names"], letter.main_language)),
+        language=letter.main_language,
         made_at=datetime.combine(letter.day, time(), UTC),
     )
     sheet = PdfCanvas(metadata, letter.size)
@@ -79,7 +79,7 @@ def render_certificate_pdf(record: Mapping[str, Any], images: Iterable[PdfImage]
 
 
 def _layout_certificate(letter: LayoutContext) -> Iterator[FlowBlock]:
-    languages, main = letter.languages, letter.main
+    languages, main = letter.languages, letter.main_language
     yield build_letterhead(letter, main)
     yield build_heading(
         multilingual_label("certificate", languages, "\n"), main, bookmark=label("certificate", main)
@@ -88,7 +88,7 @@ def _layout_certificate(letter: LayoutContext) -> Iterator[FlowBlock]:
         yield build_small_text(label("certificate_intro", language), language, size=9)
     yield _build_letter_table(letter)
     yield build_heading(multilingual_label("count", languages), main, level=2, bookmark=label("count", main))
-    for language, sentence in letter.said(letter.record["quorum"].get("sentence")):
+    for language, sentence in letter.list_translations(letter.record["quorum"].get("sentence")):
         yield build_small_text(sentence, language, size=9, keep=True)
     yield _build_tally_table(letter)
     yield from _layout_mandate(letter)
@@ -109,9 +109,9 @@ def _layout_certificate(letter: LayoutContext) -> Iterator[FlowBlock]:
 
 def _layout_mandate(letter: LayoutContext) -> Iterator[FlowBlock]:
     """Yield the wording of the authority that each approving member gave."""
-    texts = letter.said(letter.record["mandate"].get("text")) if letter.layout >= 5 else []
+    texts = letter.list_translations(letter.record["mandate"].get("text")) if letter.layout >= 5 else []
     if texts:
-        yield build_heading(multilingual_label("mandate", letter.languages), letter.main, level=2)
+        yield build_heading(multilingual_label("mandate", letter.languages), letter.main_language, level=2)
     for language, text in texts:
         yield build_small_text(text, language, size=9)
 
@@ -121,14 +121,16 @@ def _build_letter_table(letter: LayoutContext) -> TableBlock:
     revision = record["revision"]
     fields = [
         ("reference", letter.reference),
-        ("date", format_letter_date(letter.day, letter.main, languages)),
+        ("date", format_letter_date(letter.day, letter.main_language, languages)),
         ("addressee", "\n".join(dict.fromkeys(record["addressee"]["names"].values()))),
         ("recipients", "\n".join(record["addressee"].get("recipients", ()))),
         ("copies", "\n".join(record["addressee"].get("cc", ()))),
-        ("subject_plain", "\n".join(text for _, text in letter.said(record["subject"]))),
+        ("subject_plain", "\n".join(text for _, text in letter.list_translations(record["subject"]))),
         (
             "revision",
-            label("revision_value", letter.main, number=revision["number"], digest=revision["digest"]),
+            label(
+                "revision_value", letter.main_language, number=revision["number"], digest=revision["digest"]
+            ),
         ),
     ]
     named = [(multilingual_label(key, languages), value) for key, value in fields]
@@ -155,17 +157,20 @@ def _describe_procedure(letter: LayoutContext) -> Iterator[tuple[str, str]]:
             lines.append(multilingual_label("sender_countersigned", languages, "\n"))
         yield multilingual_label("sent_by", languages, "\n"), "\n".join(lines)
     for member in counted["added"]:
-        lines = [*dict.fromkeys(member["names"].values()), format_utc_time(member["at"], letter.main)]
+        lines = [
+            *dict.fromkeys(member["names"].values()),
+            format_utc_time(member["at"], letter.main_language),
+        ]
         yield multilingual_label("added_late", languages, "\n"), replace_unprintable("\n".join(lines))
 
 
 def _format_amendment(letter: LayoutContext, amendment: Mapping[str, str]) -> str:
     return label(
         "amended_value",
-        letter.main,
-        at=format_utc_time(amendment["at"], letter.main),
+        letter.main_language,
+        at=format_utc_time(amendment["at"], letter.main_language),
         before=amendment["before"],
-        until=format_utc_time(amendment["object_until"], letter.main),
+        until=format_utc_time(amendment["object_until"], letter.main_language),
     )
 
 
@@ -199,7 +204,10 @@ def _layout_signoffs(
         return
     languages = letter.languages
     yield build_heading(
-        multilingual_label(heading, languages), letter.main, level=2, bookmark=label(heading, letter.main)
+        multilingual_label(heading, languages),
+        letter.main_language,
+        level=2,
+        bookmark=label(heading, letter.main_language),
     )
     rows: list[PdfRow] = []
     for signatory in named:
@@ -207,8 +215,8 @@ def _layout_signoffs(
         if signatory.get("recorded"):
             lines.append(multilingual_label(f"recorded_{signatory['recorded']}", languages, "\n"))
         agreed = signatory.get("agreed", signatory["consent"])
-        consent = label("consent", letter.main), label(f"consent_{agreed}", letter.main)
-        company = LocalizedCell("\n".join(lines), signatory.get("language") or letter.main)
+        consent = label("consent", letter.main_language), label(f"consent_{agreed}", letter.main_language)
+        company = LocalizedCell("\n".join(lines), signatory.get("language") or letter.main_language)
         evidence = [*_get_answers(letter).get(signatory["member"], {}).get("evidence", ()), consent]
         rows += _build_answer_rows(
             letter, str(signatory["position"]), company, evidence, signatory["signoff"]
@@ -240,7 +248,9 @@ def _layout_voided(letter: LayoutContext) -> Iterator[FlowBlock]:
         company = replace_unprintable("\n".join(dict.fromkeys(approval["names"].values())))
         rows += _build_answer_rows(letter, "", company, approval["evidence"], approval["digest"])
     if rows:
-        yield build_heading(multilingual_label("voided_approvals", letter.languages), letter.main, level=2)
+        yield build_heading(
+            multilingual_label("voided_approvals", letter.languages), letter.main_language, level=2
+        )
         yield _build_answers_table(letter, rows)
 
 
@@ -257,8 +267,11 @@ def _build_answer_rows(
     digest: str,
 ) -> Iterator[PdfRow]:
     """Yield an answer's row, split into several if a long reason would not fit on one page."""
-    pairs = (label("pair", letter.main, name=name, value=" ".join(value.split())) for name, value in evidence)
-    style, width = get_sans_family(letter.main), _WIDTHS[-1] - _GUTTER
+    pairs = (
+        label("pair", letter.main_language, name=name, value=" ".join(value.split()))
+        for name, value in evidence
+    )
+    style, width = get_sans_family(letter.main_language), _WIDTHS[-1] - _GUTTER
     lines = [
         *(line for pair in pairs for line in wrap_to_width(replace_unprintable(pair), style, _SIZE, width)),
         digest,
@@ -278,8 +291,8 @@ def _build_answers_table(letter: LayoutContext, rows: Sequence[PdfRow]) -> Table
         for head, width in zip(("number", "name", "answer_evidence"), _WIDTHS, strict=True)
     ]
     table_style = PdfTableStyle(
-        get_sans_family(letter.main),
-        get_serif_family(letter.main, bold=True),
+        get_sans_family(letter.main_language),
+        get_serif_family(letter.main_language, bold=True),
         _SIZE,
         leading=10.2,
         pad=3,

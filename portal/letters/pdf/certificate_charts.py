@@ -48,13 +48,13 @@ def layout_certificate_charts(letter: LayoutContext) -> Iterator[FlowBlock]:
         ("picture_stages", "stages", _build_stages_chart),
         ("picture_timeline", "timeline", _build_timeline_chart),
     )
-    style = get_sans_family(letter.main)
+    style = get_sans_family(letter.main_language)
     for name, part, draw in charts:
         if not summary.get(part):
             continue
         if part == "categories" and not any(row["category"] for row in summary[part]):
             continue
-        yield build_heading(multilingual_label(name, letter.languages), letter.main, level=3)
+        yield build_heading(multilingual_label(name, letter.languages), letter.main_language, level=3)
         if part == "territories":
             for language in letter.languages:
                 yield build_small_text(
@@ -62,7 +62,7 @@ def layout_certificate_charts(letter: LayoutContext) -> Iterator[FlowBlock]:
                 )
         for rows in _split_rows(part, summary[part]) if part in _MAX_ROWS else [summary[part]]:
             picture = draw(letter, {**summary, part: rows}, name)
-            yield chart_renderer.build_chart_block(picture, style, WIDTH, language=letter.main)
+            yield chart_renderer.build_chart_block(picture, style, WIDTH, language=letter.main_language)
 
 
 _MAX_ROWS: Final = {"conditions": 8, "categories": 16, "works": 9, "timeline": 10}
@@ -78,7 +78,7 @@ def _split_rows(part: str, rows: Sequence[Mapping[str, Any]]) -> Iterator[Sequen
 
 
 def _build_chart_labels(letter: LayoutContext, name: str, description: str) -> ChartLabels:
-    return ChartLabels(name, word(name, letter.main), description)
+    return ChartLabels(name, word(name, letter.main_language), description)
 
 
 def replace_unprintable(text: str) -> str:
@@ -91,7 +91,9 @@ def replace_unprintable(text: str) -> str:
 def _build_quorum_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     meters = [
         QuorumMeter(
-            replace_unprintable(" / ".join(text for _, text in letter.said(condition["sentence"]))),
+            replace_unprintable(
+                " / ".join(text for _, text in letter.list_translations(condition["sentence"]))
+            ),
             condition["have"],
             condition["need"],
             condition["have"],
@@ -101,7 +103,8 @@ def _build_quorum_chart(letter: LayoutContext, summary: Mapping[str, Any], name:
         for condition in summary["conditions"]
     ]
     description = "; ".join(
-        f"{letter.one(condition['sentence'], letter.main)}: {condition['have']} / {condition['need']}"
+        f"{letter.get_localized(condition['sentence'], letter.main_language)}: "
+        f"{condition['have']} / {condition['need']}"
         for condition in summary["conditions"]
     )
     return bars.draw_meters(
@@ -129,9 +132,9 @@ _PARTS = ("approved", "other", "unanswered")
 def _build_categories_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     rows = summary["categories"]
     names = [multilingual_label(f"part_{part}", letter.languages) for part in _PARTS]
-    part_labels = [word(f"part_{part}", letter.main) for part in _PARTS]
+    part_labels = [word(f"part_{part}", letter.main_language) for part in _PARTS]
     description = "; ".join(
-        f"{_get_category_name(row['category'], letter.main)}: "
+        f"{_get_category_name(row['category'], letter.main_language)}: "
         + ", ".join(f"{label} {row[part]}" for label, part in zip(part_labels, _PARTS, strict=True))
         for row in rows
     )
@@ -153,7 +156,7 @@ def _build_approvals_chart(letter: LayoutContext, summary: Mapping[str, Any], na
     ]
     needed, approved = summary["needed"], changes[-1][1]
     deadline = datetime.fromisoformat(summary["deadline"])
-    languages, main = letter.languages, letter.main
+    languages, main = letter.languages, letter.main_language
 
     def day(at: datetime) -> str:
         return format_short_date(at.astimezone(UTC).date(), main)
@@ -196,7 +199,7 @@ def _build_works_chart(letter: LayoutContext, summary: Mapping[str, Any], name: 
     descriptions = []
     for label, (row, other) in rows.items():
         years = [f"{bars.format_year_range(span)} {n}" for span, n in zip(bins, row, strict=True) if n]
-        years += [f"{word('year_unknown', letter.main)} {other}"] if other else []
+        years += [f"{word('year_unknown', letter.main_language)} {other}"] if other else []
         descriptions.append(f"{label}: {', '.join(years)}")
     chart_labels = _build_chart_labels(letter, name, "; ".join(descriptions))
     unknown = multilingual_label("year_unknown", letter.languages)
@@ -208,8 +211,8 @@ def _build_territories_map(letter: LayoutContext, summary: Mapping[str, Any], na
     description = "; ".join(
         word(
             "territory",
-            letter.main,
-            name=get_territory_name(code, letter.main),
+            letter.main_language,
+            name=get_territory_name(code, letter.main_language),
             works=works.get(code, 0),
             members=members.get(code, 0),
         )
@@ -219,12 +222,12 @@ def _build_territories_map(letter: LayoutContext, summary: Mapping[str, Any], na
 
 
 def _format_day(letter: LayoutContext, at: str | None) -> str:
-    return format_western_date(datetime.fromisoformat(at).date(), letter.main) if at else ""
+    return format_western_date(datetime.fromisoformat(at).date(), letter.main_language) if at else ""
 
 
 def _build_stages_chart(letter: LayoutContext, summary: Mapping[str, Any], name: str) -> ChartDrawing:
     markers = [
-        StageMarker(stage["words"][letter.main], _format_day(letter, stage["at"]), stage["here"])
+        StageMarker(stage["words"][letter.main_language], _format_day(letter, stage["at"]), stage["here"])
         for stage in summary["stages"]
     ]
     description = "; ".join(f"{marker.when}: {marker.label}" for marker in markers if marker.when)

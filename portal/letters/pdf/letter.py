@@ -96,7 +96,7 @@ def _get_typesetter(letter: LayoutContext) -> Typesetter:
 
 def _layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
     """Yield all blocks of layouts 3 and 4 in reading order."""
-    parts = letter.languages[:1] if letter.annexed else letter.languages
+    parts = letter.languages[:1] if letter.annexes_translations else letter.languages
     for number, language in enumerate(parts):
         if number:
             yield PageBreak()
@@ -110,20 +110,20 @@ def _layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Itera
 
 
 def _build_metadata(letter: LayoutContext) -> PdfMetadata:
-    subject = str(letter.one(letter.record["subject"], letter.main))
+    subject = str(letter.get_localized(letter.record["subject"], letter.main_language))
     key = "letter_of" if letter.layout < 5 else f"{letter.noun}_title"
-    reference = label(key, letter.main, reference=letter.reference)
+    reference = label(key, letter.main_language, reference=letter.reference)
     title = f"{reference}: {subject}" if letter.reference else subject
     return PdfMetadata(
-        title=" ".join((*letter.stamps, title)),
-        author=str(letter.one(letter.record["association"]["names"], letter.main)),
-        language=letter.main,
+        title=" ".join((*letter.watermarks, title)),
+        author=str(letter.get_localized(letter.record["association"]["names"], letter.main_language)),
+        language=letter.main_language,
         made_at=datetime.combine(letter.day, time(), UTC),
     )
 
 
 def _build_attachments(letter: LayoutContext, schedule_csv: bytes) -> list[PdfAttachment]:
-    stem, main = letter.file_stem, letter.main
+    stem, main = letter.file_stem, letter.main_language
     record = canonical_json(dict(letter.record))
     attachments = [
         PdfAttachment(f"record.{stem}.json", "application/json", "Data", label("file_record", main), record),

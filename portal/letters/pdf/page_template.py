@@ -73,7 +73,7 @@ class LayoutContext:
     record: Mapping[str, Any]
     pictures: Mapping[str, PdfImage] = field(default_factory=dict)
 
-    def picture(self, named: Mapping[str, Any]) -> PdfImage:
+    def get_image(self, named: Mapping[str, Any]) -> PdfImage:
         """Return the image that a part of the record refers to. Raise `ValueError` if it was not supplied."""
         image = self.pictures.get(named["drawn"])
         if image is None:
@@ -97,12 +97,12 @@ class LayoutContext:
         return tuple(dict.fromkeys("ja" if tag == "ja" else "en" for tag in self.languages))
 
     @property
-    def annexed(self) -> bool:
+    def annexes_translations(self) -> bool:
         """Whether the other languages are printed in an annex, for information only."""
         return bool(self.record.get("annexed"))
 
     @property
-    def main(self) -> str:
+    def main_language(self) -> str:
         return self.languages[0]
 
     @property
@@ -125,7 +125,7 @@ class LayoutContext:
         return self.record.get("draft")
 
     @property
-    def stamps(self) -> tuple[str, ...]:
+    def watermarks(self) -> tuple[str, ...]:
         """The watermarks that mark every page as a rehearsal or draft. Usually empty."""
         rehearsal = (REHEARSAL_STAMP,) if self.rehearsal else ()
         return (*rehearsal, DRAFT_STAMP) if self.draft else rehearsal
@@ -181,7 +181,7 @@ class LayoutContext:
         """Return the letter's date as the record stores it for a language without fixed labels."""
         return None if self.shows_labels(language) else str(self.record["dates"][language])
 
-    def one(self, by_language: Mapping[str, Any] | None, language: str) -> Any:
+    def get_localized(self, by_language: Mapping[str, Any] | None, language: str) -> Any:
         """Return the value in *language*, falling back to the letter's languages, then any, then None."""
         if not by_language:
             return None
@@ -192,7 +192,7 @@ class LayoutContext:
                 return by_language[candidate]
         return None
 
-    def said(self, by_language: Mapping[str, Any] | None) -> list[tuple[str, str]]:
+    def list_translations(self, by_language: Mapping[str, Any] | None) -> list[tuple[str, str]]:
         """Return (language, text) pairs in the letter's language order, without duplicate texts.
 
         From layout 5, a text that exists in none of the letter's languages is returned in another one.
@@ -277,9 +277,12 @@ def build_letterhead(letter: LayoutContext, language: str) -> DrawingBlock:
     """Build the letterhead: logo, name in *language* above the other names, and address on the right."""
     association = letter.record["association"]
     names: Names = association["names"]
-    primary_name = letter.one(names, language)
+    primary_name = letter.get_localized(names, language)
     others = [name for name in dict.fromkeys(names.values()) if name != primary_name]
-    address = [*(letter.one(association.get("address"), language) or ()), association.get("contact") or ""]
+    address = [
+        *(letter.get_localized(association.get("address"), language) or ()),
+        association.get("contact") or "",
+    ]
     logo = association.get("logo")
     wide, high = fit_image_size(logo, *_LOGO) if logo else (0.0, 0.0)
     beside = wide + 12 if logo else 0.0
@@ -296,21 +299,24 @@ def build_letterhead(letter: LayoutContext, language: str) -> DrawingBlock:
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         if logo:
             sheet.draw_figure(
-                letter.picture(logo), (x, top - high, wide, high), language=language, alternative=primary_name
+                letter.get_image(logo),
+                (x, top - high, wide, high),
+                language=language,
+                alternative=primary_name,
             )
         node = sheet.tags.root.add("P", language=language)
         with sheet.marked(node):
             y = top - 16
             for line in big:
-                sheet.words(x + beside, y, line, 17, style=bold, colour=INK)
+                sheet.draw_text(x + beside, y, line, 17, style=bold, colour=INK)
                 y -= 22
             y += 4.5
             for line in under:
-                sheet.words(x + beside, y, line, 10, style=plain, colour=INK)
+                sheet.draw_text(x + beside, y, line, 10, style=plain, colour=INK)
                 y -= 14.5
             y = top - 9
             for line in right:
-                sheet.words(x + WIDTH, y, line, 8.5, style=note, align="right", colour=GREY)
+                sheet.draw_text(x + WIDTH, y, line, 8.5, style=note, align="right", colour=GREY)
                 y -= 12
         sheet.rule(x, top - height, x + WIDTH, weight=1.2, colour=INK)
 
@@ -326,23 +332,29 @@ class PageDecorator:
 
     def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
         letter, frame, (_, high) = self._letter, self._letter.frame, self._letter.size
-        if letter.stamps:
+        if letter.watermarks:
             self._stamp(sheet)
-        style = get_sans_family(letter.main)
+        style = get_sans_family(letter.main_language)
         with sheet.artifact("Pagination"):
             if page > 1:
-                name = letter.one(letter.record["association"]["names"], letter.main)
+                name = letter.get_localized(letter.record["association"]["names"], letter.main_language)
                 left = f"{letter.reference}   {name}".strip()
-                sheet.words(
+                sheet.draw_text(
                     frame.left, high - 52, truncate_line(left, 340, 8.5), 8.5, style=style, colour=GREY
                 )
-                day = letter.get_local_date(letter.main) or format_western_date(letter.day, letter.main)
-                sheet.words(frame.right, high - 52, day, 8.5, style=style, align="right", colour=GREY)
-            is_labelled = letter.shows_labels(letter.main)
-            foot = word("page", letter.main, page=page, pages=pages) if is_labelled else f"{page} / {pages}"
-            sheet.words(frame.right, 42, foot, 8.5, style=style, align="right", colour=GREY)
+                day = letter.get_local_date(letter.main_language) or format_western_date(
+                    letter.day, letter.main_language
+                )
+                sheet.draw_text(frame.right, high - 52, day, 8.5, style=style, align="right", colour=GREY)
+            is_labelled = letter.shows_labels(letter.main_language)
+            foot = (
+                word("page", letter.main_language, page=page, pages=pages)
+                if is_labelled
+                else f"{page} / {pages}"
+            )
+            sheet.draw_text(frame.right, 42, foot, 8.5, style=style, align="right", colour=GREY)
             if is_labelled or page > 1 or self._what != letter.edition:
-                sheet.words(frame.left, 42, self._what, 8.5, style=style, colour=GREY)
+                sheet.draw_text(frame.left, 42, self._what, 8.5, style=style, colour=GREY)
         if page > 1:
             sheet.rule(frame.left, high - 58, frame.right, weight=0.4, colour=HAIRLINE_GREY)
 
@@ -352,7 +364,7 @@ class PageDecorator:
         style, (wide, high) = get_serif_family("ja", bold=True), self._letter.size
         return [
             draw_text_outlines(style, stamp, 62, wide / 2 + 90 * line, high / 2, 52)
-            for line, stamp in enumerate(self._letter.stamps)
+            for line, stamp in enumerate(self._letter.watermarks)
         ]
 
     def _stamp(self, sheet: PdfCanvas) -> None:
@@ -368,11 +380,11 @@ class PageDecorator:
         with sheet.artifact("Pagination"):
             key = ("draft" if letter.draft else "rehearsal") + ("_banner" if letter.layout >= 5 else "")
             notice = multilingual_label(key, letter.languages, "  ")
-            words = "   ".join((*letter.stamps, notice))
+            words = "   ".join((*letter.watermarks, notice))
             size = min(8.5, 8.5 * (WIDTH - 12) / (style.width(words) * 8.5 / 1000))
             rgb = format_rgb(ALARM)
             sheet.put(f"{rgb} RG 0.8 w {letter.frame.left:.2f} {high - 36:.2f} {WIDTH:.2f} 17 re S")
-            sheet.words(wide / 2, high - 31, words, size, style=style, align="centre", colour=ALARM)
+            sheet.draw_text(wide / 2, high - 31, words, size, style=style, align="centre", colour=ALARM)
 
 
 def truncate_line(text: str, width: float, size: float) -> str:
@@ -398,7 +410,7 @@ def build_reference_block(letter: LayoutContext, language: str) -> DrawingBlock:
         for line in wrap_to_width(text, bold if strong else plain, SIZE, 252) or [""]
     ]
     step = get_leading(language)
-    delivery = letter.one(letter.record.get("delivery"), language)
+    delivery = letter.get_localized(letter.record.get("delivery"), language)
     delivery_lines = wrap_to_width(str(delivery), note, 8.5, WIDTH - value - label - 12) if delivery else []
     above = max(len(rows) * step, len(delivery_lines) * 12.0) + 10
     height = max(len(lines), 2) * step + above
@@ -409,20 +421,20 @@ def build_reference_block(letter: LayoutContext, language: str) -> DrawingBlock:
             for name, text in rows:
                 left = x + WIDTH - value - label
                 if name:
-                    sheet.words(left, y, name, 8.5, style=note, colour=GREY)
-                sheet.words(left + label, y, text, SIZE, style=plain)
+                    sheet.draw_text(left, y, name, 8.5, style=note, colour=GREY)
+                sheet.draw_text(left + label, y, text, SIZE, style=plain)
                 y -= step
         y = top - 11
         if delivery_lines:
             with sheet.marked(sheet.tags.root.add("P", language=language)):
                 for line in delivery_lines:
-                    sheet.words(x, y, line, 8.5, style=note, colour=GREY)
+                    sheet.draw_text(x, y, line, 8.5, style=note, colour=GREY)
                     y -= 12
         y = top - above - 11
         with sheet.marked(sheet.tags.root.add("P", language=language)):
             for line, strong in lines:
                 if line:
-                    sheet.words(x, y, line, SIZE, style=bold if strong else plain)
+                    sheet.draw_text(x, y, line, SIZE, style=bold if strong else plain)
                 y -= step
 
     return DrawingBlock(height, paint, after=20)
@@ -432,19 +444,21 @@ def get_addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str,
     """Return (line, is_bold) pairs for the name, office, person and address. Japanese adds 御中 or 様."""
     addressee = letter.record["addressee"]
     name, office, person = (
-        str(letter.one(addressee.get(key), language) or "") for key in ("names", "office", "person")
+        str(letter.get_localized(addressee.get(key), language) or "") for key in ("names", "office", "person")
     )
     block = build_addressee_block(name, office, person, language)
     lines = [(line, not number) for number, line in enumerate(block)]
-    lines += [(str(line), False) for line in letter.one(addressee.get("address"), language) or () if line]
+    lines += [
+        (str(line), False) for line in letter.get_localized(addressee.get("address"), language) or () if line
+    ]
     return lines
 
 
 def build_details_table(letter: LayoutContext, title: str, shown: Sequence[tuple[str, str]]) -> TableBlock:
     """Build a table of (name, value) rows, skipping empty values. *title* is a label key."""
     look = PdfTableStyle(
-        get_sans_family(letter.main),
-        get_serif_family(letter.main, bold=True),
+        get_sans_family(letter.main_language),
+        get_serif_family(letter.main_language, bold=True),
         size=7.8,
         leading=10.2,
         pad=1.8,

@@ -72,7 +72,7 @@ def count_contents(
         tally=frozen.tally,
         added_late=tuple(line for line in frozen.roll if line.added_at),
         works=_count_works(session, frozen, record, listed) if record["schedule"] else None,
-        reservations=sum(signoff.voice is VoteChoice.reserve for signoff in frozen.signoffs),
+        reservations=sum(signoff.vote_choice is VoteChoice.reserve for signoff in frozen.signoffs),
         open_comments=session.scalar(select_open_count(frozen.letter_id)) or 0,
         supporters=_count_naming(record["signatories"].get("supporters", ())),
         sign_on_requests=session.scalar(select_pending_count(original_id)) or 0,

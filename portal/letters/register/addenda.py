@@ -58,7 +58,7 @@ class RegisterNotice:
     members: int
 
     @property
-    def sentence(self) -> LazyMessage:
+    def message(self) -> LazyMessage:
         """The notice as a message."""
         text = multilingual_message(self.text)
         detail = {
@@ -112,7 +112,7 @@ class LetterAddenda:
     round_id: str = ""
 
     @property
-    def joined(self) -> dict[str, LetterAddenda]:
+    def active_supplements(self) -> dict[str, LetterAddenda]:
         """The supplements that are in force and visible to the reader, by reference."""
         return {
             supplement.reference: supplement.sequel
@@ -123,39 +123,47 @@ class LetterAddenda:
     @property
     def total(self) -> int:
         """The number of members that currently support the letter."""
-        return self.signed - self.gone + sum(supplement.total for supplement in self.joined.values())
+        return (
+            self.signed - self.gone + sum(supplement.total for supplement in self.active_supplements.values())
+        )
 
     @property
     def supporter_total(self) -> int:
         """The number of outside organisations that currently support the letter."""
-        added = sum(supplement.supporter_total for supplement in self.joined.values())
+        added = sum(supplement.supporter_total for supplement in self.active_supplements.values())
         return self.supporters.signed - self.supporters.gone + added
 
     @property
     def has_only_additions(self) -> bool:
-        """Whether the supplements in `joined` are all that has happened since the issue."""
-        letters = (self, *self.joined.values())
+        """Whether the supplements in `active_supplements` are all that has happened since the issue."""
+        letters = (self, *self.active_supplements.values())
         is_changed = any(letter.gone or letter.supporters.gone or letter.notices for letter in letters)
-        return not is_changed and len(self.joined) == len(self.supplements)
+        return not is_changed and len(self.active_supplements) == len(self.supplements)
 
     @property
-    def backers(self) -> list[Mapping[str, str]]:
+    def signatory_names(self) -> list[Mapping[str, str]]:
         """The names of the current, named members and supporters: the letter's, then each supplement's."""
         current = [
             signatory.names
             for signatory in (*self.names, *self.supporters.names)
             if signatory.names and signatory.withdrew_at is None
         ]
-        return current + [names for supplement in self.joined.values() for names in supplement.backers]
+        return current + [
+            names for supplement in self.active_supplements.values() for names in supplement.signatory_names
+        ]
 
-    def sentences(self, *, withdrawals: bool = False) -> list[LazyMessage]:
+    def list_messages(self, *, withdrawals: bool = False) -> list[LazyMessage]:
         """Describe the addenda as messages. Set *withdrawals* if they are not reported elsewhere."""
         messages = [
             *self._describe_original(),
-            *self.own(withdrawals=withdrawals),
+            *self.iter_own_messages(withdrawals=withdrawals),
             *self._describe_supplements(),
         ]
-        if self.stands and self.supporter_total and (self.gone or self.supporters.gone or self.joined):
+        if (
+            self.stands
+            and self.supporter_total
+            and (self.gone or self.supporters.gone or self.active_supplements)
+        ):
             messages.append(
                 msg_plural(
                     "The letter now has %(n)s signatory.",
@@ -163,7 +171,7 @@ class LetterAddenda:
                     self.total + self.supporter_total,
                 )
             )
-        elif self.stands and (self.gone or self.joined):
+        elif self.stands and (self.gone or self.active_supplements):
             messages.append(
                 msg_plural(
                     "The letter now has the support of %(n)s member.",
@@ -200,11 +208,11 @@ class LetterAddenda:
             if not self.first.stands:
                 yield msg("%(reference)s is no longer in effect.", **params)
 
-    def own(self, *, withdrawals: bool) -> Iterator[LazyMessage]:
+    def iter_own_messages(self, *, withdrawals: bool) -> Iterator[LazyMessage]:
         """Yield the messages about this letter only, excluding related letters."""
         if withdrawals and self.gone:
             yield describe_withdrawals(self.gone)
-        yield from (notice.sentence for notice in self.notices)
+        yield from (notice.message for notice in self.notices)
 
     def _describe_supplements(self) -> Iterator[LazyMessage]:
         for supplement in self.supplements:
@@ -233,5 +241,5 @@ class LetterAddenda:
                         **params,
                     )
                 )
-                for message in supplement.sequel.own(withdrawals=True):
+                for message in supplement.sequel.iter_own_messages(withdrawals=True):
                     yield msg("Regarding %(reference)s: %(said)s", said=message, **params)

@@ -150,7 +150,7 @@ def describe_supplemented_letter(session: Session, first: Mapping[str, str]) -> 
     sequel = build_addenda(session, get_issue_by_reference(session, first["reference"]), "addressee")
     if not sequel.stands:
         raise Conflict(msg("%(reference)s is no longer in effect.", reference=first["reference"]))
-    letters = (sequel, *sequel.joined.values())
+    letters = (sequel, *sequel.active_supplements.values())
     supporters = {
         "before": sequel.supporter_total,
         "withdrawn": sum(letter.supporters.gone for letter in letters),
@@ -159,7 +159,7 @@ def describe_supplemented_letter(session: Session, first: Mapping[str, str]) -> 
         **first,
         **({"supporters": supporters} if any(supporters.values()) else {}),
         "before": sequel.total,
-        "withdrawn": sequel.gone + sum(supplement.gone for supplement in sequel.joined.values()),
+        "withdrawn": sequel.gone + sum(supplement.gone for supplement in sequel.active_supplements.values()),
     }
 
 

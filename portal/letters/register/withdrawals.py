@@ -42,7 +42,7 @@ class WithdrawalSummary:
     has_supporters: bool = False
 
     @property
-    def sentence(self) -> LazyMessage:
+    def message(self) -> LazyMessage:
         """The message that reports the number of withdrawals."""
         if not self.has_supporters:
             return describe_withdrawals(self.total)

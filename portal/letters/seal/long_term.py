@@ -57,7 +57,7 @@ def collect_letter_statuses(sealer: Sealer, authority: TimestampAuthority | None
     Data that cannot be fetched is left out, so that an outage at a CA does not prevent issuing. A self-signed
     seal gets none.
     """
-    if sealer.self_made or is_root(sealer.certificate_der):
+    if sealer.is_self_made or is_root(sealer.certificate_der):
         return []
     statuses = [fetch_status(sealer.certificate_der, sealer.known_issuers, sealer.reach)]
     if statuses[0].is_revoked:

@@ -98,7 +98,7 @@ class Sealer:
         return "sha256:" + hashlib.sha256(self.certificate_der).hexdigest()
 
     @property
-    def self_made(self) -> bool:
+    def is_self_made(self) -> bool:
         """Whether the certificate was created by `make_self_made_ca`."""
         names = self._certificate.subject.get_attributes_for_oid(NameOID.COMMON_NAME)
         return any(name.value == SELF_MADE for name in names)
@@ -120,7 +120,7 @@ class Sealer:
                 "The seal certificate expired on %(day)s. The portal operator must install a new one.",
                 day=lazy_date(self.not_after.date()),
             )
-        if at < (start := self._certificate.not_valid_before_utc) and not self.self_made:
+        if at < (start := self._certificate.not_valid_before_utc) and not self.is_self_made:
             return msg("The seal certificate is not valid until %(day)s.", day=lazy_date(start.date()))
         try:
             self.look()

@@ -118,7 +118,7 @@ class SealedPdf:
         return files
 
     @_wrap_parse_errors()
-    def pictures(self, drawn: frozenset[str]) -> tuple[PdfImage, ...]:
+    def read_images(self, drawn: frozenset[str]) -> tuple[PdfImage, ...]:
         """Return the images in the unsealed revision that have these digests (`portal.lib.pdf.images`)."""
         return tuple(self._iter_images(drawn)) if drawn else ()
 
@@ -193,7 +193,7 @@ class SealedPdf:
     # --- Data appended in an archival copy ---
 
     @_wrap_parse_errors()
-    def behind_problem(self, size: int) -> LazyMessage | None:
+    def check_trailing_data(self, size: int) -> LazyMessage | None:
         """Return an error if anything but validation data follows the letter in the first *size* bytes.
 
         Only validation data, which no page shows, and invisible timestamps are allowed (ETSI EN 319 142-1,

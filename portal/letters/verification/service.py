@@ -74,7 +74,7 @@ class NotCheckedError(Exception):
 
     def __init__(self, verdict: Verdict) -> None:
         super().__init__(verdict.finding.value)
-        self.sentence = verdict.sentence
+        self.sentence = verdict.message
 
 
 @dataclass(frozen=True)
@@ -96,7 +96,7 @@ class VerificationResult:
     def lines(self, language: str) -> Iterator[str]:
         """Yield the verdict as lines of terminal output."""
         marks = {"passed": "ok ", "failed": "NO ", "not_possible": " - "}
-        yield self.verdict.sentence.render(language)
+        yield self.verdict.message.render(language)
         if self.entry and (later := self.entry.successor):
             yield msg("View the replacement letter, %(reference)s.", reference=later).render(language)
         facts = self.verdict.facts
@@ -114,13 +114,13 @@ class VerificationResult:
             if facts.get(key) is not None:
                 yield f"  {key}: {facts[key]}"
         if self.entry and self.entry.copy:
-            yield self.entry.copy.sentence.render(language)
+            yield self.entry.copy.description.render(language)
         if self.withdrawn.total:
-            yield self.withdrawn.sentence.render(language)
+            yield self.withdrawn.message.render(language)
             for withdrawal in self.withdrawn.named:
                 yield f"  {withdrawal.at:%Y-%m-%d}: {' / '.join(dict.fromkeys(withdrawal.names.values()))}"
         if self.entry:
-            yield from (message.render(language) for message in self.entry.sequel.sentences())
+            yield from (message.render(language) for message in self.entry.sequel.list_messages())
         for step in self.verdict.steps:
             title, detail = get_step_title(step.name).render(language), step.sentence.render(language)
             yield f"  {marks[step.outcome.value]} {title}: {detail}"
@@ -130,7 +130,7 @@ class VerificationResult:
         return {
             "genuine": self.genuine,
             "finding": self.verdict.finding.value,
-            "sentence": self.verdict.sentence.render(language),
+            "sentence": self.verdict.message.render(language),
             "facts": dict(self.verdict.facts),
             "superseded_by": self.entry.successor if self.entry else None,
             "archival_copy": self.entry.copy.number if self.entry and self.entry.copy else None,
@@ -301,7 +301,7 @@ def get_seal_certificates(
     self-made certificate's chain never changes. *read* returns the letter's file.
     """
     sealer = house.current().sealer
-    if sealer.self_made and projection["seal"]["fingerprint"] == sealer.fingerprint:
+    if sealer.is_self_made and projection["seal"]["fingerprint"] == sealer.fingerprint:
         return sealer.pem()
     return extract_certificates(read())
 
@@ -370,6 +370,6 @@ def check_seal_health(house: Installation, at: datetime) -> list[tuple[bool, Laz
     findings = [(left >= EXPIRY_WARNING, validity)]
     if house.sealer.limitation is not None:
         findings.append((False, house.sealer.limitation))
-    if house.sealer.self_made:
+    if house.sealer.is_self_made:
         findings.append((True, SELF_MADE_NOTICE))
     return findings

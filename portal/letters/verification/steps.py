@@ -257,7 +257,7 @@ def _check_coverage(context: _VerificationContext) -> VerificationStep:
         return _failed_step(name, problem)
     if context.copy:
         try:
-            problem = SealedPdf(context.copy).behind_problem(len(context.data))
+            problem = SealedPdf(context.copy).check_trailing_data(len(context.data))
         except UnreadablePdfError:
             problem = msg("The file’s structure cannot be read.")
         if problem is not None:
@@ -319,7 +319,7 @@ def _check_record(context: _VerificationContext, *, seal: set[StepOutcome]) -> V
     try:
         # A forged record can break the layout in any way, so all its errors give the same result.
         drawn = frozenset(str(image["drawn"]) for image in images.iter_image_refs(context.projection))
-        rendered = context.render(context.projection, context.schedule, context.pdf.pictures(drawn))
+        rendered = context.render(context.projection, context.schedule, context.pdf.read_images(drawn))
         problem = context.pdf.differs_from(rendered)
     except UnreadablePdfError:
         problem = msg("The file’s structure cannot be read.")

@@ -151,7 +151,7 @@ class Verdict:
         )
 
     @property
-    def sentence(self) -> LazyMessage:
+    def message(self) -> LazyMessage:
         """The message that describes the status."""
         if self.genuine and self.facts.get("rehearsal"):
             return msg(

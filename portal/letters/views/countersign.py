@@ -39,13 +39,13 @@ def issue_of(letter_id: str) -> IssueView | None:
 @route(bp, "/rounds/<round_id>/issue", Permission.countersignature_place, methods=("POST",))
 def countersign_and_issue(round_id: str) -> ResponseReturnValue:
     """Countersign the letter, and issue it if no other signature is needed."""
-    act, form, house = current_actor(), CountersignForm().binds(round_id), current_installation()
+    act, form, house = current_actor(), CountersignForm().bind_to(round_id), current_installation()
     if not form.validate_on_submit():
         return render_countersign_page(act, round_id, form=form)
     try:
         issue = db.run(
             issuance.countersign_and_issue,
-            form.prove(),
+            form.verify_step_up(),
             round_id=round_id,
             revision_digest=form.revision.data or "",
             frame_digest=form.frame.data or "",

@@ -41,7 +41,7 @@ class LetterheadForm(Form):
     no_stamp = BooleanField(_l("Remove stamp image from future letters"))
 
     @property
-    def given(self) -> dict[str, bytes]:
+    def uploaded_images(self) -> dict[str, bytes]:
         """The uploaded files, by image name."""
         return {part: self[part].data.read() for part in letterhead.SIZES if self[part].data}
 
@@ -56,7 +56,7 @@ def head() -> ResponseReturnValue:
     """Show and update the logo and stamp that are printed on letters."""
     act, form = current_actor(), LetterheadForm()
     if form.validate_on_submit():
-        uploads = form.given
+        uploads = form.uploaded_images
         with form.catch_errors(ValidationError, inline=False):
             db.run(
                 letterhead.update_letterhead,
@@ -67,7 +67,7 @@ def head() -> ResponseReturnValue:
             )
             return flash_and_redirect(msg("Letterhead saved."), "letters.head")
     association = db.fetch(members.get_association)
-    pictures = association.pictures
+    pictures = association.images
     page = render_template(
         "letters/head.html",
         form=form,

@@ -116,13 +116,13 @@ def draft(round_id: str, edition: str) -> ResponseReturnValue:
 @route(bp, "/letters/<letter_id>/issue", Permission.letter_issue, methods=("GET", "POST"))
 def reserve(letter_id: str) -> ResponseReturnValue:
     """Ask for confirmation, then reserve a carried and countersigned letter for the worker to seal."""
-    form = IssueForm().binds(letter_id)
+    form = IssueForm().bind_to(letter_id)
     problem = None
     if form.validate_on_submit():
         try:
             view = db.run(
                 issuance.reserve_issue,
-                form.prove(),
+                form.verify_step_up(),
                 letter_id=letter_id,
                 house=current_installation(),
                 changes_digest=request.form.get("changes"),
@@ -148,7 +148,7 @@ def reserve(letter_id: str) -> ResponseReturnValue:
 @route(bp, "/issues/<issue_id>", Permission.issue_read)
 def show(issue_id: str) -> ResponseReturnValue:
     """Show an issued letter's state, editions and files."""
-    return _render_issue_page(issue_id, WithdrawForm().binds(issue_id))
+    return _render_issue_page(issue_id, WithdrawForm().bind_to(issue_id))
 
 
 def _render_issue_page(
@@ -228,7 +228,7 @@ def publish(issue_id: str) -> ResponseReturnValue:
     try:
         issue = db.run(service.publish_issue, current_actor(), issue_id=issue_id, confirmed=is_confirmed)
     except Conflict as error:
-        form = WithdrawForm(formdata=None).binds(issue_id)
+        form = WithdrawForm(formdata=None).bind_to(issue_id)
         return _render_issue_page(issue_id, form, error=error.sentence), error.status
     message = msg("%(reference)s has been published.", reference=issue.reference)
     return flash_and_redirect(message, "signoffs.show", round_id=issue.round_id)
@@ -237,13 +237,13 @@ def publish(issue_id: str) -> ResponseReturnValue:
 @route(bp, "/issues/<issue_id>/withdraw", Permission.letter_withdraw, methods=("POST",))
 def withdraw(issue_id: str) -> ResponseReturnValue:
     """Mark the letter as withdrawn or superseded in the register."""
-    form = WithdrawForm().binds(issue_id)
+    form = WithdrawForm().bind_to(issue_id)
     if not form.validate_on_submit():
         return _render_issue_page(issue_id, form), 422
     try:
         issue = db.run(
             service.withdraw_issue,
-            form.prove(),
+            form.verify_step_up(),
             issue_id=issue_id,
             reason=form.reason.data,
             successor=form.successor.data or "",
@@ -262,10 +262,12 @@ def withdraw(issue_id: str) -> ResponseReturnValue:
 def cancel(issue_id: str) -> ResponseReturnValue:
     """Ask for a reason, then cancel a numbered letter that is not sealed."""
     issue = db.read(service.get_issue, current_actor(), issue_id)
-    form = CancelForm().binds(issue_id)
+    form = CancelForm().bind_to(issue_id)
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, StepUpRequiredError, RateLimitExceeded):
-            db.run(cancellation.cancel_issue, form.prove(), issue_id=issue_id, reason=form.reason.data)
+            db.run(
+                cancellation.cancel_issue, form.verify_step_up(), issue_id=issue_id, reason=form.reason.data
+            )
             message = msg("Letter cancelled. Officers and members have been notified.")
             return flash_and_redirect(message, "letters.show", issue_id=issue_id)
     if issue.state != "reserved":

@@ -67,11 +67,11 @@ class _PlotArea:
     span: float
     most: int
 
-    def across(self, at: datetime) -> float:
+    def get_x(self, at: datetime) -> float:
         share = min(max((at - self.opened).total_seconds() / self.span, 0.0), 1.0)
         return self.left + share * (self.right - self.left)
 
-    def up(self, count: float) -> float:
+    def get_y(self, count: float) -> float:
         return self.bottom - min(count, self.most) / self.most * (self.bottom - self.top)
 
 
@@ -98,9 +98,9 @@ def draw_approvals_over_time(
     shapes += _draw_day_ticks(given.opened, end, plot, words.day)
     occupied = [_segment_bounds(a, b) for a, b in itertools.pairwise(curve)]
     if given.needed is not None:
-        shapes.append(level := _horizontal_line(plot, plot.up(given.needed), "quorum"))
+        shapes.append(level := _horizontal_line(plot, plot.get_y(given.needed), "quorum"))
         occupied.append(_segment_bounds(*level.parts[0]))
-    at = plot.across(given.deadline)
+    at = plot.get_x(given.deadline)
     shapes.append(Polyline("deadline", (((at, plot.top - 4), (at, plot.bottom)),)))
     occupied.append((at - 2, plot.top - 4, at + 2, plot.bottom))
     shapes += [Polyline("series", (curve,)), ChartDot("point", *curve[-1], 4.5)]
@@ -130,7 +130,7 @@ def _place_captions(
             labels.append(label)
             occupied.append(get_label_bounds(label))
 
-    at = frame.across(approvals.deadline)
+    at = frame.get_x(approvals.deadline)
     put(
         "label-deadline",
         captions.deadline,
@@ -153,7 +153,7 @@ def _place_captions(
         (frame.left + 4, frame.bottom - 8, "start"),
     )
     if approvals.needed is not None:
-        y = frame.up(approvals.needed)
+        y = frame.get_y(approvals.needed)
         put(
             "label-quorum",
             captions.quorum,
@@ -172,13 +172,13 @@ def _step_curve(approvals: ApprovalHistory, frame: _PlotArea) -> tuple[Point, ..
 
     Of several points within half a unit, only the last is drawn.
     """
-    points = [(frame.across(approvals.opened), frame.up(0))]
-    acts = [(frame.across(at), frame.up(count)) for at, count in approvals.acts]
+    points = [(frame.get_x(approvals.opened), frame.get_y(0))]
+    acts = [(frame.get_x(at), frame.get_y(count)) for at, count in approvals.acts]
     for number, (x, y) in enumerate(acts):
         if number + 1 < len(acts) and int(acts[number + 1][0] * 2) == int(x * 2):
             continue
         points += [(x, points[-1][1]), (x, y)]
-    end = max(frame.across(approvals.until), points[-1][0])
+    end = max(frame.get_x(approvals.until), points[-1][0])
     return (*points, (end, points[-1][1]))
 
 
@@ -194,7 +194,7 @@ def _draw_grid(steps: Sequence[int], frame: _PlotArea) -> list[Shape]:
     """Draw the y-axis labels and their grid lines."""
     shapes: list[Shape] = []
     for count in steps:
-        y = frame.up(count)
+        y = frame.get_y(count)
         shapes.append(_horizontal_line(frame, y, "axis" if count == 0 else "grid"))
         shapes.append(ChartText("label", frame.left - 8, y + 4.5, str(count), "end"))
     return shapes
@@ -214,7 +214,7 @@ def _draw_day_ticks(
     ] or [opened]
     for every in _TICK_INTERVALS:
         labels = [
-            ChartText("label", frame.across(at), frame.bottom + 19, day(at), "middle")
+            ChartText("label", frame.get_x(at), frame.bottom + 19, day(at), "middle")
             for at in midnights[::every]
         ]
         boxes = [get_label_bounds(label) for label in labels]

@@ -79,7 +79,7 @@ class PdfCanvas:
         """Draw a shaped line with its baseline starting at (x, y)."""
         self.put(f"{format_rgb(colour)} rg BT {self.ink.line(x, y, runs, size, extra=extra)} ET")
 
-    def words(
+    def draw_text(
         self,
         x: float,
         y: float,
@@ -103,7 +103,7 @@ class PdfCanvas:
             f"/Artifact BMC {format_rgb(colour)} RG {weight:g} w {x0:.2f} {y:.2f} m {x1:.2f} {y:.2f} l S EMC"
         )
 
-    def picture(
+    def draw_image(
         self,
         x: float,
         y: float,
@@ -132,7 +132,7 @@ class PdfCanvas:
     ) -> None:
         """Draw an image in *box* (left, bottom, width, height), tagged as a figure with alternative text."""
         with self.marked(self.tags.root.add("Figure", language=language, alternative=alternative)):
-            self.picture(*box, image)
+            self.draw_image(*box, image)
 
     @contextmanager
     def marked(self, node: StructureNode) -> Iterator[None]:

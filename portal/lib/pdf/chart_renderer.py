@@ -132,7 +132,7 @@ class _ChartPen:
         align = {"start": "left", "middle": "centre", "end": "right"}[label.anchor]
         colour = paint.fill or BLACK
         size = label.size * self.scale
-        self.sheet.words(x, y, label.text, size, style=self.style, align=align, colour=colour)
+        self.sheet.draw_text(x, y, label.text, size, style=self.style, align=align, colour=colour)
 
     def _path(self, operators: str, paint: ShapeStyle) -> None:
         if not operators:

@@ -38,7 +38,7 @@ class FootnoteArea(Generic[NoteT]):
         self._placed: list[tuple[NoteT, int, int, float]] = []
         self._overflow: list[tuple[NoteT, int]] = []
 
-    def needed(self, notes: Sequence[NoteT]) -> float:
+    def measure_added_height(self, notes: Sequence[NoteT]) -> float:
         """Return the height that *notes* would add."""
         if not notes:
             return 0.0
@@ -46,13 +46,13 @@ class FootnoteArea(Generic[NoteT]):
             0.0 if self.height else FOOTNOTE_GAP
         )
 
-    def take(self, notes: Sequence[NoteT], room: float) -> None:
+    def place_notes(self, notes: Sequence[NoteT], room: float) -> None:
         """Place *notes* in the page's remaining space, carrying the overflow to the following pages."""
         initial_height = self.height
         for note in notes:
             self._put(note, 0, room - (self.height - initial_height))
 
-    def emptied(self) -> list[tuple[NoteT, int, int, float]]:
+    def flush_page(self) -> list[tuple[NoteT, int, int, float]]:
         """Return this page's (note, first line, end, height) items, top down, and start the next page."""
         placed, overflow = self._placed, self._overflow
         self._start_page()

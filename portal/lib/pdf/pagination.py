@@ -187,7 +187,7 @@ class TextBlock(FlowBlock):
     def _draw_label(self, sheet: PdfCanvas, x: float, y: float) -> None:
         if self.label:
             style = self.label_style or self.style
-            sheet.words(x + self.label_indent, y, self.label, self.size, style=style, colour=self.colour)
+            sheet.draw_text(x + self.label_indent, y, self.label, self.size, style=style, colour=self.colour)
 
 
 def count_stretchable_glyphs(runs: Sequence[GlyphRun]) -> int:
@@ -332,7 +332,7 @@ class Paginator:
         if self._foot.height:
             self.pages[-1].append(PlacedBlock(DrawingBlock(FOOTNOTE_GAP, _draw_footnote_rule), top, 0, 1))
             top -= FOOTNOTE_GAP
-        for block, start, end, height in self._foot.emptied():
+        for block, start, end, height in self._foot.flush_page():
             self.pages[-1].append(PlacedBlock(block, top, start, end))
             top -= height
 
@@ -346,7 +346,7 @@ class Paginator:
 
     def noted(self, block: FlowBlock, start: int, end: int) -> float:
         """Return the height that the footnotes of these slices need."""
-        return self._foot.needed(_list_notes(block, start, end))
+        return self._foot.measure_added_height(_list_notes(block, start, end))
 
     # `portal.lib.pdf.page_balance` overrides the following three methods and `room`.
 
@@ -382,7 +382,7 @@ class Paginator:
                 end = max(end, min(count, start + 1))
             self.pages[-1].append(PlacedBlock(block, self._y, start, end))
             self.advance(sum(heights[start:end]) + repeated)
-            self._foot.take(_list_notes(block, start, end), self.room)
+            self._foot.place_notes(_list_notes(block, start, end), self.room)
             start = end
             if start < count:
                 self.turn()

@@ -49,7 +49,7 @@ class TextSpan:
     link: str = ""
 
     @property
-    def dotted(self) -> bool:
+    def has_emphasis_dots(self) -> bool:
         """Whether its Japanese characters get emphasis dots."""
         return self.style.style == "serif-italic" or self.slanted
 
@@ -170,7 +170,7 @@ class RichTextBlock(TextBlock):
         sheet.text(x, y, runs, self.size, colour=_LINK_COLOUR if piece.link else self.colour, extra=extra)
         if is_skewed:
             sheet.put("Q")
-        elif piece.dotted:
+        elif piece.has_emphasis_dots:
             self._draw_emphasis_dots(sheet, x, y, runs, extra)
 
     def _draw_emphasis_dots(

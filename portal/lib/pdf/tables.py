@@ -248,7 +248,7 @@ class TableBlock:
             with mark:
                 for number, line in enumerate(self._head(column)):
                     y = self._baseline(top, number)
-                    sheet.words(at, y, line, look.size, style=style, align=column.align, colour=GREY)
+                    sheet.draw_text(at, y, line, look.size, style=style, align=column.align, colour=GREY)
             x += column.width
 
     def _edge(self, x: float, column: PdfColumn) -> float:
@@ -262,7 +262,10 @@ class TableBlock:
         return top - look.pad - line * look.leading - (look.leading + look.size * 0.68) / 2
 
     def _draw_rows(self, sheet: PdfCanvas, x: float, y: float, rows: range) -> None:
-        pen, prefixes = sheet.ink.pen(self.look.style, self.look.size), self._get_column_prefixes(x)
+        pen, prefixes = (
+            sheet.ink.make_text_writer(self.look.style, self.look.size),
+            self._get_column_prefixes(x),
+        )
         for number in rows:
             row = self.rows[number]
             node = self._node.add("TR") if self._node else None
@@ -302,7 +305,7 @@ class TableBlock:
         for column, cell, lines in zip(self.columns, row, wrapped, strict=True):
             _, style = self._read(cell)
             at = self._edge(x, column)
-            pen, operators = sheet.ink.pen(style, look.size), []
+            pen, operators = sheet.ink.make_text_writer(style, look.size), []
             for number, line in enumerate(lines):
                 baseline = self._baseline(y, number)
                 left = at if column.align == "left" else at - style.width(line) * look.size / 1000
@@ -322,10 +325,10 @@ class TableBlock:
         look, note = self.look, group.note
         for number, line in enumerate(lines):
             baseline = self._baseline(y - look.pad, number)
-            sheet.words(x, baseline, line, look.size, style=self._style(group))
+            sheet.draw_text(x, baseline, line, look.size, style=self._style(group))
         if note:
             baseline = self._baseline(y - look.pad, 0)
-            sheet.words(
+            sheet.draw_text(
                 x + self._span(), baseline, note, look.size, style=look.style, align="right", colour=GREY
             )
 

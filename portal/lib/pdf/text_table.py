@@ -133,7 +133,7 @@ class TextTableBlock:
                     wrap_to_width(cell.text, cell.style, cell.size, available)[: self._counts[0]]
                 ):
                     y = top - number * cell.leading - (cell.leading + cell.size * 0.68) / 2
-                    sheet.words(left, y, line, cell.size, style=cell.style, align=cell.align)
+                    sheet.draw_text(left, y, line, cell.size, style=cell.style, align=cell.align)
 
 
 def _measure(cell: TextBlock, text: str) -> float:

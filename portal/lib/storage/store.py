@@ -65,7 +65,7 @@ class FileStore:
         """Delete a file. Use only for temporary files: registered files are permanent."""
         self.place.remove(_digest_to_name(digest))
 
-    def sound(self, digest: str) -> bool:
+    def is_intact(self, digest: str) -> bool:
         """Return whether the file exists and matches its digest."""
         try:
             self.get(digest)
@@ -85,7 +85,7 @@ class FileStore:
         """Return whether any file, including those in nested stores, was written before *than*."""
         return any(item.since < than for item in self.place.names())
 
-    def forget_older(self, than: datetime) -> None:
+    def delete_older_than(self, than: datetime) -> None:
         """Delete every file written before *than*. Use only for temporary files."""
         for item in [item for item in self.place.names() if item.since < than]:
             self.place.remove(item.name)
@@ -98,7 +98,7 @@ class FileStore:
 
     # --- Garbage collection ---
 
-    def is_swept_by(self, installation: str) -> bool:
+    def claim_cleanup(self, installation: str) -> bool:
         """Return whether *installation* may `sweep` this store. The first caller becomes the owner.
 
         Two installations that share a store each know only their own rows, and would delete each other's

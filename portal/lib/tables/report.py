@@ -59,11 +59,11 @@ class ImportReport:
     """The sheets that have the same headings as the one that was read, including that one."""
 
     @property
-    def left_out(self) -> tuple[SkippedRow, ...]:
+    def reported_skips(self) -> tuple[SkippedRow, ...]:
         """The skipped rows that users are told about: all but the header, which was read."""
         return tuple(row for row in self.skipped if row.reason != HEADER_ROW)
 
     @property
     def total_without_header(self) -> int:
         """``imported`` + ``failed`` + ``len(left_out)``."""
-        return self.total - len(self.skipped) + len(self.left_out)
+        return self.total - len(self.skipped) + len(self.reported_skips)

@@ -39,7 +39,7 @@ class AuthorityClaimForm(StepUpForm):
     valid_until = DateField(_l("Expiry date (optional)"), [Optional(), validate_year])
     files = MultipleFileField(_l("Documents"), render_kw=_FILE_INPUT_ATTRS)
 
-    def offer(self, *, staff: bool) -> None:
+    def set_choices(self, *, staff: bool) -> None:
         """Set the choices of basis for staff or for a member's users."""
         kinds = members.list_authority_kinds(staff=staff)
         self.kind.choices = [

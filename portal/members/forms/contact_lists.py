@@ -84,7 +84,7 @@ class SubmittedList(Generic[T]):
             fields["table"] = base64.urlsafe_b64encode(self.file).decode()
         return fields
 
-    def carry(self, *prefixes: str) -> RepeatedFields:
+    def to_hidden_fields(self, *prefixes: str) -> RepeatedFields:
         """Return the list, and the submitted fields whose names start with *prefixes*, as hidden fields."""
         others = [
             (name, value) for name, value in request.form.items(multi=True) if name.startswith(prefixes)

@@ -39,7 +39,7 @@ class CheckboxesField(SelectMultipleField):  # type: ignore[misc]  # WTForms has
     widget = ListWidget(prefix_label=False)
     option_widget = CheckboxInput()
 
-    def offer(self, *, staff: bool, without: Collection[Role] = ()) -> None:
+    def set_choices(self, *, staff: bool, without: Collection[Role] = ()) -> None:
         """Set the choices to the staff roles or the member roles, excluding those in *without*."""
         self.choices = [
             (role.value, f"{name.render(current_language())} – {description.render(current_language())}")
@@ -80,7 +80,7 @@ class MemberForm(Form):
         return members.member_row(texts, weight=self.weight.data)
 
     @classmethod
-    def showing(cls, view: members.MemberView) -> MemberForm:
+    def from_view(cls, view: members.MemberView) -> MemberForm:
         """Return the form prefilled with a member's current values and digest."""
         return cls(
             kind=view.kind,

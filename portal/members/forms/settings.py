@@ -60,7 +60,7 @@ class SettingsForm(Form):
         return {"shown": view.digest}
 
     @classmethod
-    def showing(cls, view: members.AssociationView | None) -> Self:
+    def from_view(cls, view: members.AssociationView | None) -> Self:
         """Return the form prefilled with the current values and their digest, if there are any."""
         return cls(**(cls._get_initial_values(view) if view else {}))
 

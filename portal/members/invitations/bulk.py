@@ -55,7 +55,7 @@ class PlannedInvitation:
     suggestions: tuple[str, ...] = ()
 
     @property
-    def right(self) -> bool:
+    def is_valid(self) -> bool:
         """Whether the line is valid."""
         return not self.problems
 
@@ -67,9 +67,9 @@ class InvitationPlan:
     rows: tuple[PlannedInvitation, ...]
 
     @property
-    def right(self) -> tuple[PlannedInvitation, ...]:
+    def valid_lines(self) -> tuple[PlannedInvitation, ...]:
         """The valid lines."""
-        return tuple(row for row in self.rows if row.right)
+        return tuple(row for row in self.rows if row.is_valid)
 
     @property
     def digest(self) -> str:
@@ -179,7 +179,7 @@ def invite_many(
                 "invitations."
             )
         )
-    if not only_right and len(plan.right) < len(plan.rows):
+    if not only_right and len(plan.valid_lines) < len(plan.rows):
         raise ValidationError(
             FieldError(f"line {row.line}", problem) for row in plan.rows for problem in row.problems
         )
@@ -196,7 +196,7 @@ def invite_many(
             authority=row.authority,
             by_staff=act.is_staff,
         )
-        for row in plan.right
+        for row in plan.valid_lines
     )
 
 

@@ -112,7 +112,7 @@ def dismiss_invitation_answer(session: Session, act: Actor, *, invitation_id: st
 
 
 def list_invitations_needing_action(session: Session, act: Actor) -> tuple[InvitationView, ...]:
-    """Return the invitations that need the actor's attention, oldest first (see `waits_for_us`).
+    """Return the invitations that need the actor's attention, oldest first (see `needs_inviter_action`).
 
     Staff see those of all members, administrators also the association's, and managers only their own
     member's.
@@ -125,7 +125,7 @@ def list_invitations_needing_action(session: Session, act: Actor) -> tuple[Invit
     elif not act.roles & {Role.administrator, Role.system}:
         where.append(Invitation.member_id.is_not(None))
     rows = session.scalars(sa.select(Invitation).where(*where).order_by(Invitation.id))
-    return tuple(view for view in build_invitation_views(session, rows) if view.waits_for_us)
+    return tuple(view for view in build_invitation_views(session, rows) if view.needs_inviter_action)
 
 
 def _build_unsettled_filter() -> sa.ColumnElement[bool]:

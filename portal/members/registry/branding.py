@@ -15,5 +15,5 @@ def load_branding() -> Branding:
     association = db.read(find_association, system_actor(datetime.now(UTC)))
     if association is None:
         return Branding()
-    logo = association.pictures.get("logo")
+    logo = association.images.get("logo")
     return Branding(association.names, association.address, association.contact, logo and logo["file"])

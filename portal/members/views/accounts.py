@@ -47,11 +47,11 @@ _ACTIONS: dict[str, tuple[Callable[..., Any], LazyMessage]] = {
 def person(person_id: str) -> ResponseReturnValue:
     """Show a person's account, and sign them out, disable or enable it, or reset their second factors."""
     view = db.read(members.get_account, current_actor(), person_id=person_id)
-    form = AccountActionForm().binds(person_id)
+    form = AccountActionForm().bind_to(person_id)
     action, message = _ACTIONS.get(request.form.get("do", ""), (None, None))
     if action is not None and message is not None and form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
-            db.run(action, form.prove(), person_id=person_id)
+            db.run(action, form.verify_step_up(), person_id=person_id)
             return flash_and_redirect(message, "members.person", person_id=person_id)
     page = render_template(
         "members/person.html", account=view, form=form, problems=form.problems, words=members.ROLE_LABELS

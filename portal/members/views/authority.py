@@ -37,13 +37,13 @@ def claim_authority(seat_id: str) -> ResponseReturnValue:
     act = current_actor()
     seat = db.read(members.get_seat, act, seat_id=seat_id)
     require_administrator(act, seat.member_id)
-    form = AuthorityClaimForm().binds(seat_id)
-    form.offer(staff=seat.member_id is None)
+    form = AuthorityClaimForm().bind_to(seat_id)
+    form.set_choices(staff=seat.member_id is None)
     if form.validate_on_submit():
         with form.catch_errors(PortalError):
             claim = db.run(
                 members.claim_authority,
-                form.prove(),
+                form.verify_step_up(),
                 seat_id=seat_id,
                 basis=form.basis,
                 uploads=read_evidence_uploads(form.files),
@@ -68,8 +68,8 @@ def _build_claim_forms(claim: members.ClaimView, submitted: Form | None) -> dict
     blank_forms = {
         "decide": AuthorityDecisionForm(formdata=None, prefix="decide"),
         "ask": AuthorityQuestionForm(formdata=None, prefix="ask"),
-        "more": AuthorityEvidenceForm(formdata=None, prefix="more").binds(claim.id),
-        "withdraw": AuthorityWithdrawalForm(formdata=None, prefix="withdraw").binds(claim.id),
+        "more": AuthorityEvidenceForm(formdata=None, prefix="more").bind_to(claim.id),
+        "withdraw": AuthorityWithdrawalForm(formdata=None, prefix="withdraw").bind_to(claim.id),
     }
     forms = {
         prefix: submitted if isinstance(submitted, type(blank)) else blank
@@ -138,10 +138,10 @@ def decide(authority_id: str) -> ResponseReturnValue:
     """Verify or refuse a claim. The step-up proof is bound to the claim as displayed."""
     form = AuthorityDecisionForm(prefix="decide")
     shown = form.shown.data or ""
-    form.binds(authority_id, shown)
+    form.bind_to(authority_id, shown)
 
     def save() -> LazyMessage:
-        act = form.prove()
+        act = form.verify_step_up()
         if request.form.get("do") == "refuse":
             db.run(
                 members.refuse_authority,
@@ -177,12 +177,12 @@ def ask_about(authority_id: str) -> ResponseReturnValue:
 @route(bp, "/authority/<authority_id>/evidence", Permission.authority_claim, methods=["POST"])
 def evidence(authority_id: str) -> ResponseReturnValue:
     """Answer the association's question or add documents."""
-    form = AuthorityEvidenceForm(prefix="more").binds(authority_id)
+    form = AuthorityEvidenceForm(prefix="more").bind_to(authority_id)
 
     def save() -> LazyMessage:
         db.run(
             members.add_evidence,
-            form.prove(),
+            form.verify_step_up(),
             claim_id=authority_id,
             answer=form.answer.data or "",
             uploads=read_evidence_uploads(form.files),
@@ -196,10 +196,15 @@ def evidence(authority_id: str) -> ResponseReturnValue:
 @route(bp, "/authority/<authority_id>/withdraw", Permission.authority_withdraw, methods=["POST"])
 def withdraw(authority_id: str) -> ResponseReturnValue:
     """Withdraw a claim or a verified authority."""
-    form = AuthorityWithdrawalForm(prefix="withdraw").binds(authority_id)
+    form = AuthorityWithdrawalForm(prefix="withdraw").bind_to(authority_id)
 
     def save() -> LazyMessage:
-        db.run(members.withdraw_authority, form.prove(), claim_id=authority_id, reason=form.reason.data or "")
+        db.run(
+            members.withdraw_authority,
+            form.verify_step_up(),
+            claim_id=authority_id,
+            reason=form.reason.data or "",
+        )
         return msg("Signing authority revoked.")
 
     return _handle_claim_form(authority_id, form, save)

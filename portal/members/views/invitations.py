@@ -43,7 +43,7 @@ def _load_invitation_history(invitation_id: str) -> tuple[members.InvitationView
 
 def _build_referral_form(invitation: members.InvitationView, *, sent: bool) -> InviteReferredForm:
     form = InviteReferredForm() if sent else InviteReferredForm(formdata=None)
-    return form.binds(*members.get_referral_binding_parts(invitation.id, invitation.named_email or ""))
+    return form.bind_to(*members.get_referral_binding_parts(invitation.id, invitation.named_email or ""))
 
 
 def _render_invitation(
@@ -73,7 +73,7 @@ def invite_named(invitation_id: str) -> ResponseReturnValue:
     history = _load_invitation_history(invitation_id)
     form = _build_referral_form(history[0], sent=True)
     try:
-        view = db.run(members.invite_referred_colleague, form.prove(), invitation_id=invitation_id)
+        view = db.run(members.invite_referred_colleague, form.verify_step_up(), invitation_id=invitation_id)
     except (ValidationError, StepUpRequiredError, RateLimitExceeded) as error:
         return _render_invitation(history, form, collect_form_errors(form, error)), error.status
     return redirect_to_seats(msg("Invitation sent to %(email)s.", email=view.email), view.member_id)
@@ -100,14 +100,14 @@ def address(invitation_id: str) -> ResponseReturnValue:
     """Reissue an invitation to another email address."""
     act = current_actor()
     invitation = db.read(members.get_invitation, act, invitation_id=invitation_id)[0]
-    form = InvitationEmailForm(email=invitation.email, name=invitation.name).binds(
+    form = InvitationEmailForm(email=invitation.email, name=invitation.name).bind_to(
         members.ADDRESS_CORRECTION_BINDING, invitation_id
     )
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
             view = db.run(
                 members.correct_invitation_email,
-                form.prove(),
+                form.verify_step_up(),
                 invitation_id=invitation_id,
                 email=form.email.data,
                 name=form.name.data or "",
@@ -127,7 +127,7 @@ def invite_many() -> ResponseReturnValue:
     form = InviteManyForm(
         roles=["viewer", "contributor", "signatory", "manager"], language=get_default_mail_language()
     )
-    form.roles.offer(staff=False)
+    form.roles.set_choices(staff=False)
     plan: members.InvitationPlan | None = None
     submitted: SubmittedList[members.ParsedInvitations] | None = None
     problems: tuple[FieldError, ...] = ()
@@ -150,8 +150,10 @@ def invite_many() -> ResponseReturnValue:
             problems = collect_form_errors(form, error)
         if lines:
             plan = _build_plan(form, lines)
-            form.binds(members.BULK_INVITE_BINDING, plan.digest)
-            preview = replace(preview, report=count_failures(preview.report, len(lines) - len(plan.right)))
+            form.bind_to(members.BULK_INVITE_BINDING, plan.digest)
+            preview = replace(
+                preview, report=count_failures(preview.report, len(lines) - len(plan.valid_lines))
+            )
     page = render_template(
         "members/invite_many.html",
         form=form,
@@ -180,7 +182,7 @@ def _send_many(
     shown = request.form.get("shown", "")
     sent = db.run(
         members.invite_many,
-        form.binds(members.BULK_INVITE_BINDING, shown).prove(),
+        form.bind_to(members.BULK_INVITE_BINDING, shown).verify_step_up(),
         lines=lines,
         roles=form.roles.roles,
         language=form.language.data,

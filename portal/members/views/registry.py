@@ -50,7 +50,7 @@ def index() -> ResponseReturnValue:
     return render_template(
         "members/index.html",
         members=rows,
-        table=table.of(page),
+        table=table.with_page(page),
         signatories=db.read(
             members.find_members_with_signatory, act, member_ids=[member.id for member in rows]
         ),
@@ -85,10 +85,10 @@ def _query_members(act: Actor, table: TableListing) -> tuple[members.MemberView,
         members.list_members,
         act,
         search=query.text,
-        category=query.of("category"),
+        category=query.get_filter("category"),
         order=get_order_rule_for_language(current_language()),
     )
-    can_sign = db.read(members.find_members_with_signatory, act) if query.of("signatory") else None
+    can_sign = db.read(members.find_members_with_signatory, act) if query.get_filter("signatory") else None
     return filters.filter_and_sort_members(query, matches, can_sign=can_sign)
 
 
@@ -178,7 +178,7 @@ def _find_new_namesakes(form: MemberForm) -> tuple[members.MemberView, ...]:
 def edit(member_id: str) -> ResponseReturnValue:
     """Edit a member."""
     view = db.read(members.get_member, current_actor(), member_id=member_id)
-    form = MemberForm.showing(view)
+    form = MemberForm.from_view(view)
     problems: tuple[FieldError, ...] = ()
     duplicate = None
     if form.validate_on_submit():

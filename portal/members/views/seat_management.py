@@ -67,13 +67,13 @@ def _invite(member_id: str | None) -> ResponseReturnValue:
         roles=request.args.getlist("role") or _suggest_roles(member_id),
         email=chosen.email if chosen else "",
         name=chosen.person_name if chosen else "",
-    ).binds("invite", member_id)
-    form.roles.offer(staff=member_id is None)
+    ).bind_to("invite", member_id)
+    form.roles.set_choices(staff=member_id is None)
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
             sent = db.run(
                 members.invite_person,
-                form.prove(),
+                form.verify_step_up(),
                 email=form.email.data,
                 name=form.name.data or "",
                 roles=form.roles.roles,
@@ -133,9 +133,9 @@ def seat(seat_id: str) -> ResponseReturnValue:
         title_ja=view.title.get("ja", ""),
         title_en=view.title.get("en", ""),
         **form_args,
-    ).binds(CHANGE_ROLES_BINDING, seat_id)
-    form.roles.offer(staff=view.member_id is None, without=BINDING_ROLES - view.granted)
-    ending = EndSeatForm(**({} if action == "end" else {"formdata": None})).binds(END_SEAT_BINDING, seat_id)
+    ).bind_to(CHANGE_ROLES_BINDING, seat_id)
+    form.roles.set_choices(staff=view.member_id is None, without=BINDING_ROLES - view.granted)
+    ending = EndSeatForm(**({} if action == "end" else {"formdata": None})).bind_to(END_SEAT_BINDING, seat_id)
     sent = ending if action == "end" else form
     if sent.validate_on_submit():
         with sent.catch_errors(ValidationError, Conflict, Forbidden, StepUpRequiredError, RateLimitExceeded):
@@ -164,11 +164,15 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
     act = current_actor()
     view = db.read(members.get_seat, act, seat_id=seat_id)
     require_administrator(act, view.member_id)
-    form = HandOverForm().binds(HANDOVER_BINDING, seat_id)
+    form = HandOverForm().bind_to(HANDOVER_BINDING, seat_id)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound):
             sent = db.run(
-                members.hand_over, form.prove(), seat_id=seat_id, email=form.email.data, name=form.name.data
+                members.hand_over,
+                form.verify_step_up(),
+                seat_id=seat_id,
+                email=form.email.data,
+                name=form.name.data,
             )
             message = msg(
                 "Invitation sent to %(email)s. The outgoing user will be removed when the invitation is "
@@ -183,7 +187,7 @@ def hand_over(seat_id: str) -> ResponseReturnValue:
 
 
 def _apply_seat_change(form: SeatForm | EndSeatForm, seat_id: str) -> LazyMessage:
-    act = form.prove()
+    act = form.verify_step_up()
     if isinstance(form, EndSeatForm):
         db.run(members.end_seat, act, seat_id=seat_id)
         return msg("User removed.")

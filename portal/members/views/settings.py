@@ -47,7 +47,7 @@ def edit_association() -> ResponseReturnValue:
     """Enter or change the association's details."""
     is_combined = request.method == "POST" and "section" not in request.form
     association = db.read(members.find_association, current_actor())
-    form = (AssociationForm if is_combined else AssociationDetailsForm).showing(association)
+    form = (AssociationForm if is_combined else AssociationDetailsForm).from_view(association)
     zone = get_hooks().get_default_time_zone()
     if request.method == "GET":
         form.timezone.data = zone
@@ -75,12 +75,12 @@ def signing_rules() -> ResponseReturnValue:
 @route(bp, "/settings/assurance", Permission.association_govern, methods=["GET", "POST"])
 def assurance() -> ResponseReturnValue:
     """Explain the assurance levels and change the association's."""
-    form = AssuranceForm(level=db.fetch(members.get_association).assurance.value).binds(
+    form = AssuranceForm(level=db.fetch(members.get_association).assurance.value).bind_to(
         members.ASSURANCE_BINDING
     )
 
     def save() -> LazyMessage:
-        if db.run(members.change_assurance, form.prove(), level=Assurance(form.level.data)):
+        if db.run(members.change_assurance, form.verify_step_up(), level=Assurance(form.level.data)):
             return msg(
                 "Assurance level changed. The new level applies to letters sent for signature from now on."
             )
@@ -92,10 +92,10 @@ def assurance() -> ResponseReturnValue:
 @route(bp, "/settings/officer", Permission.association_govern, methods=["GET", "POST"])
 def officer() -> ResponseReturnValue:
     """Choose who countersigns: the administrator, where that is allowed, or someone to invite."""
-    form = SelfAppointmentForm().binds(members.SELF_APPOINTMENT_BINDING)
+    form = SelfAppointmentForm().bind_to(members.SELF_APPOINTMENT_BINDING)
 
     def save() -> LazyMessage:
-        db.run(members.appoint_self_as_officer, form.prove(), title=form.title.data)
+        db.run(members.appoint_self_as_officer, form.verify_step_up(), title=form.title.data)
         return msg("You can now countersign letters.")
 
     obstacle = db.read(members.get_self_appointment_error, current_actor())
@@ -103,7 +103,7 @@ def officer() -> ResponseReturnValue:
 
 
 def _handle_settings_group(form_class: type[SettingsForm], template: str) -> ResponseReturnValue:
-    form = form_class.showing(db.fetch(members.get_association))
+    form = form_class.from_view(db.fetch(members.get_association))
 
     def save() -> LazyMessage:
         db.run(

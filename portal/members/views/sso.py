@@ -71,12 +71,12 @@ def new_association_provider() -> ResponseReturnValue:
 
 def _handle_new_provider(member_id: str | None) -> ResponseReturnValue:
     member = _load_member(member_id)
-    form = ProviderForm(max_age=12).binds("provider", member_id)
+    form = ProviderForm(max_age=12).bind_to("provider", member_id)
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, Conflict, StepUpRequiredError, RateLimitExceeded):
             added = db.run(
                 identity.add_provider,
-                form.prove(),
+                form.verify_step_up(),
                 member_id=member_id,
                 issuer=form.issuer.data or "",
                 setup=current_sso_config(),
@@ -112,7 +112,7 @@ def provider(provider_id: str) -> ResponseReturnValue:
     if request.method == "GET" or action == "ask":
         return _render_provider(view, form, test_result=test_result)
     sent: ProviderForm | ProviderToggleForm = (
-        form if action == "save" else ProviderToggleForm().binds(provider_id)
+        form if action == "save" else ProviderToggleForm().bind_to(provider_id)
     )
     if not sent.validate_on_submit():
         return _render_provider(view, sent, status=422)
@@ -133,13 +133,13 @@ def _build_provider_form(view: identity.ProviderView, *, is_submitted: bool) -> 
         domains="\n".join(view.domains),
         max_age=hours,
         **form_args,
-    ).binds(view.id)
+    ).bind_to(view.id)
 
 
 def _apply_provider_action(
     form: ProviderForm | ProviderToggleForm, provider_id: str, action: str
 ) -> LazyMessage:
-    act = form.prove()
+    act = form.verify_step_up()
     if isinstance(form, ProviderForm):
         db.run(
             identity.change_provider, act, provider_id=provider_id, setup=current_sso_config(), **form.values

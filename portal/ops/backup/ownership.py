@@ -24,7 +24,7 @@ RESTORED_LOG_KIND: Final = "backup:installation:restored"
 def get_installation_id(session: Session, act: Actor, *, house: Installation) -> str:
     """Return the installation's id, which is the same on all of its nodes."""
     restores = log.list_log_entries(session, act, kind=RESTORED_LOG_KIND, limit=1)
-    return restores[0].subject if restores else house.log_key.first.vkey
+    return restores[0].subject if restores else house.log_key.original_verifier.vkey
 
 
 def owns_file_stores(act: Actor, *, house: Installation) -> bool:
@@ -34,7 +34,7 @@ def owns_file_stores(act: Actor, *, house: Installation) -> bool:
     """
     name = db.read(get_installation_id, act, house=house)
     # A list, not a generator: both stores must get their owner mark.
-    owned = [store.is_swept_by(name) for store in (house.files, house.passing)]
+    owned = [store.claim_cleanup(name) for store in (house.files, house.passing)]
     return all(owned)
 
 

@@ -69,7 +69,7 @@ def recover_from_backup(
         votes, unscheduled, checkpoint = db.run(
             _start_new_log, act, house=effective, manifest=backup.manifest, former=former
         )
-        house.log_key.remember(checkpoint)
+        house.log_key.save_checkpoint(checkpoint)
         restored = restore.finish_restore(loaded, act, house=house)
     db.run(log.sign_checkpoint, act, key=house.log_key)
     return RecoveryResult(restored, db.read(recovery.list_recoveries, act)[-1], house, votes, unscheduled)

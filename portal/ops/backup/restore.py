@@ -218,11 +218,11 @@ def _reject_outdated_backup(
     """Raise `log.LogInconsistentError` before restoring, if the backup predates a signed checkpoint."""
     key = house.log_key
     try:
-        last = key.last()
+        last = key.read_last_checkpoint()
         if newest is not None:
             checkpoint = verify_checkpoint(newest, *key.verifiers)
             if last is None or checkpoint.size > last.size:
-                key.remember(newest)  # Also applies to any later restore.
+                key.save_checkpoint(newest)  # Also applies to any later restore.
                 last = checkpoint
     except NoteError as error:
         raise PortalError(error.sentence) from error
@@ -254,7 +254,9 @@ def _restore_files(house: Installation, backup: BackupReader, folder: str) -> It
             raise InvalidBackupError(
                 msg("The backup is damaged: %(part)s does not match the original.", part=name)
             )
-        if not store.sound(digest):  # An existing file of the same size was not overwritten, and is corrupt.
+        if not store.is_intact(
+            digest
+        ):  # An existing file of the same size was not overwritten, and is corrupt.
             store.remove(digest)
             store.put(data)
         yield digest

@@ -185,4 +185,4 @@ def describe_failure(error: Exception) -> dict[str, Any]:
     else:
         cause = (isinstance(error, OSError) and error.strerror) or type(error).__name__
         reason = msg("System error: %(reason)s", reason=cause)
-    return {"error": reason.in_each(LANGUAGES)}
+    return {"error": reason.render_by_language(LANGUAGES)}

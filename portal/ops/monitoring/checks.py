@@ -134,6 +134,6 @@ def _has_overdue_work(session: Session, act: Actor, *, is_mail_held: bool) -> bo
 
 def _verify_log(session: Session, _act: Actor, installation: Installation) -> list[Finding]:
     checked = integrity.verify_log(session, installation.log_key)
-    if checked.is_sound:
+    if checked.is_intact:
         return [Finding(Level.passed, msg("The log is intact (%(n)s entries).", n=log.get_log_size(session)))]
     return [Finding(Level.error, problem) for problem in checked.problems]

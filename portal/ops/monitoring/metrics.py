@@ -74,7 +74,7 @@ class MetricsRecorder:
         """Count one CSP violation report (`portal.ops.monitoring.csp_reports`)."""
         self._violations.labels(rule).inc()
 
-    def written(self, checks: Mapping[str, bool]) -> bytes:
+    def render(self, checks: Mapping[str, bool]) -> bytes:
         """Render the metrics in Prometheus' text format, omitting the database's if its *checks* fail."""
         registry = CollectorRegistry()
         MultiProcessCollector(registry, str(self._folder))  # type: ignore[no-untyped-call]  # prometheus_client does not annotate this

@@ -64,7 +64,7 @@ def init(app: Flask, house: Installation, measures: MetricsRecorder | None) -> N
         if not _has_bearer_token(house.settings.metrics_token):
             return Response("", 401, {"WWW-Authenticate": "Bearer"})
         return Response(
-            measures.written(readiness.answer()), content_type="text/plain; version=0.0.4; charset=utf-8"
+            measures.render(readiness.answer()), content_type="text/plain; version=0.0.4; charset=utf-8"
         )
 
     for view in (healthz, readyz, metrics):

@@ -45,7 +45,7 @@ class SettingsForm(StepUpForm):
     def __init__(self, section: Section, **kwargs: Any) -> None:
         super().__init__(**kwargs)
         self.section = section
-        self.binds(BINDING, section.value)
+        self.bind_to(BINDING, section.value)
 
 
 class SealForm(SettingsForm):

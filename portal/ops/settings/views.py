@@ -85,7 +85,7 @@ def seal() -> ResponseReturnValue:
     form, settings = SealForm(Section.seal), current_installation().settings
 
     def save() -> LazyMessage:
-        act = form.prove()
+        act = form.verify_step_up()
         changes.require_editable(act, settings, Section.seal)  # Before the file is opened.
         _count_test(Section.seal)
         try:
@@ -169,7 +169,7 @@ def _load_form(form_class: type[ServerForm], section: Section, *, is_submitted: 
 def _save_server(form: ServerForm) -> LazyMessage:
     db.run(
         changes.save_server,
-        form.prove(),
+        form.verify_step_up(),
         settings=current_installation().settings,
         section=form.section,
         values=form.to_values(),
@@ -183,7 +183,10 @@ def _handle_removal(section: Section, confirmation: LazyMessage, endpoint: str) 
 
     def remove() -> LazyMessage:
         db.run(
-            changes.remove_section, form.prove(), settings=current_installation().settings, section=section
+            changes.remove_section,
+            form.verify_step_up(),
+            settings=current_installation().settings,
+            section=section,
         )
         return confirmation
 

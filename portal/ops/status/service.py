@@ -89,7 +89,9 @@ def make_full_check_handler(installation: Installation) -> tasks.TaskHandler:
         has_errors = findings[0].level is Level.error
 
         def save(session: Session, act: Actor) -> LazyMessage:
-            rows = [(finding.level.value, finding.message.in_each(LANGUAGES)) for finding in findings]
+            rows = [
+                (finding.level.value, finding.message.render_by_language(LANGUAGES)) for finding in findings
+            ]
             records.save_record(session, act, Operation.full_check, {"findings": rows})
             return msg("The checks found errors.") if has_errors else msg("Checks completed.")
 

@@ -163,10 +163,10 @@ def _find_obstacle(
     if letter.abandoned_at or find_letter_withdrawal(session, letter.id, with_reason=False):
         return msg("The letter has been withdrawn or discarded, so these requests can only be rejected.")
     if gathering is not original:
-        return None if gathering is None or gathering.takes_acts(act.at) else AWAITING_ADDITION_MESSAGE
+        return None if gathering is None or gathering.accepts_answers(act.at) else AWAITING_ADDITION_MESSAGE
     if not original.leads_to_letter:
         return msg("The letter is not out for signature. Requests can be accepted once it is sent again.")
-    if not original.settles:
+    if not original.can_resolve_reservations:
         return msg(
             "An officer has countersigned, so these requests will not be in the letter when it is issued. "
             "They stay here, and you can accept them afterwards as late signers."
@@ -253,7 +253,7 @@ def _match_members(session: Session, act: Actor, answers: Sequence[SignOnAnswer]
 
 def _list_unanswered_ids(session: Session, act: Actor, view: RoundView | None) -> set[str]:
     """Return the members for which a request can stand as the answer."""
-    if view is None or not view.takes_acts(act.at) or has_two_person_rule(session):
+    if view is None or not view.accepts_answers(act.at) or has_two_person_rule(session):
         return set()
     answered = {
         *tally.get_latest_answers(session, view.id),

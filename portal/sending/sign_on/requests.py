@@ -101,9 +101,9 @@ def load_page(session: Session, act: Actor, *, token: str) -> SignOnPage:
     if link is None or not links.is_link_open(session, link.letter_id):
         raise NotFound
     issue = find_letter_issue(session, link.letter_id)
-    is_issued = issue is not None and issue.stands
+    is_issued = issue is not None and issue.is_in_force
     for view in list_letter_rounds(session, link.letter_id):
-        if view.id == issue.round_id if issue and is_issued else view.takes_acts(act.at):
+        if view.id == issue.round_id if issue and is_issued else view.accepts_answers(act.at):
             document = drafting.load_revision(session, view.revision_id).document
             entry = PrintedEntry(get_signatory_style(view.frame))
             return SignOnPage(view, document, entry, link.eligibility, is_issued)

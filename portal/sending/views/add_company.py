@@ -65,7 +65,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
     """Add a company from the status page. The form is shown on its own page for errors and step-up."""
     act = current_actor()
     view = db.read(signoffs.get_round, act, round_id=round_id)
-    form = AddSignerForm().binds("add signer", round_id)
+    form = AddSignerForm().bind_to("add signer", round_id)
     needs_step_up = db.fetch(requests.needs_step_up, view.campaign_id)
     problems: tuple[FieldError, ...] = ()
     status, question = 422, None
@@ -78,7 +78,7 @@ def add_signer(round_id: str) -> ResponseReturnValue:
             status, question = 200, match
         else:
             try:
-                proven = form.prove() if needs_step_up else act
+                proven = form.verify_step_up() if needs_step_up else act
                 db.run(service.add_signer, proven, round_id=round_id, signer=match.signer, about=form.about)
             except StepUpRequiredError as error:
                 status = error.status

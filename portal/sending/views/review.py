@@ -186,9 +186,9 @@ def _submit(
     act: Actor, form: ReviewForm, current: service.Review, rule: dict[str, Any]
 ) -> ResponseReturnValue:
     seen = form.seen.data or ""
-    form.binds("send letter", seen)
+    form.bind_to("send letter", seen)
     arguments: dict[str, Any] = {
-        "terms": Terms(rule, form.chosen, (form.message.data or "").strip(), form.get_link_choice()),
+        "terms": Terms(rule, form.entered_terms, (form.message.data or "").strip(), form.get_link_choice()),
         "letter_id": current.letter.id,
         "signers": [match.signer for match in current.matches],
         "note": form.note.data or "",
@@ -200,7 +200,7 @@ def _submit(
         "issuers": form.get_issuers(),
     }
     if _needs_step_up(act, form, current):
-        act = form.prove()
+        act = form.verify_step_up()
     if "circulate" in request.form:
         db.run(circulate_on_terms, act, review=current, **arguments)
         sentence = msg("Draft circulated for comments.")
@@ -224,9 +224,9 @@ def _render_review(
     act: Actor, form: ReviewForm, current: service.Review, editor: RuleEditorState
 ) -> ResponseReturnValue:
     stale = refresh_digest_fields(form, {"seen": current.digest}, {"seen": service.STALE_REVIEW_MESSAGE})
-    form.binds("send letter", current.digest)
+    form.bind_to("send letter", current.digest)
     problems: tuple[FieldError, ...] = merge_form_errors(stale, editor.problems)
-    terms = form.chosen if editor.complete else signoffs.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
+    terms = form.entered_terms if editor.complete else signoffs.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
     seal, sentence = get_hooks().describe_seal(act.at), None
     try:
         checks = db.read(

@@ -65,7 +65,7 @@ class _SignOnForm(LinkForm):
             (self.email.data or "").strip(),
             self.naming.data or "",
             bool(self.corrections.data),
-            self.shown,
+            self.displayed_digests,
             self.logo.data.read(MAX_LOGO_BYTES + 1) if self.logo.data else None,
         )
 

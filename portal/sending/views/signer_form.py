@@ -48,7 +48,7 @@ class SignerEntries:
     """Those of the ``problems`` that cannot be shown in a row of the table."""
 
     @property
-    def checked(self) -> str:
+    def confirmation_value(self) -> str:
         """The value that confirms the preview. It changes if an edit to the text causes other notices."""
         return digest_of([str(notice.message) for notice in self.pasted_notices])
 
@@ -134,7 +134,7 @@ class SignersForm(Form):
             () if errors else pasted,
             (*submitted.problems, *errors, *general),
         )
-        if notices and not (is_confirmed and request.form["checked"] == entries.checked):
+        if notices and not (is_confirmed and request.form["checked"] == entries.confirmation_value):
             return replace(entries, needs_preview=True)
         return entries
 
@@ -143,7 +143,7 @@ class SignersForm(Form):
         fields = {_TABLE_FIELD: _get_serializer().dumps([vars(row) for row in table.rows])}
         if submitted := entries.submitted:
             source = "" if submitted.text == self.lines.data else submitted.text
-            fields |= {"source": source, "checked": entries.checked, **submitted.hidden_fields}
+            fields |= {"source": source, "checked": entries.confirmation_value, **submitted.hidden_fields}
         return fields
 
 

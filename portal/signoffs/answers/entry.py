@@ -201,7 +201,7 @@ def describe_signer(signoff: SignoffView, frame: Mapping[str, Any], zone: str) -
 
     For an offline answer, these are the person who gave it and the day on which they did.
     """
-    signer, at = signoff.printed.get("signer"), signoff.at
+    signer, at = signoff.printed_entry.get("signer"), signoff.at
     is_named = signoff.consents is not None and signoff.consents.naming is not Naming.unnamed
     if (recorded := signoff.recorded) and is_named and _prints_signer(frame, signoff.member_id):
         person, at = recorded["said_by"], datetime.fromisoformat(recorded["said_at"])

@@ -53,7 +53,7 @@ def choose_ballot_entry(
     if (first := next(entries, None)) is None:
         raise NotFound
     # An entry on the roll of a running vote cannot be merged.
-    others = [] if view.takes_acts(act.at) else list(entries)
+    others = [] if view.accepts_answers(act.at) else list(entries)
     if not others:
         return first, ()
     *rest, (chosen, _) = sorted(
@@ -68,4 +68,4 @@ def choose_ballot_entry(
 
 def _rank(history: tuple[SignoffView, ...]) -> tuple[bool, ...]:
     """Rank an approval above one withdrawn from the letter, that above other answers, and silence last."""
-    return (history[-1].approves, history[-1].after_number) if history else ()
+    return (history[-1].approves, history[-1].is_after_numbering) if history else ()

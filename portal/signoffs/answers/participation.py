@@ -127,7 +127,7 @@ def find_open_round_id(session: Session, act: Actor, *, campaign_id: str) -> str
     """Return the id of the campaign's newest round that the acting member can still answer, if any."""
     for row in _open_rounds_query(session, act.member_id) if act.member_id else ():
         view = build_round_view(session, row)
-        if view.campaign_id == campaign_id and view.takes_acts(act.at):
+        if view.campaign_id == campaign_id and view.accepts_answers(act.at):
             return row.id
     return None
 

@@ -52,7 +52,7 @@ class PreparedAnswerView:
     shown: Mapping[str, str | None]
     at: datetime
 
-    def is_about(self, shown: DisplayedDigests) -> bool:
+    def matches_digests(self, shown: DisplayedDigests) -> bool:
         """Return True if the answer was prepared for exactly these digests."""
         return dict(self.shown) == shown.as_json()
 
@@ -158,14 +158,14 @@ def check_two_person_rule(
     digests.
     """
     last = get_latest_prepared_answer(session, round_id, member_id)
-    fits = last is not None and last.is_about(shown) and dict(last.content) == dict(says)
+    fits = last is not None and last.matches_digests(shown) and dict(last.content) == dict(says)
     is_own = last is not None and is_same_person(act, last.person_id, last.person_name)
     if last is not None and fits and not is_own:
         person = {"id": last.person_id, "name": last.person_name}
         return {"id": last.id, "person": person, "at": format_evidence_time(last.at)}
     if Role.system in act.roles or not requires_two_people(session, act):
         return None
-    if last is None or not last.is_about(shown):
+    if last is None or not last.matches_digests(shown):
         raise Conflict(
             msg(
                 "A colleague must prepare an answer for the current version of the letter before you can "

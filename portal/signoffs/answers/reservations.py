@@ -114,6 +114,6 @@ def _require_unsettled(session: Session, act: Actor, round_id: str) -> RoundView
     row = session.get_one(Round, round_id)
     close_if_past_deadline(session, act, row)
     view = build_round_view(session, row)
-    if not view.settles:
+    if not view.can_resolve_reservations:
         raise Conflict(msg("Signing has ended, so the reservation cannot be changed."))
     return view

@@ -90,7 +90,7 @@ class SigningPage:
         return self.own is None and may_have_signed(self.round, is_supporter=self.line.is_supporter)
 
     @property
-    def asks_latin_name(self) -> bool:
+    def offers_latin_name(self) -> bool:
         """Whether the signer can give their name in Latin script as well."""
         return wants_latin_name(self.entry.signer, self.document.languages)
 
@@ -108,7 +108,7 @@ def load_signing_page(session: Session, act: Actor, *, source: str | LinkView) -
     if isinstance(source, LinkView):
         return _load_for_link(session, act, source)
     ballot = service.get_ballot(session, act, round_id=source)
-    view, line, is_open = ballot.round, ballot.line, ballot.round.takes_acts(act.at)
+    view, line, is_open = ballot.round, ballot.line, ballot.round.accepts_answers(act.at)
     # A member on the roll can read the round's text even after leaving the campaign.
     document = drafting.load_revision(session, view.revision_id).document
     submission = works.get_latest_submission(session, view.campaign_id, line.member_id)
@@ -163,8 +163,8 @@ def _load_for_link(session: Session, act: Actor, link: LinkView) -> SigningPage:
         entry=build_entry(session, view.frame, link.member_id, link.name, {}),
         mentions=get_mention_notice(session, view, line),
         digests=get_current_digests(view, None),
-        is_open=view.takes_acts(act.at),
-        can_answer=view.takes_acts(act.at) and not _joined_by_signing(session, view, line),
+        is_open=view.accepts_answers(act.at),
+        can_answer=view.accepts_answers(act.at) and not _joined_by_signing(session, view, line),
     )
 
 
@@ -237,7 +237,7 @@ def build_signoff_page_context(
     caller must check access.
     """
     prepared = get_latest_prepared_answer(session, view.id, member_id)
-    if prepared is not None and not prepared.is_about(shown):
+    if prepared is not None and not prepared.matches_digests(shown):
         prepared = None
     needs_two_people = requires_two_people(session, act)
     by_another = prepared is not None and prepared.person_id != act.person_id

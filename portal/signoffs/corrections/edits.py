@@ -71,7 +71,9 @@ def find_open_round(session: Session, act: Actor, *, letter_id: str) -> RoundVie
     """Return the letter's round that accepts answers, if any. Raises `NotFound`."""
     require_permission(act, Permission.correction_propose)
     drafting.load_letter(session, letter_id)
-    return next((view for view in list_letter_rounds(session, letter_id) if view.takes_acts(act.at)), None)
+    return next(
+        (view for view in list_letter_rounds(session, letter_id) if view.accepts_answers(act.at)), None
+    )
 
 
 def find_edit(session: Session, act: Actor, *, letter_id: str) -> LetterEdit | None:

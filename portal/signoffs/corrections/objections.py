@@ -107,7 +107,7 @@ def object_to_amendments(
     status = get_amended_answer_status(session, act, round_id=round_id, member_id=line.member_id)
     if status is not None and _has_objected(session, status, line.member_id):
         return status
-    if not view.takes_acts(act.at):
+    if not view.accepts_answers(act.at):
         raise Conflict(
             msg(
                 "Signing has ended. You can still withdraw your answer until the letter is given a "

@@ -424,7 +424,7 @@ def _truncate(text: str) -> str:
 
 
 def _require_open(view: RoundView, act: Actor) -> None:
-    if not view.takes_acts(act.at):
+    if not view.accepts_answers(act.at):
         raise Conflict(msg("Signing has ended, so the text of the letter cannot be corrected."))
 
 

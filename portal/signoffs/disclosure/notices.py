@@ -129,7 +129,7 @@ def list_unconsented_mentions(session: Session, view: RoundView, at: datetime) -
     for mention in mentions:
         line = (names if mention.kind is TermKind.company else titles)[mention.term]
         answer = answers.get(line.member_id)
-        has_answered = answer is not None and answer.voice not in (None, VoteChoice.reserve)
+        has_answered = answer is not None and answer.vote_choice not in (None, VoteChoice.reserve)
         found.setdefault((line.member_id, mention.kind), NamedMember(line.names, mention, has_answered))
     return tuple(found.values())
 

@@ -133,7 +133,7 @@ class SignoffForm(StepUpForm):
     reason = TextAreaField(_l("Reason for declining"), validators=[Optional(), Length(max=2_000)])
 
     @property
-    def shown(self) -> DisplayedDigests:
+    def displayed_digests(self) -> DisplayedDigests:
         """The digests of the displayed content."""
         return DisplayedDigests(
             self.revision.data or "",
@@ -145,7 +145,7 @@ class SignoffForm(StepUpForm):
     @property
     def about(self) -> str:
         """The step-up binding: the round and the displayed digests."""
-        return build_signoff_binding(self.parts[0] or "", self.shown)
+        return build_signoff_binding(self.parts[0] or "", self.displayed_digests)
 
     @property
     def approves(self) -> bool:
@@ -193,12 +193,12 @@ class SignoffForm(StepUpForm):
         listing = consents.get("listing", LIKE_NAMING)
         self.listing.data = LIKE_NAMING if listing == consents["naming"] == "public" else listing
 
-    def narrow(self, limit: Mapping[str, Any] | None) -> list[tuple[str, str]]:
+    def narrow_consents(self, limit: Mapping[str, Any] | None) -> list[tuple[str, str]]:
         """Select the choice in *limit* wherever it is narrower. Return each replaced label and choice.
 
         As in `fill_consents`, a restricted listing no longer follows the naming choice.
         """
-        entered, replaced = self.given(), []
+        entered, replaced = self.get_consents(), []
         for name, choice in narrow_consents(entered, limit).items():
             if choice != entered[name]:
                 replaced.append(_describe_field(self[name]))
@@ -211,13 +211,13 @@ class SignoffForm(StepUpForm):
         """Return the keyword arguments for `submit_signoff` and `prepare_answer`."""
         return {
             "decision": self.decision.data or "",
-            "shown": self.shown,
-            "consents": self.given(),
+            "shown": self.displayed_digests,
+            "consents": self.get_consents(),
             "reason": self.reason.data or "",
             "reservation": {"section_id": self.section.data or "", "text": self.reservation.data or ""},
         }
 
-    def given(self) -> dict[str, Any]:
+    def get_consents(self) -> dict[str, Any]:
         """Return the consents as entered."""
         listing = self.listing.data
         return {

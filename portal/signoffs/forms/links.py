@@ -46,7 +46,7 @@ class CodeForm(Form):
         _l("Six-digit code"), render_kw={"autocomplete": "one-time-code", "inputmode": "numeric"}
     )
 
-    def carried(self) -> list[tuple[str, str]]:
+    def list_hidden_values(self) -> list[tuple[str, str]]:
         """Return the names and values that the code page repeats as hidden fields."""
         return [
             (field.name, "y" if field.data is True else str(field.data))
@@ -104,12 +104,12 @@ class DraftForm(CodeForm):
         return bool((self.comment.data or "").strip())
 
     @property
-    def place(self) -> PassageLocation:
+    def location(self) -> PassageLocation:
         """The chosen passage. The subject stands for the whole letter."""
         section_id, _dot, block_id = (self.part.data or "").partition(".")
         return section_id, block_id
 
-    def show(self, revision_id: str, document: Document, language: str) -> None:
+    def set_passage_choices(self, revision_id: str, document: Document, language: str) -> None:
         """Offer the paragraphs of the displayed text, each by its first words."""
         self.draft.data, self.language.data = revision_id, language
         self.comment.flags.required = True

@@ -64,7 +64,7 @@ class OfflineWithdrawalForm(OfflineSourceForm):
     reason = TextAreaField(_l("Company’s reason (optional)"), [Optional(), Length(max=2_000)])
 
     @property
-    def entered(self) -> dict[str, Any]:
+    def answer_arguments(self) -> dict[str, Any]:
         """The keyword arguments for `record_offline_answer`, except the files."""
         return {
             "heard": self.source,
@@ -122,7 +122,7 @@ class OfflineAnswerForm(OfflineSourceForm):
     reason = TextAreaField(_l("Reason for declining"), [Optional(), Length(max=2_000)])
 
     @property
-    def entered(self) -> dict[str, Any]:
+    def answer_arguments(self) -> dict[str, Any]:
         """The keyword arguments for `record_offline_answer`, except the files."""
         return {
             "heard": self.source,

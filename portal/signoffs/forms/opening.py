@@ -94,11 +94,11 @@ class RoundTermsForm(Form):
     accept_typed_signatories = BooleanField(_l("Keep the typed names at the end of the text"))
 
     earlier_condition: Mapping[str, Any] | None = None
-    """The condition that the rule editor starts from, if `carry` was called."""
+    """The condition that the rule editor starts from, if `prefill_from` was called."""
     dropped_deadline: datetime | None = None
-    """The earlier deadline, if `carry` found it too close to offer again."""
+    """The earlier deadline, if `prefill_from` found it too close to offer again."""
 
-    def carry(self, rule: Mapping[str, Any], terms: RoundTerms, now: datetime) -> None:
+    def prefill_from(self, rule: Mapping[str, Any], terms: RoundTerms, now: datetime) -> None:
         """Start from a letter's earlier rule and terms, except in the fields that were submitted."""
         self.earlier_condition = rule["condition"]
         self._fill(
@@ -124,7 +124,7 @@ class RoundTermsForm(Form):
         return any(term.data != term.default for term in fields)
 
     @property
-    def chosen(self) -> RoundTerms:
+    def entered_terms(self) -> RoundTerms:
         """The terms as entered. The deadline is interpreted in the user's time zone."""
         local: datetime = self.deadline.data
         return RoundTerms(
@@ -163,7 +163,7 @@ class RoundForm(RoundTermsForm):
     members = HiddenField()
 
     @property
-    def seen(self) -> OpeningDigests:
+    def displayed_digests(self) -> OpeningDigests:
         """The digests of the displayed content."""
         return OpeningDigests(**{name: self[name].data or "" for name in OpeningDigests.__dataclass_fields__})
 

@@ -57,7 +57,7 @@ class OfflineAnswerView:
 
     def is_in_time(self, round_: RoundView, at: datetime) -> bool:
         """Return True if the round still accepts this kind of answer."""
-        return get_removal_error(round_) is None if self.is_withdrawal else round_.takes_acts(at)
+        return get_removal_error(round_) is None if self.is_withdrawal else round_.accepts_answers(at)
 
     @property
     def digest(self) -> str:

@@ -220,7 +220,7 @@ def _require_nothing_newer(session: Session, round_id: str, member_id: str, answ
     Neither a voided approval nor its voiding is an answer of the member.
     """
     history = tally.list_signoff_history(session, round_id, member_id)
-    if history and history[-1].recorded is None and history[-1].voice is not None:
+    if history and history[-1].recorded is None and history[-1].vote_choice is not None:
         raise Conflict(ANSWERED_DIRECTLY_MESSAGE)
     voided = {signoff.voided["id"] for signoff in history if signoff.voided}
     own = [signoff for signoff in history if not signoff.voided and signoff.id not in voided]

@@ -95,7 +95,7 @@ def notify_recorded(
         round_=round_,
         member_id=signoff.member_id,
         about=signoff.id,
-        context={"signoff_id": signoff.id, "heard": dict(heard), "is_open": round_.takes_acts(act.at)},
+        context={"signoff_id": signoff.id, "heard": dict(heard), "is_open": round_.accepts_answers(act.at)},
     )
     emails.notify_staff(
         session,

@@ -153,12 +153,12 @@ class Verdict:
     """Whether the quorum is met in an open round, but the missing answers could still defeat it."""
 
     @property
-    def certain(self) -> bool:
+    def is_certain(self) -> bool:
         """Whether the quorum is met whatever the missing answers turn out to be."""
         return self.reached and not self.provisional
 
     @property
-    def word(self) -> str:
+    def stored_result(self) -> str:
         """The result as stored in a letter's record."""
         return "reached" if self.reached else "not reached"
 

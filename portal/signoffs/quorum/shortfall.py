@@ -45,7 +45,7 @@ class _Requirement:
     brings: Mapping[str, int]
     missing: int
 
-    def filled(self, chosen: Iterable[str]) -> bool:
+    def is_met_by(self, chosen: Iterable[str]) -> bool:
         return sum(self.brings[member] for member in chosen) >= self.missing
 
 
@@ -217,5 +217,5 @@ class _ShortfallSolver:
 def _find_shortest_prefix(order: Sequence[str], begin: int, sums: Sequence[_Requirement]) -> int | None:
     """Return the length (at least *begin*) of the shortest prefix that fills all *sums*, or None."""
     sizes = range(begin, len(order) + 1)
-    index = bisect_left(sizes, True, key=lambda n: all(total.filled(order[:n]) for total in sums))
+    index = bisect_left(sizes, True, key=lambda n: all(total.is_met_by(order[:n]) for total in sums))
     return sizes[index] if index < len(sizes) else None

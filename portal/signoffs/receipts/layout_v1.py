@@ -238,5 +238,5 @@ def _draw_footer(title: str, wording: Wording, sheet: PdfCanvas, page: int, page
         wording.format_phrase("page", page=page, pages=pages), wording.language
     )
     with sheet.artifact("Pagination"):
-        sheet.words(FRAME.left, 42, title, 8.5, style=style, colour=GREY)
-        sheet.words(FRAME.right, 42, page_label, 8.5, style=style, align="right", colour=GREY)
+        sheet.draw_text(FRAME.left, 42, title, 8.5, style=style, colour=GREY)
+        sheet.draw_text(FRAME.right, 42, page_label, 8.5, style=style, align="right", colour=GREY)

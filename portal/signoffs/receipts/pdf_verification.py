@@ -23,7 +23,7 @@ def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> R
     the file or this installation is at fault.
     """
     result = verify_proof_document(document, vkey)
-    same = result.holds and data in _render_candidates(document)
+    same = result.is_valid and data in _render_candidates(document)
     detail = (
         msg("The pages match the portal’s receipt for this answer.")
         if same
@@ -33,7 +33,7 @@ def verify_receipt_pdf(data: bytes, document: Mapping[str, Any], vkey: str) -> R
         )
     )
     check = ReceiptCheck("pages", msg("PDF pages"), holds=same, seen=detail)
-    if result.holds and not same and any(map(SPECIMENS.is_changed, list_layout_numbers(document))):
+    if result.is_valid and not same and any(map(SPECIMENS.is_changed, list_layout_numbers(document))):
         reason = msg(
             "The pages were not compared, because a built-in sample receipt also renders differently. "
             "Extract the embedded file and verify it separately."

@@ -39,26 +39,26 @@ class ReceiptCheck:
 
 @dataclass(frozen=True)
 class ReceiptVerification:
-    """The results of all checks, in order. Trust ``document`` only if `holds` is true."""
+    """The results of all checks, in order. Trust ``document`` only if `is_valid` is true."""
 
     document: Mapping[str, Any]
     steps: tuple[ReceiptCheck, ...]
 
     @property
-    def holds(self) -> bool:
+    def is_valid(self) -> bool:
         """Whether every check passed, which proves that the log contains exactly this answer."""
         return all(step.holds for step in self.steps)
 
     @property
     def finished(self) -> bool:
         """False if no check failed but one could not be made."""
-        return self.holds or any(step.is_possible and not step.holds for step in self.steps)
+        return self.is_valid or any(step.is_possible and not step.holds for step in self.steps)
 
     def lines(self, language: str) -> Iterator[str]:
         """Yield terminal output: the verdict, a summary of the answer if verified, and each check."""
         rejection = NOT_VERIFIED_MESSAGE if self.finished else RENDERING_CHANGED_MESSAGE
-        yield (VERIFIED_MESSAGE if self.holds else rejection).render(language)
-        if self.holds:
+        yield (VERIFIED_MESSAGE if self.is_valid else rejection).render(language)
+        if self.is_valid:
             rows = summarize_receipt(self.document["receipt"], language)
             if "voiding" in self.document:
                 rows += describe_voiding(self.document["voiding"]["receipt"]["act"], language)
@@ -71,7 +71,7 @@ class ReceiptVerification:
 
 def verify_logged(document: Mapping[str, Any], vkey: str) -> bool:
     """Return True if a proof document shows that the log with this key contains its sign-off."""
-    return verify_proof_document(document, vkey).holds
+    return verify_proof_document(document, vkey).is_valid
 
 
 def verify_proof_document(document: Mapping[str, Any], vkey: str) -> ReceiptVerification:

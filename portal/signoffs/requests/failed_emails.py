@@ -34,7 +34,7 @@ def is_round_email_relevant(session: Session, act: Actor, email: FailedEmail) ->
     if email.template not in _OPEN_ROUND_TEMPLATES:
         return True
     row = session.get(Round, email.context["round_id"])
-    return row is not None and build_round_view(session, row).takes_acts(act.at)
+    return row is not None and build_round_view(session, row).accepts_answers(act.at)
 
 
 def has_round_email_expired(session: Session, act: Actor, email: FailedEmail) -> bool:

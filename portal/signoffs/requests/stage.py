@@ -57,7 +57,7 @@ class Stage:
 
     def is_open(self, at: datetime) -> bool:
         """Return True if the company can still answer, comment or upload its works list."""
-        return self.round.takes_acts(at) if self.round else self.takes_comments
+        return self.round.accepts_answers(at) if self.round else self.takes_comments
 
 
 def get_letter_id(session: Session, row: SignatureRequest) -> str:

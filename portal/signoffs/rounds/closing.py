@@ -153,7 +153,7 @@ def _close_if_due(session: Session, act: Actor, row: Round, *, notify: bool = Tr
     verdict = tally.get_verdict(session, row.id, act.at)
     view = build_round_view(session, row)
     log.append(session, act, "signoffs:round:lapsed", row.id, {"tally": verdict.tally.as_json()})
-    if view.is_gathering:  # Nobody signed, and the letter itself is unaffected.
+    if view.collects_late_signatures:  # Nobody signed, and the letter itself is unaffected.
         return view
     emails.notify_members(
         session,
@@ -186,7 +186,7 @@ def _mark_carried(session: Session, act: Actor, row: Round) -> RoundView:
         act,
         template="signoffs/carried",
         round_=view,
-        member_ids=() if view.is_gathering else list_roll_member_ids(session, row.id),
+        member_ids=() if view.collects_late_signatures else list_roll_member_ids(session, row.id),
         with_requested=False,  # The issued letter follows, often within minutes.
     )
     emails.notify_staff(
@@ -265,7 +265,7 @@ def list_due_rounds(session: Session, act: Actor) -> tuple[str, ...]:
     return tuple(
         view.id
         for view in views
-        if not view.takes_acts(act.at) or progress.is_finished(session, view, act.at)
+        if not view.accepts_answers(act.at) or progress.is_finished(session, view, act.at)
     )
 
 

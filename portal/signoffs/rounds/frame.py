@@ -131,7 +131,7 @@ def _describe_association(session: Session) -> dict[str, Any]:
         "names": dict(association.names),
         "address": {language: list(lines) for language, lines in association.address.items()},
         "contact": association.contact,
-        **association.pictures,
+        **association.images,
     }
 
 

@@ -188,11 +188,16 @@ def _insert_round(
 def _require_ready(checks: Sequence[readiness.CheckResult], *, accept_typed_signatories: bool) -> None:
     """Raise `Conflict` for the first check that blocks the round."""
     if not readiness.allows_opening(checks):
-        raise Conflict(next(check.told for check in checks if check.standing is readiness.Severity.stop))
+        raise Conflict(
+            next(check.located_message for check in checks if check.standing is readiness.Severity.stop)
+        )
     for check in checks:
         if check.code == TYPED_SIGNATORIES and not accept_typed_signatories:
             raise Conflict(
-                msg("%(warning)s Remove these lines, or confirm that they should stay.", warning=check.told)
+                msg(
+                    "%(warning)s Remove these lines, or confirm that they should stay.",
+                    warning=check.located_message,
+                )
             )
 
 
@@ -211,7 +216,7 @@ def add_to_roll(
     campaigns.lock_campaign(session, letter.campaign_id)
     row = db.lock_row(session, Round, round_id)
     before = build_round_view(session, row)
-    if not before.takes_acts(act.at):
+    if not before.accepts_answers(act.at):
         raise Conflict(msg("Signing has ended, so companies cannot be added."))
     if session.get(RollEntry, (round_id, member_id)) is not None:
         name = LocalizedName("—", names=members.load_member(session, member_id).names)

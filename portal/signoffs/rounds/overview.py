@@ -49,7 +49,7 @@ class RoundOverview:
 def get_round_overview(session: Session, act: Actor, view: RoundView) -> RoundOverview:
     """Return the overview, in a number of statements that does not depend on the size of the roll."""
     require_permission(act, Permission.board_read)
-    at, is_open = view.counted_at(act.at), view.takes_acts(act.at)
+    at, is_open = view.counted_at(act.at), view.accepts_answers(act.at)
     answers = tally.current_signoffs(session, view.id, at)
     can_close = is_open and progress.is_quorum_certain(session, view.id, at)
     submissions = works.get_latest_submissions(session, view.campaign_id) if can_close else {}
@@ -70,6 +70,6 @@ def get_round_overview(session: Session, act: Actor, view: RoundView) -> RoundOv
         unwilling_issuers=tuple(
             issuer["names"]
             for issuer in view.frame.get("issuers", ())
-            if (answer := answers.get(issuer["member"])) and answer.voice and not answer.approves
+            if (answer := answers.get(issuer["member"])) and answer.vote_choice and not answer.approves
         ),
     )

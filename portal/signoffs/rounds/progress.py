@@ -44,7 +44,7 @@ def is_sent_for_signature(session: Session, round_id: str) -> bool:
 
 def is_quorum_certain(session: Session, round_id: str, at: datetime) -> bool:
     """Return True if the quorum is met and the missing answers cannot defeat it."""
-    return tally.get_verdict(session, round_id, at).certain
+    return tally.get_verdict(session, round_id, at).is_certain
 
 
 def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
@@ -57,7 +57,11 @@ def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
     confirm a changed works list or, after a recovery, to check its answer.
     A round that gathers late signatures stays open for more.
     """
-    if view.is_gathering or not view.takes_acts(at) or not is_sent_for_signature(session, view.id):
+    if (
+        view.collects_late_signatures
+        or not view.accepts_answers(at)
+        or not is_sent_for_signature(session, view.id)
+    ):
         return False
     verdict = tally.get_verdict(session, view.id, at)
     if not verdict.reached or verdict.tally.unanswered or verdict.tally.held:
@@ -74,19 +78,19 @@ def is_finished(session: Session, view: RoundView, at: datetime) -> bool:
 
 def can_countersign_open_round(session: Session, view: RoundView, at: datetime) -> bool:
     """Return True if countersigning may close the round: it is finished, or has gathered a late signature."""
-    if view.is_gathering:
-        return view.takes_acts(at) and tally.get_verdict(session, view.id, at).reached
+    if view.collects_late_signatures:
+        return view.accepts_answers(at) and tally.get_verdict(session, view.id, at).reached
     return is_finished(session, view, at)
 
 
 def _find_new_milestone(session: Session, row: Round, at: datetime) -> Milestone | None:
     view = build_round_view(session, row)
-    if not view.takes_acts(at) or not (view.has_minimum or view.is_gathering):
+    if not view.accepts_answers(at) or not (view.has_minimum or view.collects_late_signatures):
         return None
     verdict = tally.get_verdict(session, row.id, at)
-    if view.is_gathering and (verdict.tally.unanswered or not verdict.reached):
+    if view.collects_late_signatures and (verdict.tally.unanswered or not verdict.reached):
         return None
-    if not verdict.certain and verdict.tally.unanswered:
+    if not verdict.is_certain and verdict.tally.unanswered:
         return None
     milestone = Milestone.quorum_reached if verdict.reached else Milestone.quorum_missed
     return milestone if log.find_entry_position(session, milestone.log_kind, row.id) is None else None
@@ -111,9 +115,9 @@ def report_milestone(session: Session, act: Actor, *, round_id: str) -> None:
     emails.notify_staff(
         session,
         act,
-        template="signoffs/countersign" if view.is_gathering else f"signoffs/{milestone.value}",
+        template="signoffs/countersign" if view.collects_late_signatures else f"signoffs/{milestone.value}",
         round_=view,
-        roles=(Role.officer if view.is_gathering else Role.case_manager,),
+        roles=(Role.officer if view.collects_late_signatures else Role.case_manager,),
         context={"tally": counts},
     )
 

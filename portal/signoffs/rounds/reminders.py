@@ -132,7 +132,9 @@ def get_next_reminder_time(session: Session, act: Actor, *, round_id: str) -> da
 @db.cached_query
 def _compute_next_reminder_time(session: Session, round_id: str, at: datetime) -> datetime | None:
     state = _load_schedule(session, get_round_row(session, round_id))
-    groups = _query_reminder_groups(session, round_id) if state.days and state.view.takes_acts(at) else ()
+    groups = (
+        _query_reminder_groups(session, round_id) if state.days and state.view.accepts_answers(at) else ()
+    )
     last_notified = {
         max(state.notified_at, group.last or state.notified_at)
         for group in _filter_unanswered(session, round_id, at, groups)
@@ -168,7 +170,7 @@ def _filter_unanswered(session: Session, round_id: str, at: datetime, rows: Sequ
 
 def _load_reminder_state(session: Session, at: datetime, row: Round) -> _ReminderState:
     state = _load_schedule(session, row)
-    answers = _query_answers(session, row.id) if state.view.takes_acts(at) else ()
+    answers = _query_answers(session, row.id) if state.view.accepts_answers(at) else ()
     return replace(
         state,
         missing=tuple(answer.member_id for answer in _filter_unanswered(session, row.id, at, answers)),
@@ -205,7 +207,7 @@ def send_manual_reminder_batch(
     require_permission(act, Permission.round_remind)
     row = db.lock_row(session, Round, round_id)
     state = _load_reminder_state(session, act.at, row)
-    if not state.view.takes_acts(act.at):
+    if not state.view.accepts_answers(act.at):
         raise Conflict(msg("Reminders cannot be sent because signing has closed."))
     on_roll = set(list_roll_member_ids(session, round_id))
     requested = on_roll if member_ids is None else set(member_ids)

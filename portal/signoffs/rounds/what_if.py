@@ -37,7 +37,7 @@ def simulate_approvals(
     row = get_round_row(session, round_id)
     signoffs, lines = tally.current_signoffs(session, round_id, act.at), get_roll(session, round_id)
     votes: Mapping[str, VoteChoice] = {
-        member: signoff.voice for member, signoff in signoffs.items() if signoff.voice is not None
+        member: signoff.vote_choice for member, signoff in signoffs.items() if signoff.vote_choice is not None
     }
     approving_choices = (
         {VoteChoice.approve}
@@ -45,7 +45,7 @@ def simulate_approvals(
         else {VoteChoice.approve, VoteChoice.reserve}
     )
     waiting = tally.get_pending_approvals(session, round_id, act.at)
-    choices = {**{member: signoff.voice for member, signoff in waiting.items()}, **votes}
+    choices = {**{member: signoff.vote_choice for member, signoff in waiting.items()}, **votes}
     missing = tuple(
         (line, choices.get(line.member_id))
         for line in lines

@@ -123,7 +123,9 @@ def _lacks_works(session: Session, row: Round, restrictions: works.Restrictions,
         )
         for member_id, signoff in tally.current_signoffs(session, row.id, at).items()
     }
-    votes = {member_id: signoff.voice for member_id, signoff in remaining.items() if signoff.voice}
+    votes = {
+        member_id: signoff.vote_choice for member_id, signoff in remaining.items() if signoff.vote_choice
+    }
     voters = tally.build_voters(get_roll(session, row.id), remaining)
     return not evaluate_quorum(row.rule, voters, votes).reached
 

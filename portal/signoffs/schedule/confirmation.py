@@ -75,5 +75,5 @@ def notify_list_changed(session: Session, act: Actor, view: RoundView, member_id
         member_ids=[member_id],
         roles=(Role.signatory,),
         about=about,
-        context={"closed": not view.takes_acts(act.at)},
+        context={"closed": not view.accepts_answers(act.at)},
     )

@@ -69,7 +69,7 @@ bp.add_app_template_global(describe_location)
 @has_own_key
 def sign(round_id: str) -> ResponseReturnValue:
     """Show the signing page, and prepare or submit the member's answer."""
-    act, form = current_actor(), SignoffForm().binds(round_id)
+    act, form = current_actor(), SignoffForm().bind_to(round_id)
     if act.grant is not None and act.grant.for_works:
         return redirect(url_for("signoffs.letter", letter_id=act.grant.letter_id), 303)
     if form.validate_on_submit() and not wants_to_edit(form):
@@ -100,7 +100,7 @@ def process_answer(act: Actor, round_id: str, form: SignoffForm) -> ResponseRetu
             return flash_and_redirect(sentence, "signoffs.sign", round_id=round_id)
         receipt = db.run(
             submit_answer,
-            form.prove(),
+            form.verify_step_up(),
             round_id=round_id,
             title=form.title.data or "",
             earlier=form.earlier.data or "",
@@ -138,7 +138,7 @@ def _render_unrecorded(
 def _render_confirmation(page: SigningPage, form: SignoffForm) -> ResponseReturnValue:
     assert page.own is not None
     last = page.own.context.last_consents
-    narrowed = form.narrow(last) if form.earlier.data != digest_earlier(last) else []
+    narrowed = form.narrow_consents(last) if form.earlier.data != digest_earlier(last) else []
     form.earlier.data = digest_earlier(last)
     _keep_title(page, form)
     _fit_form(page, form)
@@ -160,7 +160,7 @@ def render_signing_page(
     """
     act, own = current_actor(), page.own
     code = choose_text_language(page.document)
-    form.binds(page.round.id)
+    form.bind_to(page.round.id)
     form.section.choices = list(page.document.get_section_titles(code).items())
     if not form.decision.raw_data and not form.decision.data:
         last = own.context.last_consents if own else None
@@ -267,12 +267,12 @@ def comment(round_id: str) -> ResponseReturnValue:
 @route(bp, "/rounds/<round_id>/withdraw", Permission.signoff_withdraw, methods=("GET", "POST"))
 def withdraw(round_id: str) -> ResponseReturnValue:
     """Withdraw the member's answer."""
-    act, form = current_actor(), WithdrawSignoffForm().binds(round_id)
+    act, form = current_actor(), WithdrawSignoffForm().bind_to(round_id)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, inline=False):
             receipt_ = db.run(
                 service.withdraw_signoff,
-                form.prove(),
+                form.verify_step_up(),
                 round_id=round_id,
                 key=form.key.data or "",
                 reason=form.reason.data or "",
@@ -303,12 +303,12 @@ def withdraw(round_id: str) -> ResponseReturnValue:
 )
 def lift(round_id: str, reservation_id: str) -> ResponseReturnValue:
     """Lift the member's reservation."""
-    act, form = current_actor(), LiftReservationForm().binds(reservation_id)
+    act, form = current_actor(), LiftReservationForm().bind_to(reservation_id)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, inline=False):
             db.run(
                 service.lift_reservation,
-                form.prove(),
+                form.verify_step_up(),
                 reservation_id=reservation_id,
                 shown=form.shown.data or "",
                 round_id=round_id,

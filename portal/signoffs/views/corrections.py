@@ -144,7 +144,7 @@ def edited(letter_id: str) -> ResponseReturnValue:
     page = render_template(
         "signoffs/edited.html",
         one=edit,
-        form=form.binds(edit.round.id, digest),
+        form=form.bind_to(edit.round.id, digest),
         problems=form.problems,
         confirms=confirms,
         pending=pending,
@@ -167,7 +167,7 @@ def _submit_edit(act: Actor, round_id: str, form: _EditForm, *, confirms: bool) 
     shown = form.shown.data or ""
     is_applied = db.run(
         corrections.submit_working_copy,
-        form.binds(round_id, shown).prove() if confirms else act,
+        form.bind_to(round_id, shown).verify_step_up() if confirms else act,
         round_id=round_id,
         shown=shown,
         reason=form.reason.data or "",
@@ -200,7 +200,7 @@ def _describe_change(
     allowed = [answer.consents.corrections for answer in answers.values() if answer.consents]
     return {
         "round": view,
-        "is_open": view.takes_acts(act.at),
+        "is_open": view.accepts_answers(act.at),
         "stretches": {code: group_redline_rows(rows) for code, rows in lines.items()},
         "codes": order_languages(tuple(lines), current_language()),
         "outlook": {
@@ -240,7 +240,7 @@ def correct(round_id: str) -> ResponseReturnValue:
         form=form,
         problems=form.problems,
         codes=order_languages(tuple(texts), current_language()),
-        takes=view.takes_acts(act.at),
+        takes=view.accepts_answers(act.at),
     )
     return page, form.status_code
 
@@ -258,7 +258,7 @@ def confirm_correction(round_id: str) -> ResponseReturnValue:
     with form.catch_errors(PortalError, excluding=NotFound, inline=False):
         db.run(
             corrections.confirm_correction,
-            form.prove(),
+            form.verify_step_up(),
             round_id=round_id,
             correction_id=form.correction.data or "",
             shown=form.shown.data or "",
@@ -309,13 +309,13 @@ def _render_pending_correction(round_id: str, form: ConfirmCorrectionForm) -> Re
 @route(bp, "/rounds/<round_id>/object", Permission.amendment_object, methods=("GET", "POST"))
 def object_to(round_id: str) -> ResponseReturnValue:
     """Object to the corrections made since the member's approval."""
-    act, form = current_actor(), ObjectionForm().binds(round_id)
+    act, form = current_actor(), ObjectionForm().bind_to(round_id)
     ballot = db.read(service.get_ballot, act, round_id=round_id)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, inline=False):
             db.run(
                 objections.object_to_amendments,
-                form.prove(),
+                form.verify_step_up(),
                 round_id=round_id,
                 shown=form.shown.data or "",
                 reason=form.reason.data or "",

@@ -47,7 +47,7 @@ class OfficerAction:
 @route(bp, "/rounds/<round_id>/countersign", Permission.countersignature_read, methods=("GET", "POST"))
 def countersign(round_id: str) -> ResponseReturnValue:
     """Redirect to Status. A POST countersigns without issuing; see `letters.countersign_and_issue`."""
-    act, form = current_actor(), CountersignForm().binds(round_id)
+    act, form = current_actor(), CountersignForm().bind_to(round_id)
     if not form.is_submitted():
         db.read(service.get_round, act, round_id=round_id)  # 404 for an unknown round.
         return redirect(url_for("signoffs.show", round_id=round_id), 303)
@@ -55,7 +55,7 @@ def countersign(round_id: str) -> ResponseReturnValue:
         with form.catch_errors(PortalError, inline=False):
             db.run(
                 service.countersign_letter,
-                form.prove(),
+                form.verify_step_up(),
                 round_id=round_id,
                 revision_digest=form.revision.data or "",
                 frame_digest=form.frame.data or "",
@@ -68,10 +68,13 @@ def countersign(round_id: str) -> ResponseReturnValue:
 @route(bp, "/rounds/<round_id>/refuse", Permission.countersignature_refuse, methods=("POST",))
 def refuse(round_id: str) -> ResponseReturnValue:
     """Return the letter to drafting."""
-    act, form = current_actor(), ReturnToDraftingForm(prefix="refuse").binds(round_id)
+    act, form = current_actor(), ReturnToDraftingForm(prefix="refuse").bind_to(round_id)
     try:
         db.run(
-            service.return_letter_to_drafting, form.prove(), round_id=round_id, reason=form.reason.data or ""
+            service.return_letter_to_drafting,
+            form.verify_step_up(),
+            round_id=round_id,
+            reason=form.reason.data or "",
         )
     except PortalError as error:
         return render_countersign_page(act, round_id, refuse_form=form, problems=to_form_errors(error))
@@ -114,7 +117,7 @@ def build_officer_action(
     elif view.countersigning.state != "open":
         return None
     if form is None:
-        form = CountersignForm(formdata=None).binds(view.id)
+        form = CountersignForm(formdata=None).bind_to(view.id)
         _refresh_digests(form, view)
     signatures = view.countersigning.signatures if view.countersigning else ()
     preview = db.read(service.preview_countersignature, act, round_id=view.id)
@@ -129,7 +132,7 @@ def build_officer_action(
         has_signed=any(signature.person_id == act.person_id for signature in signatures),
         issues=len(signatures) + 1 >= view.officers_needed,
         signature=preview.signature,
-        refuse_form=ReturnToDraftingForm(formdata=None, prefix="refuse").binds(view.id),
+        refuse_form=ReturnToDraftingForm(formdata=None, prefix="refuse").bind_to(view.id),
     )
 
 

@@ -104,11 +104,11 @@ def _add_comment(form: DraftForm) -> ResponseReturnValue:
         current_actor(),
         revision_id=revision_id,
         language=form.language.data or "",
-        place=form.place,
+        place=form.location,
         text=form.comment.data,
     )
     flash(msg("Submitted. You can follow any updates on this page.").render(current_language()), "done")
-    return redirect(build_passage_path(revision_id, form.place), 303)
+    return redirect(build_passage_path(revision_id, form.location), 303)
 
 
 def _render_own_page(
@@ -128,7 +128,9 @@ def _render_link_page(
 def _render(
     page: DraftPage, form: DraftForm, problems: tuple[FieldError, ...], *, here: str, token: str | None = None
 ) -> ResponseReturnValue:
-    form.show(page.revision.id, page.revision.document, choose_text_language(page.revision.document))
+    form.set_passage_choices(
+        page.revision.id, page.revision.document, choose_text_language(page.revision.document)
+    )
     form.part.data = form.part.data or request.args.get("part", "")
     html = render_template(
         "signoffs/draft.html",

@@ -59,7 +59,7 @@ def link(opened: LinkView, token: str) -> ResponseReturnValue:
     """Show the letter. Posting checks the answer and emails a code."""
     if drafts.is_draft_link(opened):
         return drafts.respond_to_link(opened, token, with_code=False)
-    form = LinkForm().binds(opened.round_id)
+    form = LinkForm().bind_to(opened.round_id)
     if link_auth.is_holder(opened) and request.method == "POST":
         return _continue_signed_in(opened, form)
     if request.method == "GET":
@@ -78,7 +78,7 @@ def link_code(opened: LinkView, token: str) -> ResponseReturnValue:
         return redirect(url_for("signoffs.link", token=token), 303)
     if drafts.is_draft_link(opened):
         return drafts.respond_to_link(opened, token, with_code=True)
-    form = LinkForm().binds(opened.round_id)
+    form = LinkForm().bind_to(opened.round_id)
     if not link_auth.is_holder(opened):  # A form that is sent twice finds the session of the first.
         if response := _render_if_unready(opened, token, form):
             return response
@@ -112,7 +112,7 @@ def link_logo(opened: LinkView, _token: str) -> ResponseReturnValue:
 
 def _redirect_to_task(opened: LinkView, task: LinkTask) -> ResponseReturnValue:
     endpoints = {LinkTask.works: "signoffs.upload_works", LinkTask.delegate: "signoffs.delegate"}
-    is_open = opened.round is not None and opened.round.takes_acts(current_actor().at)
+    is_open = opened.round is not None and opened.round.accepts_answers(current_actor().at)
     is_offered = is_open and not opened.for_supporter
     if task is LinkTask.logo and is_offered:
         return redirect(url_for("members.logo", member_id=opened.member_id, round=opened.round_id), 303)

@@ -65,7 +65,7 @@ def heard(round_id: str) -> ResponseReturnValue:
         "signoffs/heard.html",
         round=view,
         entered=entered,
-        takes=view.takes_acts(act.at),
+        takes=view.accepts_answers(act.at),
         stand=answers,
         now=act.at,
         open_lines=sorted(
@@ -103,7 +103,7 @@ def record_withdrawal(round_id: str, member_id: str) -> ResponseReturnValue:
         round=view,
         line=line,
         refusal=refusal,
-        loses_quorum=not view.takes_acts(act.at) and not keeps_quorum,
+        loses_quorum=not view.accepts_answers(act.at) and not keeps_quorum,
         form=form,
         problems=form.problems,
     )
@@ -121,7 +121,7 @@ def _submit(
                 current_actor(),
                 round_id=round_id,
                 member_id=member_id,
-                **form.entered,
+                **form.answer_arguments,
                 uploads=read_evidence_uploads(form.files),
                 files=current_installation().files,
             )
@@ -160,7 +160,7 @@ def _render_record_page(round_id: str, member_id: str, form: OfflineAnswerForm) 
         works=submission.works,
         form=form,
         problems=problems,
-        takes=view.takes_acts(act.at),
+        takes=view.accepts_answers(act.at),
         stands=current,
         own=current is not None and current.recorded is None,
     )
@@ -183,7 +183,7 @@ def _render_offline_answer(
     view = db.read(get_offline_answer, act, heard_id=heard_id)
     round_ = db.read(service.get_round, act, round_id=view.round_id)
     sent = confirm or back
-    confirm = confirm or ConfirmOfflineAnswerForm(formdata=None).binds(heard_id, view.digest)
+    confirm = confirm or ConfirmOfflineAnswerForm(formdata=None).bind_to(heard_id, view.digest)
     back = back or RejectOfflineAnswerForm(formdata=None, prefix="back")
     confirm.shown.data = back.shown.data = view.digest
     page = render_template(
@@ -206,10 +206,12 @@ def confirm_heard(heard_id: str) -> ResponseReturnValue:
     """Confirm an offline answer that a colleague recorded, and notify the member."""
     form = ConfirmOfflineAnswerForm()
     shown = form.shown.data or ""
-    form.binds(heard_id, shown)
+    form.bind_to(heard_id, shown)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound, inline=False):
-            placed = db.run(offline.confirm_offline_answer, form.prove(), heard_id=heard_id, shown=shown)
+            placed = db.run(
+                offline.confirm_offline_answer, form.verify_step_up(), heard_id=heard_id, shown=shown
+            )
             sentence = msg("Answer confirmed. The company will be notified.")
             return flash_and_redirect(sentence, "signoffs.receipt", signoff_id=placed.signoff.id)
     return _render_offline_answer(current_actor(), heard_id, form, None, form.problems)

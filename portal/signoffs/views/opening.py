@@ -61,19 +61,19 @@ def open_(letter_id: str) -> ResponseReturnValue:
     lines = db.fetch(build_roll, letter, include_invited=True)
     form = RoundForm(deadline=get_default_deadline())
     for last in db.fetch(service.list_letter_rounds, letter_id)[:1]:
-        form.carry(
+        form.prefill_from(
             last.chosen_rule, service.RoundTerms(last.deadline, last.visibility, last.officers_needed), act.at
         )
     editor = read_rule_editor(form, lines, supplement=letter.supplements is not None)
     if editor.rule is not None and editor.complete and "open" in request.form:
-        terms = vars(form.chosen)
+        terms = vars(form.entered_terms)
         try:
             view = db.run(
                 service.open_round,
                 act,
                 letter_id=letter_id,
                 rule=editor.rule,
-                seen=form.seen,
+                seen=form.displayed_digests,
                 include_invited=True,
                 seal=_get_seal_facts(act),
                 accept_typed_signatories=bool(form.accept_typed_signatories.data),
@@ -90,7 +90,7 @@ def _render_opening_page(
 ) -> ResponseReturnValue:
     """Render the form and the preview. The roll is shown even if the form is incomplete."""
     is_complete = editor.rule is not None and editor.complete
-    terms = form.chosen if editor.complete else service.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
+    terms = form.entered_terms if editor.complete else service.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
     seal = _get_seal_facts(act)
 
     def load_preview(rule: Rule) -> service.RoundPreview:

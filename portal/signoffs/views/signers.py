@@ -44,7 +44,7 @@ def request_signer(
     round_id: str | None = None, member_id: str = "", letter_id: str | None = None
 ) -> ResponseReturnValue:
     """Make another person the member's signer, revoking the earlier request."""
-    act, form = current_actor(), SignerForm().binds(round_id or letter_id, member_id)
+    act, form = current_actor(), SignerForm().bind_to(round_id or letter_id, member_id)
     signer = db.read(overview.get_signer, act, round_id=round_id, letter_id=letter_id, member_id=member_id)
     uses: list[LazyMessage] = []
     if is_valid := form.validate_on_submit():
@@ -56,7 +56,7 @@ def request_signer(
         with form.catch_errors(PortalError, inline=False):
             sent = db.run(
                 requests.request_signature,
-                form.prove() if signer.needs_step_up else act,
+                form.verify_step_up() if signer.needs_step_up else act,
                 letter_id=signer.stage.letter_id,
                 member_id=member_id,
                 name=form.name.data,

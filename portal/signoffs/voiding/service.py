@@ -98,7 +98,7 @@ def get_void_error(session: Session, view: RoundView, signoff: SignoffView) -> L
         return msg("Only a signature can be voided.")
     if tally.list_signoff_history(session, view.id, signoff.member_id)[-1].id != signoff.id:
         return msg("This signature is no longer the company’s current answer.")
-    is_held = signoff.voice is VoteChoice.reserve and view.rule["reservations"] == "hold"
+    is_held = signoff.vote_choice is VoteChoice.reserve and view.rule["reservations"] == "hold"
     if is_held and _counts_share_of_answers(view.rule["condition"]):
         return msg(
             "This signature can be voided only after its reservation is lifted. Voiding it now would "
@@ -114,7 +114,7 @@ def _counts_share_of_answers(condition: Mapping[str, Any]) -> bool:
 
 
 def _notify(session: Session, act: Actor, view: RoundView, approval: SignoffView, reason: str) -> None:
-    context = {"signer": approval.answered_by, "reason": reason, "is_open": view.takes_acts(act.at)}
+    context = {"signer": approval.answered_by, "reason": reason, "is_open": view.accepts_answers(act.at)}
     emails.notify_company(
         session,
         act,

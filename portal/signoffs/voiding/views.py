@@ -50,14 +50,14 @@ def find_voiding(signoff: SignoffView) -> SignoffView | None:
 )
 def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
     """Void an approval."""
-    act, form = current_actor(), VoidApprovalForm().binds(signoff_id)
+    act, form = current_actor(), VoidApprovalForm().bind_to(signoff_id)
     view = db.read(signoffs.get_round, act, round_id=round_id)
     approval = db.fetch(service.get_round_signoff, round_id, signoff_id)
     if form.validate_on_submit():
         with form.catch_errors(PortalError, excluding=NotFound, inline=False):
             db.run(
                 service.void_approval,
-                form.prove(),
+                form.verify_step_up(),
                 round_id=round_id,
                 signoff_id=signoff_id,
                 reason=form.reason.data or "",
@@ -76,7 +76,7 @@ def void(round_id: str, signoff_id: str) -> ResponseReturnValue:
         approval=approval,
         refusal=refusal,
         replaced=replaced,
-        is_open=view.takes_acts(act.at),
+        is_open=view.accepts_answers(act.at),
         keeps_quorum=keeps_quorum,
         form=form,
         problems=form.problems,

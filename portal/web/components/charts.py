@@ -22,7 +22,7 @@ class ChartTable:
     head: tuple[str, ...]
     rows: tuple[tuple[ChartCell, ...], ...]
 
-    def plain(self) -> list[list[str | int]]:
+    def to_export_rows(self) -> list[list[str | int]]:
         """Return the header and rows for export, with times in ISO 8601, UTC."""
         return [list(self.head), *([_serialize_cell(cell) for cell in row] for row in self.rows)]
 

@@ -31,7 +31,7 @@ class Shortcut:
     permission: Permission | None = None
 
     @property
-    def address(self) -> str:
+    def url(self) -> str:
         """The URL to navigate to, or an empty string if the shortcut stays on the page."""
         return get_fixed_url(self.endpoint) if self.endpoint else ""
 

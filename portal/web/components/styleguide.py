@@ -195,7 +195,7 @@ def styleguide() -> ResponseReturnValue:
         now=now,
         later=now + timedelta(days=8),
         day=date(2026, 11, 26),
-        listing=get_table_listing(_SAMPLE_TABLE).of(TablePage((), 2, 3, 101)),
+        listing=get_table_listing(_SAMPLE_TABLE).with_page(TablePage((), 2, 3, 101)),
         words=normalization.parse_search_query("takahashi"),
         names=names,
         picture=_build_sample_chart(),

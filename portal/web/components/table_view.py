@@ -42,11 +42,11 @@ class TableListing:
     anchor: str | None = None
     """The id of the element to which the table's links scroll."""
 
-    def of(self, shown: TablePage[Any]) -> TableListing:
+    def with_page(self, shown: TablePage[Any]) -> TableListing:
         """Return a copy with the page number, page count and row count of *shown*."""
         return replace(self, page=shown.page, pages=shown.pages, found=shown.found)
 
-    def address(self, asked: TableQuery, **more: str) -> str:
+    def build_url(self, asked: TableQuery, **more: str) -> str:
         """Return the URL of the current page with the table query *asked*."""
         values: dict[str, Any] = {}
         for name, value in self.kept:
@@ -58,15 +58,15 @@ class TableListing:
 
     def to_page(self, number: int) -> str:
         """Return the URL of page *number*."""
-        return self.address(replace(self.wanted, page=number))
+        return self.build_url(replace(self.wanted, page=number))
 
     @property
-    def current(self) -> str:
+    def current_url(self) -> str:
         """The URL of this page, with its filters. It opens at the top, where messages are shown."""
         return replace(self, anchor=None).to_page(self.page)
 
     @property
-    def heads(self) -> Sequence[ColumnHeader]:
+    def headers(self) -> Sequence[ColumnHeader]:
         """The headers of all columns, in order."""
         return [self._head(column) for column in self.spec.columns]
 
@@ -76,7 +76,7 @@ class TableListing:
         aria = None
         if self.wanted.sort == column.name:
             aria = "descending" if self.wanted.descending else "ascending"
-        href = self.address(tables.toggle_sort(self.spec, self.wanted, column.name))
+        href = self.build_url(tables.toggle_sort(self.spec, self.wanted, column.name))
         return ColumnHeader(column.label, column.numeric, href, aria)
 
     @property
@@ -91,30 +91,35 @@ class TableListing:
         return list(tables.to_query_parameters(self.spec, replace(self.wanted, page=1)).items())
 
     @property
-    def everything(self) -> str:
+    def unfiltered_url(self) -> str:
         """The URL with all filters cleared."""
-        return self.address(replace(self.wanted, text="", chosen={}, page=1))
+        return self.build_url(replace(self.wanted, text="", chosen={}, page=1))
 
     @property
-    def here(self) -> str:
+    def form_url(self) -> str:
         """The URL that the filter form submits to."""
         return url_for(self.endpoint, _anchor=self.anchor, **self.url_values)
 
     @property
     def all_selected(self) -> str:
         """The URL of this page with every row selected, for browsers without JavaScript."""
-        return self.address(replace(self.wanted, page=self.page), select="all")
+        return self.build_url(replace(self.wanted, page=self.page), select="all")
 
     def options(self, choice: TableFilter) -> list[tuple[str, Any, bool]]:
         """Return a filter's options as (value, label, is selected)."""
-        return [(value, label, value == self.wanted.of(choice.name)) for value, label in choice.options]
+        return [
+            (value, label, value == self.wanted.get_filter(choice.name)) for value, label in choice.options
+        ]
 
 
 def get_table_listing(spec: TableSpec) -> TableListing:
     """Return the table view for the current request's query parameters."""
     first_values = {name: values[0] for name, values in request.args.lists() if values}
     other_params = tuple(
-        (name, value) for name, values in request.args.lists() if name not in spec.own for value in values
+        (name, value)
+        for name, values in request.args.lists()
+        if name not in spec.parameter_names
+        for value in values
     )
     return TableListing(
         spec, tables.parse_table_query(spec, first_values), request.endpoint or "", other_params

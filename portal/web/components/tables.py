@@ -62,7 +62,7 @@ class TableSpec:
         return next((column for column in self.columns if column.name == name and column.sorts), None)
 
     @property
-    def own(self) -> frozenset[str]:
+    def parameter_names(self) -> frozenset[str]:
         """The names of the query parameters that belong to this table."""
         text = {self.text_name} if self.text is not None else set[str]()
         return frozenset({SORT, ORDER, PAGE, SELECT, *text, *(choice.name for choice in self.choices)})
@@ -79,7 +79,7 @@ class TableQuery:
     chosen: Mapping[str, str] = field(default_factory=dict)
     all_selected: bool = False
 
-    def of(self, name: str) -> str:
+    def get_filter(self, name: str) -> str:
         """Return the value of the filter *name*, or an empty string if it is not set."""
         return self.chosen.get(name, "")
 

@@ -111,7 +111,7 @@ class ClaimHistory:
         owners = among if decision.owner_ids is None else frozenset(decision.owner_ids)
         return ClaimRuling(owners, among), decision.reason
 
-    def shares_given(self, member_id: str, keys: Iterable[str]) -> int:
+    def count_declared_shares(self, member_id: str, keys: Iterable[str]) -> int:
         """Return how often the member has declared a share of the work."""
         return max((self._shares[member_id, key] for key in keys), default=0)
 
@@ -240,7 +240,7 @@ def _add_decision(
         id=new_id(),
         campaign_id=campaign_id,
         key=claim.key,
-        member_ids=sorted(claim.claiming),
+        member_ids=sorted(claim.claimant_ids),
         row_keys=sorted(row_keys),
         decided_at=act.at,
         decided_by=act.person_id,

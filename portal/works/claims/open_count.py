@@ -62,7 +62,7 @@ def _store_count(session: Session, _act: Actor, campaign_id: str, digest: str, c
 
 def _derive_count(session: Session, campaign_id: str, inputs: _Inputs) -> int:
     claims = derive_claims(session, campaign_id, inputs.submission_ids).claims
-    return sum(not claim.settled for claim in claims)
+    return sum(not claim.is_resolved for claim in claims)
 
 
 def _load_inputs(session: Session, campaign_id: str) -> _Inputs:

@@ -114,7 +114,7 @@ def count_unsigned_works(session: Session, signed_ids: Mapping[str, str | None])
     rows = load_rows_by_submission(session, [*changed, *filter(None, changed.values())])
     count = 0
     for current_id, signed_id in changed.items():
-        signed, current = rows[signed_id] if signed_id else WorkColumns.of(()), rows[current_id]
+        signed, current = rows[signed_id] if signed_id else WorkColumns.from_rows(()), rows[current_id]
         for index, work in zip(match_list_versions(signed, current), current, strict=True):
             count += index is None or REMOVED in _compare_works(signed[index], work)
     return count

@@ -100,7 +100,7 @@ def settle_claims(
         raise ValidationError([FieldError("reason", msg("Enter a reason for the decision."))])
     by_key = {claim.key: claim for claim in derive_current_claims(session, campaign_id).claims}
     if keys is None:
-        keys = [key for key, claim in by_key.items() if not claim.settled]
+        keys = [key for key, claim in by_key.items() if not claim.is_resolved]
     new = []
     for key in dict.fromkeys(keys):
         claim = by_key.get(key)
@@ -110,8 +110,8 @@ def settle_claims(
             raise StaleDataError(
                 msg("The ownership claims for this work have changed. Review them before you decide.")
             )
-        chosen = claim.claiming if owners is None else frozenset(owners.get(key, ()))
-        if not chosen or not chosen <= claim.claiming:
+        chosen = claim.claimant_ids if owners is None else frozenset(owners.get(key, ()))
+        if not chosen or not chosen <= claim.claimant_ids:
             raise ValidationError(
                 [
                     FieldError(
@@ -155,7 +155,7 @@ def count_open_claims(session: Session, campaign_id: str, member_id: str | None 
     if member_id is None:
         return count_campaign_claims(session, campaign_id)
     relevant = derive_member_claims(session, campaign_id, member_id).claims
-    return sum(_to_own_claim(claim, member_id).asked for claim in relevant if member_id in claim.rows)
+    return sum(_to_own_claim(claim, member_id).needs_action for claim in relevant if member_id in claim.rows)
 
 
 def mark_joint(session: Session, act: Actor, *, campaign_id: str, member_id: str, keys: Iterable[str]) -> int:
@@ -200,11 +200,14 @@ def _record_answers(
         before = claim.answers[member_id]
         if requested is None and before is not None and before.ours:
             continue
-        answer = requested or ClaimAnswer.of(claim.rows[member_id])
+        answer = requested or ClaimAnswer.from_row(claim.rows[member_id])
         if answer == before:
             continue
         keys = (claim.key, *claim.found_by[member_id])
-        if answer.share is not None and derived.decided.shares_given(member_id, keys) >= MAX_SHARE_ANSWERS:
+        if (
+            answer.share is not None
+            and derived.decided.count_declared_shares(member_id, keys) >= MAX_SHARE_ANSWERS
+        ):
             raise Conflict(
                 msg(
                     "You have reached the limit of %(n)s share declarations for this work. Ask the "
@@ -284,7 +287,9 @@ def list_unsettled_claims(
     """Return the unsettled claims that keep works of these submissions out of `build_works_schedule`."""
     derived = _derive_letter_claims(session, campaign_id, submission_ids, basis)
     return tuple(
-        claim for claim in derived.claims if not claim.settled and claim.claiming & submission_ids.keys()
+        claim
+        for claim in derived.claims
+        if not claim.is_resolved and claim.claimant_ids & submission_ids.keys()
     )
 
 
@@ -298,7 +303,7 @@ def find_unowned_works(
     """
     derived = derive_member_claims(session, campaign_id, member_id, submission_id)
     others = {
-        row.number: not claim.settled
+        row.number: not claim.is_resolved
         for group, claim in zip(derived.shared, derived.claims, strict=True)
         for row in group.rows
         if row.member_id == member_id and member_id not in claim.finding.owners

@@ -130,12 +130,12 @@ class ColumnMapping:
         return cls(report.header_row, report.headings, columns, report.guessed)
 
     @property
-    def taken(self) -> tuple[tuple[str, WorkField], ...]:
+    def imported_columns(self) -> tuple[tuple[str, WorkField], ...]:
         """The imported columns, as (header, field) pairs."""
         return tuple((n, c) for n, c in zip(self.names, self.columns, strict=True) if c is not None)
 
     @property
-    def left_out(self) -> tuple[str, ...]:
+    def ignored_headers(self) -> tuple[str, ...]:
         """The headers of the ignored columns."""
         return tuple(n for n, c in zip(self.names, self.columns, strict=True) if c is None and n)
 

@@ -67,7 +67,7 @@ class IdentifierValidity(StrEnum):
     no_character = "no_character"
 
     @property
-    def words(self) -> LazyMessage:
+    def label(self) -> LazyMessage:
         """The display label."""
         return _VALIDITY_LABELS[self]
 
@@ -102,7 +102,7 @@ class Identifier:
     checked: bool
 
     @property
-    def truth(self) -> IdentifierValidity:
+    def validity(self) -> IdentifierValidity:
         """Whether the check character was verified, or only the format."""
         if self.checked:
             return IdentifierValidity.fits

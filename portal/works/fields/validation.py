@@ -57,7 +57,7 @@ class WorkColumns(Sequence[WorkRow]):
         self.fields["creators"] = fields.get("creators") or [()] * len(self)
 
     @classmethod
-    def of(cls, rows: Iterable[WorkRow]) -> WorkColumns:
+    def from_rows(cls, rows: Iterable[WorkRow]) -> WorkColumns:
         """Convert rows to columnar form."""
         if isinstance(rows, WorkColumns):
             return rows
@@ -65,7 +65,7 @@ class WorkColumns(Sequence[WorkRow]):
         return cls({name: [getattr(row, name) for row in row_list] for name in WORK_FIELD_NAMES})
 
     @classmethod
-    def joined(cls, some: Sequence[WorkColumns]) -> WorkColumns:
+    def concatenate(cls, some: Sequence[WorkColumns]) -> WorkColumns:
         """Concatenate several `WorkColumns`."""
         if len(some) == 1:
             return some[0]
@@ -91,7 +91,7 @@ class WorkColumns(Sequence[WorkRow]):
     def __iter__(self) -> Iterator[WorkRow]:
         return (WorkRow(*values) for values in zip(*self.fields.values(), strict=True))
 
-    def only(self, chosen: Sequence[bool]) -> WorkColumns:
+    def select(self, chosen: Sequence[bool]) -> WorkColumns:
         """Return the works at the positions where *chosen* is true."""
         return WorkColumns({name: list(compress(column, chosen)) for name, column in self.fields.items()})
 

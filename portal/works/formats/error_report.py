@@ -24,7 +24,7 @@ class ErrorReportFile:
     mimetype: str
     suffix: str
 
-    def named(self, given: str) -> str:
+    def get_file_name(self, given: str) -> str:
         """Return the report's file name, derived from the uploaded file's name."""
         return f"{given.rpartition('.')[0] or given}.{self.suffix}"
 

@@ -99,7 +99,7 @@ class RowValidator:
         )
         if self._errors or self._warnings or self.table.row_errors:
             valid = [self._finish_row(rows.start + index) for index in range(len(lines))]
-            works = works.only(valid)
+            works = works.select(valid)
         self.works.append(works)
 
     def _finish_row(self, index: int) -> bool:

@@ -243,7 +243,7 @@ def read_works_file(
         questions=resolved.questions,
     )
     return ReadResult(
-        WorkColumns.joined(validator.works),
+        WorkColumns.concatenate(validator.works),
         tuple(validator.problems),
         tuple(validator.unread),
         mapping,

@@ -180,7 +180,7 @@ def merge_rows(
         session,
         DraftWork.__table__,
         {"list_id": row.id},
-        WorkColumns.of((merge_work_rows(first_work, second_work),)),
+        WorkColumns.from_rows((merge_work_rows(first_work, second_work),)),
         first=first,
     )
     mark_list_changed(row, act)

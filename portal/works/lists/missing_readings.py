@@ -88,7 +88,7 @@ def save_readings(
     if not works:
         return 0
     numbers = [work.number for work in works]
-    changed = WorkColumns.of(replace(to_work_row(work), reading=texts[work.number]) for work in works)
+    changed = WorkColumns.from_rows(replace(to_work_row(work), reading=texts[work.number]) for work in works)
     undo.save_undo_point(session, act, row, taken=DraftWork.number.in_(numbers), added_from=None)
     session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number.in_(numbers)))
     insert_works(session, DraftWork.__table__, {"list_id": row.id}, changed, more={"number": numbers})

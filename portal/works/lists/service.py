@@ -220,7 +220,7 @@ def get_row(session: Session, act: Actor, *, campaign_id: str, member_id: str, n
 def get_draft_works(session: Session, act: Actor, *, campaign_id: str, member_id: str) -> WorkColumns:
     """Return all rows of the member's own draft in order, for exports."""
     row = find_own_list(session, act, Permission.works_read, campaign_id, member_id)
-    return WorkColumns.of(()) if row is None else load_draft_works(session, row.id)[1]
+    return WorkColumns.from_rows(()) if row is None else load_draft_works(session, row.id)[1]
 
 
 def load_draft_works(session: Session, list_id: str) -> tuple[Sequence[int], WorkColumns]:
@@ -249,7 +249,7 @@ def replace_rows(
     """Replace the list's rows with *rows*, or append them if *add*. Return the new row count."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     row = open_list_for_editing(session, act, campaign_id, member_id)
-    works = WorkColumns.of(rows)
+    works = WorkColumns.from_rows(rows)
     first = max_row_number(session, row.id) + 1 if add else 1
     require_list_capacity(session, row, len(works), add=add)
     undo.save_undo_point(session, act, row, taken=sa.false() if add else sa.true(), added_from=first)
@@ -312,7 +312,9 @@ def save_row(
     if mends is not None:
         session.delete(load_invalid_row(session, row, mends))
     session.execute(sa.delete(DraftWork).where(DraftWork.list_id == row.id, DraftWork.number == number))
-    insert_works(session, DraftWork.__table__, {"list_id": row.id}, WorkColumns.of((work,)), first=number)
+    insert_works(
+        session, DraftWork.__table__, {"list_id": row.id}, WorkColumns.from_rows((work,)), first=number
+    )
     mark_list_changed(row, act)
     log.append(session, act, "works:row:saved", row.id, {"row": number, "version": row.version})
     return number

@@ -94,7 +94,9 @@ def compare_upload(
     """Compare a file's rows with the list and with each other. This is read-only and can take seconds."""
     require_permission(act, Permission.works_upload, member_id=member_id)
     row = find_list(session, campaign_id, member_id)
-    numbers, existing = load_draft_works(session, row.id) if row is not None else ((), WorkColumns.of(()))
+    numbers, existing = (
+        load_draft_works(session, row.id) if row is not None else ((), WorkColumns.from_rows(()))
+    )
     rows = result.rows
     told(0, len(rows))
     repeated = keys.find_repeated_rows(rows)
@@ -103,12 +105,12 @@ def compare_upload(
         existing,
         numbers,
         rows,
-        result.fields.union(column for _, column in result.mapping.taken),
+        result.fields.union(column for _, column in result.mapping.imported_columns),
         result.ignored_cells,
     )
     return UploadComparison(
         pairs,
-        len(existing) - len(rows) + pairs.new,
+        len(existing) - len(rows) + pairs.new_count,
         row.version if row is not None else 0,
         tuple((lines[first], lines[second]) for first, second in repeated),
     )
@@ -413,7 +415,7 @@ def _pack_content(result: ReadResult, compared: UploadComparison) -> bytes:
         "choices": choices_to_json(replace(result.options, remembered={}).as_choices()),
         "report": report_to_json(result.report),
         "repeated": compared.repeated,
-        "new": compared.pairs.new,
+        "new": compared.pairs.new_count,
         "changed": compared.pairs.changed,
         "gone": compared.gone,
     }

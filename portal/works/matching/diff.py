@@ -32,14 +32,14 @@ class ImportMatches:
     same: tuple[bool, ...]
 
     @property
-    def new(self) -> int:
+    def new_count(self) -> int:
         """The number of works that are not in the list."""
         return self.targets.count(None)
 
     @property
     def changed(self) -> int:
         """The number of works that are in the list with different values."""
-        return len(self.targets) - self.new - sum(self.same)
+        return len(self.targets) - self.new_count - sum(self.same)
 
 
 ALL_COLUMNS: Final = frozenset(WorkField)
@@ -105,8 +105,8 @@ def _match_remaining(
     new = [index for index in indexes if matches[index] is None]
     if unmatched and new:
         positions = _match_by_keys(
-            WorkColumns.of(existing[position] for position in unmatched),
-            WorkColumns.of(imported[index] for index in new),
+            WorkColumns.from_rows(existing[position] for position in unmatched),
+            WorkColumns.from_rows(imported[index] for index in new),
             by_title=by_title,
         )
         for index, position in zip(new, positions, strict=True):
@@ -284,8 +284,8 @@ def match_list_versions(before: WorkColumns, after: WorkColumns) -> list[int | N
     new = [position for position, target in enumerate(targets) if target is None]
     if unmatched and new:
         unmatched_before, unmatched_after = (
-            WorkColumns.of(before[index] for index in unmatched),
-            WorkColumns.of(after[position] for position in new),
+            WorkColumns.from_rows(before[index] for index in unmatched),
+            WorkColumns.from_rows(after[position] for position in new),
         )
         for position, target in zip(
             new, match_imported_works(unmatched_before, unmatched, unmatched_after).targets, strict=True

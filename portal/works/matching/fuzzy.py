@@ -58,7 +58,7 @@ def find_duplicate_pairs(works: WorkColumns) -> tuple[SimilarPair, ...]:
 
 def score_similarity(one: WorkRow, other: WorkRow) -> tuple[int, LazyMessage] | None:
     """Return the similarity of two works in percent and the reason, or None if they are distinct."""
-    pairs = find_duplicate_pairs(WorkColumns.of((one, other)))
+    pairs = find_duplicate_pairs(WorkColumns.from_rows((one, other)))
     return (pairs[0].score, pairs[0].why) if pairs else None
 
 

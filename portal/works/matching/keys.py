@@ -85,7 +85,7 @@ def url_match_key(url: str) -> str:
 
 def get_match_keys(row: WorkRow) -> tuple[str, ...]:
     """Return a row's match keys, most reliable first. Each is prefixed with its type."""
-    return build_match_keys(WorkColumns.of((row,)))[0]
+    return build_match_keys(WorkColumns.from_rows((row,)))[0]
 
 
 def build_match_keys(works: WorkColumns) -> list[tuple[str, ...]]:
@@ -232,7 +232,7 @@ def find_shared_works(
     rows = list(lists)
     keys_per_work = [entry.keys for entry in rows]
     if not all(keys_per_work):
-        keys_per_work = build_match_keys(WorkColumns.of(entry.row for entry in rows))
+        keys_per_work = build_match_keys(WorkColumns.from_rows(entry.row for entry in rows))
     index = _index_rows_by_key(rows, keys_per_work, told)
     parent = list(range(len(rows)))
     shared_keys: dict[int, list[str]] = defaultdict(list)
@@ -350,7 +350,7 @@ def find_repeated_rows(rows: Iterable[WorkRow]) -> tuple[tuple[int, int], ...]:
 
     `WorkColumns` are processed without creating an object for every row.
     """
-    works = WorkColumns.of(rows)
+    works = WorkColumns.from_rows(rows)
     keys = build_match_keys(works)
     repeated_keys = {key for key, number in Counter(chain.from_iterable(keys)).items() if number > 1}
     first_index: dict[str, int] = {}

@@ -54,14 +54,14 @@ class ListChanges:
         return sum(change.before is None for change in self.listed or ())
 
     @property
-    def gone(self) -> int:
+    def removed_count(self) -> int:
         """The number of removed works."""
         return sum(change.after is None for change in self.listed or ())
 
     @property
     def changed(self) -> int:
         """The number of changed works."""
-        return len(self.listed or ()) - self.added - self.gone
+        return len(self.listed or ()) - self.added - self.removed_count
 
 
 def get_list_changes(
@@ -99,7 +99,7 @@ def _load_both_lists(
         return before, submissions.load_submission_rows(session, submission_id)
     row = lists.find_list(session, earlier.campaign_id, earlier.member_id)
     if row is None:
-        return before, WorkColumns.of(())
+        return before, WorkColumns.from_rows(())
     return before, apply_default_consent(lists.load_draft_works(session, row.id)[1], row.consent)
 
 

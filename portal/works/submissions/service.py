@@ -67,7 +67,7 @@ SUBMISSION_PAGE_SIZE: Final = 50
 
 def rows_digest(rows: Iterable[WorkRow]) -> str:
     """Return the digest of the RFC 8785 JSON ``{"format": "rensho/works/1", "rows": […]}``."""
-    return _digest_columns(to_stored_columns(WorkColumns.of(rows)))
+    return _digest_columns(to_stored_columns(WorkColumns.from_rows(rows)))
 
 
 def _digest_columns(columns: Mapping[str, Sequence[Any]]) -> str:
@@ -93,7 +93,9 @@ def preview_submission_digests(
     require_permission(act, Permission.works_submit, member_id=member_id)
     campaigns.get_participant(session, campaign_id, member_id)
     row = find_list(session, campaign_id, member_id)
-    columns = _load_draft_columns(session, row) if row is not None else to_stored_columns(WorkColumns.of(()))
+    columns = (
+        _load_draft_columns(session, row) if row is not None else to_stored_columns(WorkColumns.from_rows(()))
+    )
     return {
         consent: _digest_columns(_fill_default_consent(columns, consent)) for consent in WorkListing
     }, len(columns["title"])
@@ -278,7 +280,7 @@ def load_rows_by_submission(session: Session, submission_ids: Collection[str]) -
     )
     rows = session.execute(query.order_by(work.submission_id, work.number)) if submission_ids else ()
     loaded = {key: works_from_raw_rows(group) for key, group in groupby(rows, itemgetter(-1))}
-    return dict.fromkeys(submission_ids, WorkColumns.of(())) | loaded
+    return dict.fromkeys(submission_ids, WorkColumns.from_rows(())) | loaded
 
 
 def load_submitted_titles(session: Session, submission_ids: Collection[str]) -> list[tuple[str, str, str]]:

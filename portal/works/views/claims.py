@@ -59,7 +59,7 @@ def claims(campaign_id: str) -> ResponseReturnValue:
     if act.is_staff:
         return _render_staff_claims(act, campaign_id, SettleForm())
     member_claims = db.read(service.list_own_claims, act, **member_scope(act, campaign_id))
-    context = _paginate(sorted(member_claims, key=lambda item: not item.asked))
+    context = _paginate(sorted(member_claims, key=lambda item: not item.needs_action))
     return render_page("own_claims", act, campaign_id, **context, **_LABEL_CONTEXT)
 
 
@@ -105,7 +105,10 @@ def claim(campaign_id: str, claim_key: str) -> ResponseReturnValue:
     act = current_actor()
     own_claim = _get_own_claim(act, campaign_id, claim_key)
     return _render_claim(
-        act, campaign_id, own_claim, ClaimAnswerForm(data=ClaimAnswerForm.of(own_claim)).prepare()
+        act,
+        campaign_id,
+        own_claim,
+        ClaimAnswerForm(data=ClaimAnswerForm.get_initial_data(own_claim)).prepare(),
     )
 
 
@@ -160,7 +163,7 @@ def _render_staff_claims(
     act: Actor, campaign_id: str, form: SettleForm, error: PortalError | None = None, status: int = 200
 ) -> ResponseReturnValue:
     all_claims = db.read(service.list_work_claims, act, campaign_id=campaign_id)
-    context = _paginate(sorted(all_claims, key=lambda item: item.settled))
+    context = _paginate(sorted(all_claims, key=lambda item: item.is_resolved))
     ids = {member_id for item in context["claims"] for member_id in item.rows}
     names = db.fetch(members.member_names, ids)
     return render_page(

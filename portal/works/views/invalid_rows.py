@@ -47,7 +47,7 @@ def mend(campaign_id: str, number: int) -> ResponseReturnValue:
     act = current_actor()
     scope = member_scope(act, campaign_id)
     row = db.read(service.get_invalid_row, act, **scope, number=number)
-    before = WorkForm.of(row.target.row) if row.target else {"kind": WorkKind.other.value}
+    before = WorkForm.get_initial_data(row.target.row) if row.target else {"kind": WorkKind.other.value}
     initial = {**before, **_to_form_data(row.cells)}
     target = row.target.number if row.target else None
     form = WorkForm(

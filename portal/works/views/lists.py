@@ -54,7 +54,7 @@ def render_list_page(
         get_table_listing(filters.REMARKED_WORKS_TABLE if remarks else filters.WORKS_TABLE),
         _remarks_by_row(remarks),
     )
-    only = sorted(at_rows) if table.wanted.of("remarks") else None
+    only = sorted(at_rows) if table.wanted.get_filter("remarks") else None
     rows_page = db.read(
         service.get_draft_page, act, **scope, **filters.works_query_args(table.wanted), only=only
     )
@@ -64,7 +64,7 @@ def render_list_page(
         campaign_id,
         list=db.read(service.get_works_list, act, **scope),
         page=rows_page,
-        table=table.of(TablePage(rows_page.rows, rows_page.page, rows_page.pages, rows_page.found)),
+        table=table.with_page(TablePage(rows_page.rows, rows_page.page, rows_page.pages, rows_page.found)),
         claims=db.read(service.list_own_claims, act, **scope),
         remarks=remarks,
         at_rows=at_rows,
@@ -103,7 +103,7 @@ def _render_staff_overview(act: Actor, campaign_id: str) -> ResponseReturnValue:
         campaign_id,
         lists=table_page.rows,
         joined=len(joined),
-        table=table.of(table_page),
+        table=table.with_page(table_page),
         claims=db.fetch(service.count_open_claims, campaign_id),
     )
 
@@ -125,13 +125,17 @@ def edit_row(campaign_id: str, number: int) -> ResponseReturnValue:
 def get_error_location(problem: FieldError) -> str | LazyMessage:
     """Return an error's location: a form field's name, which the form labels and links, or a label."""
     where = str(problem.where)
-    return where if hasattr(WorkForm, where) else COLUMN_LABELS.get(where, problem.place)
+    return where if hasattr(WorkForm, where) else COLUMN_LABELS.get(where, problem.location)
 
 
 def _handle_work_form(campaign_id: str, number: int | None) -> ResponseReturnValue:
     act = current_actor()
     scope = member_scope(act, campaign_id)
-    initial = {} if number is None else WorkForm.of(db.read(service.get_row, act, **scope, number=number).row)
+    initial = (
+        {}
+        if number is None
+        else WorkForm.get_initial_data(db.read(service.get_row, act, **scope, number=number).row)
+    )
     form = WorkForm(
         data={**initial, "version": db.read(service.get_works_list, act, **scope).version}
     ).prepare(for_statement=is_for_statement(act, campaign_id))
@@ -148,7 +152,7 @@ def _handle_work_form(campaign_id: str, number: int | None) -> ResponseReturnVal
         if "line" in request.args:
             return _render_table_row(campaign_id, number)
         template = "row_inline"
-        form.apart(f"-{number}")  # Several rows can be edited at once.
+        form.add_id_suffix(f"-{number}")  # Several rows can be edited at once.
     remark = _remarks_by_row(db.read(service.list_own_remarks, act, **scope)).get(number or 0)
     page = render_page(template, act, campaign_id, form=form, number=number, problems=problems, remark=remark)
     return page, status if form.errors or problems else 200

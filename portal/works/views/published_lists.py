@@ -68,7 +68,7 @@ def _render_results(
     if check and request.args.get("format") == "csv":
         return make_download_response(_write_csv(results, names), "published-list-results.csv", "text/csv")
     table = replace(get_table_listing(_TABLE), endpoint="works.published_list")
-    shown = [result for result in results if table.wanted.of("result") in {"", result.outcome.name}]
+    shown = [result for result in results if table.wanted.get_filter("result") in {"", result.outcome.name}]
     page = paginate_rows(_TABLE, table.wanted, shown)
     return render_page(
         "published_list",
@@ -78,7 +78,7 @@ def _render_results(
         reading=map(message_from_json, check.reading if check else ()),
         counts=Counter(result.outcome for result in results),
         results=page.rows,
-        table=table.of(page),
+        table=table.with_page(page),
         names=names,
         for_staff=act.is_staff,
         form=form,

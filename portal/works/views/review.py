@@ -70,12 +70,12 @@ def _submission_context(act: Actor, scope: dict[str, Any], chosen: service.Submi
     remarks, earlier = db.read(service.get_submission_remarks, act, **scope)
     answers = {previous.place: previous for previous in earlier if previous.place is not None}
     table = get_table_listing(filters.REMARKED_WORKS_TABLE if remarks or answers else filters.WORKS_TABLE)
-    only = sorted(remarks.keys() | answers.keys()) if table.wanted.of("remarks") else None
+    only = sorted(remarks.keys() | answers.keys()) if table.wanted.get_filter("remarks") else None
     rows = db.read(
         service.get_submission_page, act, **scope, **filters.works_query_args(table.wanted), only=only
     )
     return {
-        "table": table.of(TablePage(rows.rows, rows.page, rows.pages, rows.found)),
+        "table": table.with_page(TablePage(rows.rows, rows.page, rows.pages, rows.found)),
         "rows": rows,
         "remarks": remarks,
         "answers": answers,

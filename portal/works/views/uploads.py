@@ -227,7 +227,9 @@ def remarks(campaign_id: str) -> ResponseReturnValue:
     file = error_report.write_error_report(
         data, upload_preview.how, upload_preview.mapping.row, upload_preview.remarks, current_language()
     )
-    return make_download_response(file.data, file.named(upload_preview.upload.file_name), file.mimetype)
+    return make_download_response(
+        file.data, file.get_file_name(upload_preview.upload.file_name), file.mimetype
+    )
 
 
 # --- Confirming ---

@@ -43,10 +43,10 @@ def test_japanese_error_location_contains_no_english(location):
 @given(st.text())
 def test_unknown_error_location_is_shown_unchanged(text):
     description = describe_error_location(text)
-    assert str(description) == str(FieldError(text, msg("Wrong.")).place)
+    assert str(description) == str(FieldError(text, msg("Wrong.")).location)
     if text not in ERROR_FIELD_LABELS and not re.search(r"[,/.\[]|line|demand", text):
         assert description == text
 
 
 def test_translatable_error_location_is_used_as_is():
-    assert FieldError(msg("Reason"), msg("Wrong.")).place == msg("Reason")
+    assert FieldError(msg("Reason"), msg("Wrong.")).location == msg("Reason")

@@ -91,7 +91,7 @@ def test_swapped_image_or_changed_kind_is_shown_and_is_no_correction(old, new, s
     before = parse()
     after = preserve_block_ids(before, parse(SOURCE.replace(old, new)))
     (row,) = (row for row in compare_documents(before, after, "en") if row.change is not DiffKind.same)
-    assert shown in f"{row.told and row.told.render('en')} {rebuild_new_text(row.pieces)}"
+    assert shown in f"{row.note and row.note.render('en')} {rebuild_new_text(row.pieces)}"
     assert [change.refused for change in find_flagged_changes(before, after)] == [True]
 
 

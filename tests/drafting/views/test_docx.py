@@ -135,11 +135,11 @@ def test_discarded_word_upload_creates_nothing_and_is_deleted(app, scenario, rev
 
 def test_unconfirmed_word_upload_is_deleted_after_a_day(tmp_path):
     uploads, at = WordUploadStore(FileStore(FolderBackend(tmp_path))), datetime.now(UTC)
-    digest = uploads.of(make_actor(Role.manager, member_id="a" * 32, at=at)).put(b"a file")
+    digest = uploads.get_member_store(make_actor(Role.manager, member_id="a" * 32, at=at)).put(b"a file")
     assert not uploads.is_past(system_actor(at))
     later = system_actor(at + timedelta(hours=25))
     assert uploads.is_past(later)
     uploads.sweep(system_actor(at))
-    assert uploads.of(make_actor(Role.manager, member_id="a" * 32, at=at)).sound(digest)
+    assert uploads.get_member_store(make_actor(Role.manager, member_id="a" * 32, at=at)).is_intact(digest)
     uploads.sweep(later)
-    assert not uploads.of(make_actor(Role.manager, member_id="a" * 32, at=at)).sound(digest)
+    assert not uploads.get_member_store(make_actor(Role.manager, member_id="a" * 32, at=at)).is_intact(digest)

@@ -37,7 +37,7 @@ def test_steps_are_saved_separately_and_stale_save_is_rejected(scenario):
     view = get_state(scenario)
     assert view.saved[WizardStep.law].version == 2
     assert view.parts[WizardStep.law] == {"jurisdictions": ["eu"]}
-    assert not view.is_whole
+    assert not view.is_complete
     assert {"product.launched", "product.kind"} <= {
         str(problem.where) for problem in view.lacks[WizardStep.product]
     }

@@ -138,7 +138,7 @@ def swapped_body_image(letter: GenuineLetter) -> bytes | None:
     """The record is as approved, but the page shows another image of the same size."""
     if not list(iter_image_refs(letter.own.projection)):
         return None
-    with patch.object(LayoutContext, "picture", lambda *_: read_image(make_chart("red"))):
+    with patch.object(LayoutContext, "get_image", lambda *_: read_image(make_chart("red"))):
         return reseal_letter(letter, render_unsealed(letter.own.projection, letter.own.schedule))
 
 

@@ -161,7 +161,7 @@ def test_archival_copy_of_a_self_made_seal_reports_no_revocation_status(authorit
     )
     assert not archival.revocation
     view = CopyView(1, "", 0, archival.stamped_at, archival.revocation, 0)
-    assert "does not include the revocation status" in str(view.sentence)
+    assert "does not include the revocation status" in str(view.description)
 
 
 @pytest.mark.integration

@@ -152,7 +152,7 @@ def test_either_cancelling_or_registering_wins_a_race(scenario, issue, monkeypat
         )
     kinds = [entry.kind for entry in db.read(log.list_log_entries, scenario.staff, subject=issue.id)]
     assert ("letters:letter:issued" in kinds) != ("letters:letter:cancelled" in kinds)
-    assert scenario.now().sent_back == ("letters:letter:cancelled" in kinds)
+    assert scenario.now().was_returned == ("letters:letter:cancelled" in kinds)
 
 
 def test_officers_and_members_are_notified_but_only_officers_of_the_reason(scenario, issue):

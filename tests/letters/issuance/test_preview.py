@@ -130,7 +130,7 @@ def test_verifying_a_preview_reports_a_draft_and_stores_nothing(scenario, instal
         )
         assert not checked.genuine
         assert checked.verdict.finding == "draft"
-        assert checked.verdict.sentence.render("en").startswith("This file is marked as a draft.")
+        assert checked.verdict.message.render("en").startswith("This file is marked as a draft.")
         assert checked.entry is None
     assert count_rows(db.get_database()) == before  # nothing of it is registered, numbered or logged
 

@@ -303,7 +303,7 @@ def withdrawal_against_issue(scenario, installation, *, patience=0.4):
 @pytest.mark.integration
 def test_withdrawal_racing_with_issue_either_blocks_it_or_is_marked_late(database, carried, installation):
     _, (withdrawn, issued) = withdrawal_against_issue(carried, installation)
-    assert withdrawn.signoff.after_number == (not isinstance(issued, PortalError))
+    assert withdrawn.signoff.is_after_numbering == (not isinstance(issued, PortalError))
     *_, has_quorum = read_issue_state(database)
     assert has_quorum
 

@@ -95,7 +95,7 @@ def test_register_reports_a_supporters_withdrawal_and_name_removal(signed):
 
     entry = read_entry()
     assert [withdrawal.names for withdrawal in entry.withdrawn.named] == [{"en": "Tide Guild"}]
-    assert entry.withdrawn.sentence.render("en").startswith("1 organisation has withdrawn")
+    assert entry.withdrawn.message.render("en").startswith("1 organisation has withdrawn")
     assert (entry.sequel.total, entry.sequel.supporter_total) == (2, 1)
     db.run(supplements.withdraw_name, tide, issue_id=issued.issue.id)
     entry = read_entry()
@@ -111,8 +111,8 @@ def test_certificate_and_receipt_say_how_a_supporter_signed(signed):
     *_, files = db.read(collect_bundle_files, issued.scenario.staff, issue_id=issued.issue.id, house=house)
     proof = json.loads(files["association/receipts/supporter-0001-Tide-Guild.json"]())
     receipt = render_receipt_pdf(proof, "en")
-    assert verify_receipt_pdf(receipt, proof, house.log_key.vkey).holds
-    assert not verify_receipt_pdf(layout_v2.render_pdf(proof, "en"), proof, house.log_key.vkey).holds
+    assert verify_receipt_pdf(receipt, proof, house.log_key.vkey).is_valid
+    assert not verify_receipt_pdf(layout_v2.render_pdf(proof, "en"), proof, house.log_key.vkey).is_valid
     for pdf in (receipt, render_certificate_pdf(get_record(issued))):
         text = strip_whitespace(extract_pdf_text(pdf, "-raw"))
         for part in ("Tide Guild", "sign-on link", "confirmed with a code", "not verified", "Accepted by"):
@@ -178,7 +178,7 @@ def test_statements_to_issue_bundle_and_withdraw_do_not_grow_with_supporters(app
             *_, files = db.read(collect_bundle_files, scenario.staff, issue_id=issue.id, house=house)
         proofs = [json.loads(fetch()) for path, fetch in files.items() if "/supporter-" in path]
         assert [proof["receipt"]["act"]["id"] for proof in proofs] == [row.signoff_id for row in accepted]
-        assert all(verify_proof_document(proof, house.log_key.vkey).holds for proof in proofs)
+        assert all(verify_proof_document(proof, house.log_key.vkey).is_valid for proof in proofs)
         with count_queries() as withdrawing:
             db.run(letters.withdraw_issue, scenario.staff, issue_id=issue.id, reason="Sent in error")
         return issuing.statements, bundling.statements, withdrawing.statements

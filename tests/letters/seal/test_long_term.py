@@ -72,7 +72,7 @@ def test_sealed_letter_and_archival_copy_validate_offline(ca, page, timestamps, 
     assert (status.coverage.name, status.docmdp_ok) == ("ENTIRE_FILE", True)
     copy = create_archival_pdf(letter, authority=authority)
     assert copy.revocation
-    assert SealedPdf(copy.data).behind_problem(len(letter)) is None
+    assert SealedPdf(copy.data).check_trailing_data(len(letter)) is None
     assert validate_offline(copy.data, ca.root, timestamps.root).bottom_line
 
 

@@ -36,7 +36,7 @@ def test_seal_is_one_invisible_pades_certification_with_time_and_reason():
 
 def test_self_made_certificate_is_labelled_and_issued_by_its_own_root():
     sealer = get_test_sealer()
-    assert sealer.self_made
+    assert sealer.is_self_made
     assert (
         sealer.subject == "CN=SELF-MADE SEAL / NOT A QUALIFIED CERTIFICATE,O=Fictional Creators Association"
     )

@@ -165,8 +165,8 @@ def test_proof_from_another_log_is_reported_as_such():
     check = partial(verify, vkey=Signer("new.example", b"\x01" * 32).verifier.vkey, render=render_letter_pdf)
     verdict = check(edition.pdf, proof)
     assert verdict.finding == "unknown"
-    assert "its proof is from another log" in verdict.sentence.render("en")
-    assert "not genuine" in check(edition.pdf + b"\n", proof).sentence.render("en")
+    assert "its proof is from another log" in verdict.message.render("en")
+    assert "not genuine" in check(edition.pdf + b"\n", proof).message.render("en")
 
 
 def normalize(name):

@@ -537,7 +537,7 @@ def test_verdict_identifies_a_rehearsal_letter():
     projection, schedule = make_example_projection(rehearsal=True)
     verdict = seal_and_verify(projection, schedule, render_stub_pdf(projection, schedule))
     assert verdict.genuine
-    assert "rehearsal" in str(verdict.sentence)
+    assert "rehearsal" in str(verdict.message)
 
 
 # --- in the sandbox --------- ----------------------------------------------------------------------

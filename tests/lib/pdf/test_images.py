@@ -30,7 +30,7 @@ def png(width: int, height: int, *, mode: str = "P", first: int = 0, **options) 
 def render_pdf(data: bytes) -> bytes:
     canvas = PdfCanvas(METADATA)
     with canvas.marked(canvas.tags.root.add("Figure", alternative="A pattern")):
-        canvas.picture(50, 400, 200, 100, read_png(data))
+        canvas.draw_image(50, 400, 200, 100, read_png(data))
     return canvas.finish()
 
 
@@ -56,9 +56,9 @@ def test_png_data_is_embedded_without_recompression() -> None:
 
 def test_repeated_image_is_embedded_once_and_output_is_reproducible() -> None:
     canvas, picture = PdfCanvas(METADATA), read_png(png(50, 50))
-    canvas.picture(50, 400, 200, 100, picture)
+    canvas.draw_image(50, 400, 200, 100, picture)
     canvas.next_page()
-    canvas.picture(50, 400, 200, 100, picture, part=(0.2, 0.8))
+    canvas.draw_image(50, 400, 200, 100, picture, part=(0.2, 0.8))
     pdf = canvas.finish()
     assert pdf.count(picture.lines) == 1
     assert render_pdf(png(30, 30)) == render_pdf(png(30, 30))

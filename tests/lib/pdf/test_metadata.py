@@ -34,7 +34,7 @@ def document():
         heading = canvas.tags.root.add("H1")
         canvas.bookmark(f"第{page}章", 800)
         with canvas.marked(heading):
-            canvas.words(72, 750, f"第{page}章 Chapter", 14, style=get_serif_family("ja"))
+            canvas.draw_text(72, 750, f"第{page}章 Chapter", 14, style=get_serif_family("ja"))
         with canvas.marked(canvas.tags.root.add("Figure", alternative="図の説明")):
             canvas.put("72 600 20 20 re f")
         canvas.next_page()

@@ -107,7 +107,7 @@ def test_quick_and_thorough_scans_find_same_sheet_extent(places):
     )
     quick, thorough = SheetExtent(), SheetExtent(closely=True)
     for extent in (quick, thorough):
-        extent.look(text)
+        extent.scan_chunk(text)
         assert (extent.rows, extent.columns) == (max(r for r, _ in places), max(c for _, c in places))
         assert (extent.cells, extent.counted) == (len(places), False)
 
@@ -129,5 +129,5 @@ def test_zip_part_exceeding_declared_size_is_rejected_early():
     understated = type(part)(part.method, 1_000, part.crc, part.packed)
     sizes = []
     with pytest.raises(WorkbookRejectedError):
-        sizes.extend(map(len, understated.pieces()))
+        sizes.extend(map(len, understated.iter_chunks()))
     assert sum(sizes) <= 1_000

@@ -47,7 +47,7 @@ def test_stored_file_is_retrieved_by_digest_and_stored_once(store: FileStore):
     data = os.urandom(6 << 20)  # more than one part of an upload
     assert store.put(data) == store.put(data) == digest_bytes(data)
     assert store.get(digest_bytes(data)) == data
-    assert store.sound(store.put(b""))
+    assert store.is_intact(store.put(b""))
     assert [entry.name for entry in store.place.names()].count(object_name(digest_bytes(data))) == 1
     for unknown in (digest_bytes(b"?"), "sha256:../../../etc/passwd", "sha256:" + "A" * 64, ""):
         with pytest.raises(NotFound):
@@ -62,16 +62,16 @@ def test_damaged_file_is_distinguished_from_missing_file(store: FileStore):
     store.place.write(object_name(digest), b"another")
     with pytest.raises(NotFound, match="damaged"):
         store.get(digest)
-    assert not store.sound(digest)
+    assert not store.is_intact(digest)
     store.put(b"the letter")  # Storing it again repairs a truncated file.
     assert store.get(digest) == b"the letter"
 
 
 def test_file_in_one_namespace_is_not_found_in_another(store: FileStore):
     digest = store.below("one").put(b"secret")
-    assert store.below("one").sound(digest)
-    assert not store.below("other").sound(digest)
-    assert not store.sound(digest)
+    assert store.below("one").is_intact(digest)
+    assert not store.below("other").is_intact(digest)
+    assert not store.is_intact(digest)
 
 
 def test_old_unreferenced_file_is_quarantined_then_deleted(store: FileStore):
@@ -84,18 +84,18 @@ def test_old_unreferenced_file_is_quarantined_then_deleted(store: FileStore):
     assert store.get(orphan) == b"orphan"  # Restored from quarantine.
     assert store.sweep(lambda: {referenced}, AFTER_QUARANTINE) == 1
     store.sweep(lambda: {referenced}, AFTER_QUARANTINE)
-    assert not store.sound(orphan)
-    assert store.sound(referenced)
+    assert not store.is_intact(orphan)
+    assert store.is_intact(referenced)
 
 
 def test_only_first_installation_may_clean_up_shared_storage(store: FileStore):
-    assert [store.is_swept_by(installation) for installation in ("first", "other", "first")] == [
+    assert [store.claim_cleanup(installation) for installation in ("first", "other", "first")] == [
         True,
         False,
         True,
     ]
     assert store.sweep(set, AFTER_QUARANTINE) == 0  # The ownership marker is not deleted.
-    assert not store.is_swept_by("other")
+    assert not store.claim_cleanup("other")
 
 
 def test_file_referenced_during_cleanup_is_not_lost(store: FileStore):
@@ -121,7 +121,7 @@ def test_interrupted_write_leaves_no_partial_file(tmp_path, monkeypatch):
         patch.setattr("portal.lib.storage.backend.os.fsync", full)
         with pytest.raises(StorageUnavailableError):
             store.put(b"a file")
-    assert not store.sound(digest_bytes(b"a file"))
+    assert not store.is_intact(digest_bytes(b"a file"))
     assert not [path for path in tmp_path.rglob("*") if path.is_file()]
     (tmp_path / "ab").mkdir(exist_ok=True)
     (tmp_path / "ab" / ".killed").write_bytes(b"half")
@@ -177,10 +177,10 @@ def test_installation_stores_files_in_configured_bucket(bucket: str, tmp_path):
     assert not (tmp_path / "files").exists()
     word = (
         WordUploadStore(installation.passing)
-        .of(make_actor(Role.manager, member_id="a" * 32))
+        .get_member_store(make_actor(Role.manager, member_id="a" * 32))
         .put(b"a Word file")
     )
-    assert not installation.passing.sound(word)
+    assert not installation.passing.is_intact(word)
     WordUploadStore(installation.passing).sweep(system_actor(NOW + timedelta(hours=30)))
     assert not any("word/" in entry.name for entry in installation.passing.place.names())
 

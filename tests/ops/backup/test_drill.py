@@ -113,7 +113,7 @@ def test_backup_taken_under_load_restores_completely_into_the_other_database(
 
     assert target.log_key.vkey == installation.log_key.vkey
     now = system_actor(datetime.now(UTC))
-    assert db.read(lambda session, _act: integrity.verify_log(session, target.log_key), now).is_sound
+    assert db.read(lambda session, _act: integrity.verify_log(session, target.log_key), now).is_intact
     size, root = db.read(
         lambda session, _act: (log.get_log_size(session), log._compute_root(session, signed.size)), now
     )
@@ -124,7 +124,7 @@ def test_backup_taken_under_load_restores_completely_into_the_other_database(
     )
     exhibits = db.read(evidence.list_exhibits, scenario.staff, campaign_id=scenario.campaign_id)
     assert dict(acknowledged).items() <= {exhibit.id: exhibit.sha256 for exhibit in exhibits}.items()
-    assert all(target.files.sound(digest) for _, digest in acknowledged)
+    assert all(target.files.is_intact(digest) for _, digest in acknowledged)
     for digest in db.read(lambda session, _act: letters.list_registered_digests(session), now):
         data = target.files.get(digest)
         if data.startswith(b"%PDF"):

@@ -206,10 +206,10 @@ def test_recovery_after_disk_loss_issues_new_letters_and_old_ones_verify(
     (tmp_path / "lost.pdf").write_bytes(lost.pdf)
     verdict = verification.check_file(tmp_path / "lost.pdf", house=new, proof=lost.proof).verdict
     assert (verdict.finding, verdict.failed) == ("record_lost", ())
-    assert "issued this letter" in verdict.sentence.render("en")
+    assert "issued this letter" in verdict.message.render("en")
     if database.is_sqlite:
         verdict = verification.check_upload(lost.pdf, house=new).verdict
-        assert "cannot confirm that it was issued" in verdict.sentence.render("en")
+        assert "cannot confirm that it was issued" in verdict.message.render("en")
         assert verification.check_upload(lost.pdf + b"\n%x", house=new).verdict.finding == "altered"
 
 

@@ -148,7 +148,7 @@ def test_metrics_are_summed_across_running_and_exited_processes(tmp_path):
         process.communicate()
 
     def total() -> float:
-        text = MetricsRecorder(tmp_path / "m").written({}).decode()
+        text = MetricsRecorder(tmp_path / "m").render({}).decode()
         return float(re.search(r"rensho_request_seconds_count\{.*\} (\S+)", text)[1])
 
     first, second = start_recorder(3), start_recorder(4)
@@ -169,7 +169,7 @@ def test_sealing_durations_are_exported_as_a_histogram(monkeypatch, installation
     )
     text = (
         MetricsRecorder(installation.settings.metrics_dir)
-        .written({"database": True, "migrations": True})
+        .render({"database": True, "migrations": True})
         .decode()
     )
     samples = dict(re.findall(r'rensho_seal_seconds_bucket\{le="(\S+)"\} (\S+)', text))

@@ -223,7 +223,9 @@ def test_doctor_fails_for_each_group_of_settings_that_cannot_be_decrypted(app, i
         db.run(lambda session, _act, write=write: write(session), system_now())
         findings = checks.run_quick_checks(app.extensions["rensho-house"], system_now(), show_errors=True)
         errors = [
-            finding.message.in_each(["en"])["en"] for finding in findings if finding.level is Level.error
+            finding.message.render_by_language(["en"])["en"]
+            for finding in findings
+            if finding.level is Level.error
         ]
         assert any(f"The saved {name} cannot be read" in error for error in errors)
     assert run_command(app, "doctor").exit_code == 1

@@ -121,7 +121,7 @@ def test_reservation_cannot_be_lifted_or_answered_after_countersigning(scenario)
         scenario.sign(member)
     reservation = reply(scenario, reserve(scenario, 2))
     scenario.round = db.run(signoffs.close_round, scenario.staff, round_id=scenario.round.id)
-    assert scenario.now().settles
+    assert scenario.now().can_resolve_reservations
     scenario.countersign()
     for act in (lambda: lift(scenario, 2, reservation), lambda: reply(scenario, reservation, "Again.")):
         with pytest.raises(Conflict, match="Signing has ended"):

@@ -169,7 +169,7 @@ class InvariantChecks:
         expected = {
             self.member(who): signoff.voice for who, signoff in vote.counted_answers(self.model.now).items()
         }
-        assert {member: signoff.voice for member, signoff in current.items()} == expected
+        assert {member: signoff.vote_choice for member, signoff in current.items()} == expected
         for signoff in current.values():
             corrected = signoff.consents is None or signoff.consents.corrections
             assert signoff.text == view.revision_digest or (view.amendments and corrected)

@@ -103,11 +103,11 @@ def test_tampered_receipt_pdf_fails_verification(proof, key):
     embedded = json.loads(SealedPdf(pdf).embedded_files()[PROOF_ATTACHMENT_NAME])
     assert embedded == proof
     assert verify_logged(embedded, key.vkey)
-    assert verify_receipt_pdf(pdf, embedded, key.vkey).holds
+    assert verify_receipt_pdf(pdf, embedded, key.vkey).is_valid
     offsets = range(0, len(pdf), len(pdf) // 6)
     for bad in (*(pdf[:at] + bytes([pdf[at] ^ 1]) + pdf[at + 1 :] for at in offsets), pdf + b"\n", pdf[:-1]):
-        assert not verify_receipt_pdf(bad, embedded, key.vkey).holds
-    assert not verify_receipt_pdf(pdf, {**embedded, "more": 1}, key.vkey).holds
+        assert not verify_receipt_pdf(bad, embedded, key.vkey).is_valid
+    assert not verify_receipt_pdf(pdf, {**embedded, "more": 1}, key.vkey).is_valid
 
 
 @pytest.mark.integration

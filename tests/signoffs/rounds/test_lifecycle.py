@@ -325,7 +325,7 @@ def test_held_reservation_blocks_closing_until_lifted(scenario):
     current = db.read(
         lambda session, act: signoffs.current_signoffs(session, scenario.round.id, act.at), scenario.staff
     )
-    assert current[scenario.member_ids[2]].voice is VoteChoice.approve
+    assert current[scenario.member_ids[2]].vote_choice is VoteChoice.approve
 
 
 def test_superseded_reservation_cannot_be_lifted(scenario):

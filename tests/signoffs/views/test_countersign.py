@@ -50,4 +50,4 @@ def test_failed_return_to_drafting_keeps_the_reason(site, status):  # noqa: F811
     page = site.post(site.scenario.officers[0], f"{status}/refuse", 422, page=status, **typed).text
     assert 'role="alert"' in page
     assert "The recipient is wrong.</textarea>" in page.partition(" open data-closes>")[2]
-    assert not site.scenario.now().sent_back
+    assert not site.scenario.now().was_returned

@@ -88,7 +88,7 @@ def test_logo_is_bound_to_signoff_and_printed_only_where_member_is_named(site):
     assert (logos[0]["width"], logos[0]["height"]) == (480, 160)
     for n, naming in enumerate(("public", "addressee", "unnamed")):
         sign(site, round_id, n, naming=naming)
-    assert get_answer(site, round_id, 2).printed == {}
+    assert get_answer(site, round_id, 2).printed_entry == {}
     upload(site, 0, "black")
     assert "had a different logo" in site.get(site.member(0), f"/rounds/{round_id}/sign")
     assert logos[0]["file"] in db.read(
@@ -122,7 +122,7 @@ def test_signoff_is_rejected_if_logo_changed_since_display(site):
     image = f"/members/{me.member_id}/logo.png?of="
     assert [site.client(me).get(image + logo["drawn"]).status_code for logo in (old, new)] == [404, 200]
     sign(site, round_id, 0, entry="")  # A form that displayed no logo signs without one.
-    assert get_answer(site, round_id).printed == {}
+    assert get_answer(site, round_id).printed_entry == {}
 
 
 def test_logo_is_private_to_member_and_upload_must_be_valid_image(site):
@@ -151,7 +151,7 @@ def test_requested_signer_uploads_logo_in_code_session(site):
     assert signer.client.get(source).data == site.app.test_client().get(f"{signer.path}/logo.png").data
     assert signer.client.get(f"/members/{site.scenario.member_ids[1]}/logo").status_code == 404
     signer.send(letter, letter.request.path, title="General Counsel")
-    assert get_answer(site, round_id).printed == {"logo": load_member(site).logo}
+    assert get_answer(site, round_id).printed_entry == {"logo": load_member(site).logo}
 
 
 @pytest.mark.integration

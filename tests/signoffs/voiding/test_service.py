@@ -132,7 +132,7 @@ def test_voiding_that_breaks_quorum_returns_letter_to_drafting(voting):
     voting.carry()
     voting.countersign()
     void(voting, get_answer(voting, 0))
-    assert not voting.now().sent_back
+    assert not voting.now().was_returned
     void(voting, get_answer(voting, 1))
     assert voting.now().countersigning.quorum_lost
     with pytest.raises(Conflict, match="without the letter"):
@@ -143,7 +143,7 @@ def test_voiding_after_deadline_closes_overdue_vote_first(voting):
     approval = voting.sign(0).signoff
     voting.sign(1)
     void(voting, approval, act=voting.at(voting.staff, voting.round.deadline))
-    assert voting.now().sent_back
+    assert voting.now().was_returned
 
 
 @pytest.mark.integration
@@ -182,13 +182,13 @@ def test_receipts_of_voided_approval_are_marked_void_and_verify(scenario, key):
         output = "\n".join(verify_proof_document(proof, key.vkey).lines("en"))
         assert REASON in output
         pdf = render_receipt_pdf(proof, "en")
-        assert verify_receipt_pdf(pdf, proof, key.vkey).holds
+        assert verify_receipt_pdf(pdf, proof, key.vkey).is_valid
         text = extract_pdf_text(pdf, "-raw")
         assert "VOID." in text
         assert "Withdrew" not in text
 
     proof = get_proof(approval)
-    assert not verify_receipt_pdf(layout_v1.render_pdf(proof, "en"), proof, key.vkey).holds
+    assert not verify_receipt_pdf(layout_v1.render_pdf(proof, "en"), proof, key.vkey).is_valid
     assert not verify_logged({**get_proof(other), "voiding": proof["voiding"]}, key.vkey)
     altered = copy.deepcopy(proof)
     altered["voiding"]["receipt"]["act"]["reason"] = "Another reason."

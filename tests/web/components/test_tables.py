@@ -87,7 +87,7 @@ QUERIES = st.dictionaries(
 def test_table_query_round_trips_through_url_parameters(query):
     parsed = replace(parse_table_query(SPEC, query), all_selected=False)
     assert parse_table_query(SPEC, to_query_parameters(SPEC, parsed)) == parsed
-    assert set(to_query_parameters(SPEC, parsed)) <= SPEC.own
+    assert set(to_query_parameters(SPEC, parsed)) <= SPEC.parameter_names
 
 
 @given(QUERIES, st.sampled_from(["name", "works"]))

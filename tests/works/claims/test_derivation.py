@@ -94,7 +94,7 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
 
     def rule(_act):
         keys = [
-            c.key for c in read(scenario, service.list_shared_claims) if c.claiming and rng.random() < 0.4
+            c.key for c in read(scenario, service.list_shared_claims) if c.claimant_ids and rng.random() < 0.4
         ]
         db.run(
             works.settle_claims,
@@ -167,7 +167,7 @@ def test_member_claims_equal_those_of_the_whole_campaign(scenario, seed, monkeyp
         with monkeypatch.context() as patch:
             patch.setattr(service, "derive_member_claims", derive_from_whole_campaign)
             assert observed == observe()
-        unsettled = sum(not c.settled for c in read(scenario, service.list_shared_claims))
+        unsettled = sum(not c.is_resolved for c in read(scenario, service.list_shared_claims))
         assert read(scenario, works.count_open_claims) == unsettled  # The stored count predates this step.
         open_count.refresh_claim_counts(scenario.staff)
         with count_queries() as counted:

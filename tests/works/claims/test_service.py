@@ -97,7 +97,7 @@ def test_shared_work_is_scheduled_only_after_both_members_confirm(scenario):
         scenario.one.member_id,
     )
     (claim,) = db.read(works.list_work_claims, scenario.staff, campaign_id=scenario.campaign_id)
-    assert claim.settled
+    assert claim.is_resolved
     assert all(item.ours for item in claim.answers.values())
 
 

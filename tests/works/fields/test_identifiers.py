@@ -187,17 +187,19 @@ def test_ndl_and_jpno_numbers_are_distinguished_by_length():
     ],
 )
 def test_identifier_validity_reports_valid_omitted_or_no_check_digit(scheme, text, validity):
-    assert parse_identifier(scheme, text).truth is validity
+    assert parse_identifier(scheme, text).validity is validity
 
 
 def test_every_identifier_validity_has_a_distinct_label():
-    assert len({validity.words.render("en") for validity in IdentifierValidity}) == len(IdentifierValidity)
+    assert len({validity.label.render("en") for validity in IdentifierValidity}) == len(IdentifierValidity)
 
 
 def test_scheme_without_checksum_is_never_reported_as_checked():
     for scheme, text, _, checked in VALID:
         assert not (checked and IdentifierScheme(scheme) in SCHEMES_WITHOUT_CHECKSUM)
-        assert parse_identifier(scheme, text).truth is not IdentifierValidity.not_written or scheme == "isan"
+        assert (
+            parse_identifier(scheme, text).validity is not IdentifierValidity.not_written or scheme == "isan"
+        )
 
 
 @pytest.mark.parametrize(

@@ -100,7 +100,10 @@ def test_territories_round_trip_through_stored_columns():
     assert (
         tuple(
             works_from_raw_rows(
-                zip(*(to_stored_columns(WorkColumns.of(rows))[name] for name in STORED_COLUMNS), strict=True)
+                zip(
+                    *(to_stored_columns(WorkColumns.from_rows(rows))[name] for name in STORED_COLUMNS),
+                    strict=True,
+                )
             )
         )
         == rows
@@ -113,7 +116,7 @@ def test_territories_round_trip_through_stored_columns():
 def test_territory_column_headings_are_recognized(heading):
     result = read_works_file(f"題名,{heading}\n霧,日本|FR\n".encode())
     assert result.rows[0].territories == ("FR", "JP")
-    assert result.mapping.left_out == ()
+    assert result.mapping.ignored_headers == ()
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])

@@ -81,7 +81,7 @@ def test_header_is_found_below_title_and_note_rows():
     data = "作品リスト 2026年度,,\n担当: 法務部,,\n,,\nNo.,作品名（正式）,公開日\n1,霧の灯台守,2014/10/1\n"
     result = read_works_file(data.encode("cp932"))
     assert result.mapping.row == 2  # blank rows are not counted
-    assert result.mapping.left_out == ("No.",)
+    assert result.mapping.ignored_headers == ("No.",)
     assert without_line_numbers(result.rows) == [WorkRow("霧の灯台守", published="2014-10-01")]
     assert result.rows[0].line == 5
 
@@ -107,7 +107,7 @@ def test_filled_in_csv_template_imports_every_column(language):
         header
         + "c-1,霧,キリ,霧,Mist,Kiri,tv,2001,日本 FR,A | B,https://c.example/1,public,ISBN 9784088725093\r\n".encode()
     )
-    assert result.mapping.left_out == ()
+    assert result.mapping.ignored_headers == ()
     assert without_line_numbers(result.rows) == [
         WorkRow(
             "霧", title_ja="霧", title_en="Mist", romanised="Kiri", reading="キリ", kind=WorkKind.tv, published="2001",

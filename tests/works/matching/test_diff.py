@@ -23,9 +23,9 @@ MIST = WorkRow("霧", kind=WorkKind.tv, published="2014", code="a-1", title_en="
 
 def match(existing, imported, *columns):
     result = match_imported_works(
-        WorkColumns.of(existing),
+        WorkColumns.from_rows(existing),
         range(1, len(existing) + 1),
-        WorkColumns.of(imported),
+        WorkColumns.from_rows(imported),
         frozenset(columns or WorkField),
     )
     return result.targets, result.same, list(result.works)
@@ -143,7 +143,7 @@ def test_comparison_covers_every_field_except_line_number():
 def test_diff_reports_added_removed_and_changed_fields():
     before = [MIST, WorkRow("gone")]
     after = [WorkRow("new"), WorkRow("霧", kind=WorkKind.tv, published="2015", code="a-1", title_en="Mist")]
-    result = diff_works(WorkColumns.of(before), WorkColumns.of(after))
+    result = diff_works(WorkColumns.from_rows(before), WorkColumns.from_rows(after))
     assert [
         (item.before and item.before.title, item.after and item.after.title, item.fields) for item in result
     ] == [
@@ -164,15 +164,19 @@ rows = st.builds(
 
 @given(st.lists(rows, max_size=6))
 def test_reimporting_the_same_list_changes_nothing(works):
-    result = match_imported_works(WorkColumns.of(works), range(len(works)), WorkColumns.of(works))
+    result = match_imported_works(
+        WorkColumns.from_rows(works), range(len(works)), WorkColumns.from_rows(works)
+    )
     assert sorted(result.targets) == list(range(len(works)))
     assert list(result.works) == works
 
 
 @given(st.lists(rows, max_size=6), st.lists(rows, max_size=6))
 def test_match_targets_are_unique_existing_rows(existing, new):
-    result = match_imported_works(WorkColumns.of(existing), range(1, len(existing) + 1), WorkColumns.of(new))
+    result = match_imported_works(
+        WorkColumns.from_rows(existing), range(1, len(existing) + 1), WorkColumns.from_rows(new)
+    )
     matched = [item for item in result.targets if item is not None]
     assert len(set(matched)) == len(matched)
     assert set(matched) <= set(range(1, len(existing) + 1))
-    assert result.new + result.changed + sum(result.same) == len(new)
+    assert result.new_count + result.changed + sum(result.same) == len(new)

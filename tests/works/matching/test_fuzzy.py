@@ -52,7 +52,7 @@ def similarity(first, second):
     ],
 )
 def test_typos_are_similar_titles_but_series_parts_are_not(first, second, score):
-    results = find_similar_titles(WorkColumns.of([WorkRow(first), WorkRow(second)]))
+    results = find_similar_titles(WorkColumns.from_rows([WorkRow(first), WorkRow(second)]))
     assert [pair.score for pair in results] == ([score] if score else [])
 
 
@@ -98,7 +98,9 @@ def test_exact_duplicate_pair_is_listed_once_and_first():
         WorkRow(TITLE),
         WorkRow(MISSPELLED, identifiers=(ISBN,)),
     ]
-    assert [(pair.first, pair.second, pair.score) for pair in find_duplicate_pairs(WorkColumns.of(rows))] == [
+    assert [
+        (pair.first, pair.second, pair.score) for pair in find_duplicate_pairs(WorkColumns.from_rows(rows))
+    ] == [
         (0, 3, 100),
         (0, 2, 91),
         (2, 3, 91),
@@ -120,7 +122,7 @@ def test_similar_title_search_agrees_with_all_pairs_comparison(titles, data):
         for (a, first), (b, second) in combinations(enumerate(all_titles), 2)
         if ratio(first, second) >= MIN_TITLE_SIMILARITY
     }
-    results = find_similar_titles(WorkColumns.of([WorkRow(title) for title in all_titles]))
+    results = find_similar_titles(WorkColumns.from_rows([WorkRow(title) for title in all_titles]))
     assert {(pair.first, pair.second) for pair in results} == expected
 
 
@@ -136,7 +138,7 @@ def test_fuzzy_title_comparisons_grow_subquadratically(monkeypatch):
         ]
         titles = [f"{title}{kana[n // 30 % 30]}{kana[n // 900]}" for n, title in enumerate(titles)]
         compared.clear()
-        find_similar_titles(WorkColumns.of([WorkRow(title) for title in titles]))
+        find_similar_titles(WorkColumns.from_rows([WorkRow(title) for title in titles]))
         return len(compared)
 
     few, many = count(500), count(4_000)
@@ -144,4 +146,4 @@ def test_fuzzy_title_comparisons_grow_subquadratically(monkeypatch):
 
 
 def test_very_common_title_yields_no_similar_pairs():
-    assert find_similar_titles(WorkColumns.of([WorkRow("無題", published="2001")] * 30)) == ()
+    assert find_similar_titles(WorkColumns.from_rows([WorkRow("無題", published="2001")] * 30)) == ()

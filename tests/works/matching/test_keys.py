@@ -184,7 +184,7 @@ def test_url_shared_by_many_works_is_not_a_match_key():
     assert groups(*lists(a=many, b=many[:1], c=[WorkRow("Salt", url=site)])) == [
         [("a", 1), ("b", 1), ("c", 1)]
     ]
-    assert list(drop_common_keys(build_match_keys(WorkColumns.of(many)))) == [
+    assert list(drop_common_keys(build_match_keys(WorkColumns.from_rows(many)))) == [
         (f"title:other::work{n}",) for n in range(3)
     ]
 
@@ -228,7 +228,7 @@ full_rows = st.builds(
 
 @given(st.lists(full_rows, max_size=8))
 def test_batch_match_keys_equal_individual_match_keys(works):
-    assert list(build_match_keys(WorkColumns.of(works))) == [get_match_keys(row) for row in works]
+    assert list(build_match_keys(WorkColumns.from_rows(works))) == [get_match_keys(row) for row in works]
 
 
 def test_match_keys_include_other_titles_except_short_titles():
@@ -247,7 +247,7 @@ def test_find_repeated_rows_agrees_with_naive_implementation(works):
         expected += [(at, index) for at in same[:1]]
         for key in get_match_keys(row):
             first.setdefault(key, index)
-    assert find_repeated_rows(WorkColumns.of(works)) == tuple(expected)
+    assert find_repeated_rows(WorkColumns.from_rows(works)) == tuple(expected)
 
 
 def test_title_shared_by_many_works_is_not_a_match_key():
@@ -258,7 +258,7 @@ def test_title_shared_by_many_works_is_not_a_match_key():
     assert find_shared_works(lists(a=untitled[4:], b=untitled[4:]))
     shared_works = find_shared_works(lists(a=untitled, b=untitled))
     assert [[item.number for item in s.rows] for s in shared_works] == [[4, 4]]
-    kept = list(drop_common_keys(build_match_keys(WorkColumns.of(untitled))))
+    kept = list(drop_common_keys(build_match_keys(WorkColumns.from_rows(untitled))))
     assert [len(keys) for keys in kept] == [0, 0, 0, 1] + [0] * (MAX_ROWS_PER_TITLE - 3)
 
 

@@ -38,7 +38,7 @@ def open_claims(scenario: WorksScenario) -> int:
 
 
 def test_packed_match_keys_round_trip_with_row_numbers():
-    columns = WorkColumns.of(
+    columns = WorkColumns.from_rows(
         [MIST, WorkRow("！", identifiers=(ISBN,)), WorkRow("A", url="https://c.example/1")]
     )
     keys, numbers = pack_match_keys(columns)
@@ -46,7 +46,7 @@ def test_packed_match_keys_round_trip_with_row_numbers():
     assert list(unpack_match_keys(numbers, "i")) == [1] * count[0] + [2] * count[1] + [3] * count[2]
     assert len(set(unpack_match_keys(keys))) == sum(count)
     assert list(unpack_match_keys(keys))[:1] == list(unpack_match_keys(pack_match_keys(columns[:1])[0]))[:1]
-    assert pack_match_keys(WorkColumns.of(())) == (b"", b"")
+    assert pack_match_keys(WorkColumns.from_rows(())) == (b"", b"")
 
 
 def test_key_table_stores_only_keys_shared_by_several_members(scenario):

@@ -99,7 +99,7 @@ work_rows = st.builds(
 @given(row=work_rows)
 def test_work_form_round_trips_every_field(app, row):
     with app.test_request_context():
-        form = WorkForm(MultiDict(WorkForm.of(row)), meta={"csrf": False}).prepare()
+        form = WorkForm(MultiDict(WorkForm.get_initial_data(row)), meta={"csrf": False}).prepare()
         assert not [name for name in COMPARED_FIELDS if name not in form]
         assert form.validate() or set(form.errors) == {"version"}, form.errors
         problems = []
@@ -343,8 +343,10 @@ NIGHT = WorkRow("夜の周波数", kind=WorkKind.tv, published="2001", code="n-1
     ],
 )  # fmt: skip
 def test_diff_detects_added_removed_and_edited_works_in_any_order(current, expected):
-    previous = WorkColumns.of((MIST, ROCKET, NIGHT))
-    assert diff_works(previous, WorkColumns.of(current)) == tuple(WorkDifference(*item) for item in expected)
+    previous = WorkColumns.from_rows((MIST, ROCKET, NIGHT))
+    assert diff_works(previous, WorkColumns.from_rows(current)) == tuple(
+        WorkDifference(*item) for item in expected
+    )
 
 
 @settings(max_examples=sample_size(60))
@@ -352,7 +354,7 @@ def test_diff_detects_added_removed_and_edited_works_in_any_order(current, expec
 def test_applying_diff_transforms_old_list_into_new_list(before, after):
     """This holds however rows are paired. Order is ignored."""
     left = list(before)
-    for difference in diff_works(WorkColumns.of(before), WorkColumns.of(after)):
+    for difference in diff_works(WorkColumns.from_rows(before), WorkColumns.from_rows(after)):
         if difference.before is not None:
             left.remove(difference.before)
         if difference.after is not None:
@@ -370,7 +372,7 @@ def test_list_changes_are_visible_only_to_those_who_may_read_the_list(scenario):
     return_submission(scenario, first, "The year?")
     scenario.fill(scenario.one, MIST, SALT)
     summary = db.read(works.get_list_changes, scenario.one, **scope)
-    assert (summary.since, summary.added, summary.changed, summary.gone) == (1, 1, 0, 1)
+    assert (summary.since, summary.added, summary.changed, summary.removed_count) == (1, 1, 0, 1)
     for act in (scenario.staff, scenario.other, scenario.stranger):  # drafts are private to the member
         with pytest.raises(NotFound):
             db.read(works.get_list_changes, act, **scope)
@@ -407,8 +409,8 @@ def test_diff_of_2000_changed_works_takes_linear_comparisons(monkeypatch):
         for number in range(2_000)
     ]
     was, now = (
-        WorkColumns.of(rows),
-        WorkColumns.of(replace(row, code="", title=f"{row.title}x") for row in rows),
+        WorkColumns.from_rows(rows),
+        WorkColumns.from_rows(replace(row, code="", title=f"{row.title}x") for row in rows),
     )
     assert len(diff_works(was, now)) == 2_000
     assert 0 < len(comparisons) <= 2_000

@@ -48,7 +48,7 @@ def layout_schedule(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iter
     """Yield Annex A: the totals by kind, then each work of this edition once, grouped by owners."""
     yield PageBreak()
     title = multilingual_label("annex_schedule", letter.languages, "\n")
-    yield build_heading(title, letter.main, bookmark=label("annex_schedule", letter.main))
+    yield build_heading(title, letter.main_language, bookmark=label("annex_schedule", letter.main_language))
     if not works:
         for language in letter.languages:
             yield build_paragraph(label("schedule_empty", language), language)
@@ -77,7 +77,7 @@ def _format_kind(letter: LayoutContext, name: str) -> str:
 
 
 def _build_table_style(letter: LayoutContext, tagged: str) -> PdfTableStyle:
-    language = "ja" if "ja" in letter.languages else letter.main
+    language = "ja" if "ja" in letter.languages else letter.main_language
     return PdfTableStyle(
         get_sans_family(language),
         get_serif_family(language, bold=True),
@@ -116,7 +116,7 @@ def build_works_table(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Ta
         if width
     ]
     rows: list[PdfRow | GroupHeading] = []
-    kinds = {name: get_work_kind_label(name, letter.main) for name in {work.kind for work in works}}
+    kinds = {name: get_work_kind_label(name, letter.main_language) for name in {work.kind for work in works}}
     with_variants = _find_members_with_glyph_variants(letter)
     for (english, japanese), owned in groupby(works, key=lambda work: (work.owners_en, work.owners_ja)):
         group = list(owned)
@@ -191,14 +191,16 @@ def layout_exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[
     yield PageBreak()
     key = "annex_exhibits" if after_schedule else "annex_exhibits_only"
     yield build_heading(
-        multilingual_label(key, letter.languages, "\n"), letter.main, bookmark=label(key, letter.main)
+        multilingual_label(key, letter.languages, "\n"),
+        letter.main_language,
+        bookmark=label(key, letter.main_language),
     )
     for exhibit in records:
         number = multilingual_label("exhibit", letter.languages, " / ", n=exhibit["number"])
-        yield build_heading(number, letter.main, level=3, tag="H2")
-        for language, text in letter.said(exhibit.get("title")):
+        yield build_heading(number, letter.main_language, level=3, tag="H2")
+        for language, text in letter.list_translations(exhibit.get("title")):
             yield build_paragraph(text, language, after=1.5, keep=True)
-        for language, text in letter.said(exhibit.get("note")):
+        for language, text in letter.list_translations(exhibit.get("note")):
             yield build_paragraph(text, language, size=9.5, after=1.5, keep=True)
         details = [exhibit.get("url")]
         if exhibit.get("captured_at"):
@@ -213,8 +215,8 @@ def layout_exhibits(letter: LayoutContext, *, after_schedule: bool) -> Iterator[
         if exhibit.get("picture"):
             yield build_exhibit_image(letter, exhibit)
         for detail in details:
-            yield build_small_text(str(detail), letter.main, colour=GREY, after=0, keep=True)
-        yield build_small_text(str(exhibit["sha256"]), letter.main, colour=GREY, after=6)
+            yield build_small_text(str(detail), letter.main_language, colour=GREY, after=0, keep=True)
+        yield build_small_text(str(exhibit["sha256"]), letter.main_language, colour=GREY, after=6)
 
 
 def build_exhibit_image(
@@ -222,14 +224,14 @@ def build_exhibit_image(
 ) -> DrawingBlock:
     """Build the exhibit's image with a thin border."""
     wide, high = fit_image_size(exhibit["picture"], *box)
-    alternative = str(letter.one(exhibit["title"], letter.main) or "")
-    alternative = f"{label('exhibit_picture', letter.main, n=exhibit['number'])}: {alternative}"
+    alternative = str(letter.get_localized(exhibit["title"], letter.main_language) or "")
+    alternative = f"{label('exhibit_picture', letter.main_language, n=exhibit['number'])}: {alternative}"
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         sheet.draw_figure(
-            letter.picture(exhibit["picture"]),
+            letter.get_image(exhibit["picture"]),
             (x, top - high, wide, high),
-            language=letter.main,
+            language=letter.main_language,
             alternative=alternative,
         )
         with sheet.artifact():

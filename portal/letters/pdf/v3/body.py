@@ -32,7 +32,7 @@ def layout_letter_body(letter: LayoutContext, language: str) -> Iterator[FlowBlo
     """Yield the blocks of the complete letter in *language*."""
     yield build_letterhead(letter, language)
     yield build_reference_block(letter, language)
-    subject = letter.one(letter.record["subject"], language)
+    subject = letter.get_localized(letter.record["subject"], language)
     label = word("subject", language)
     bold = get_serif_family(language, bold=True)
     yield build_heading(
@@ -73,7 +73,7 @@ def _layout_sections(letter: LayoutContext, language: str) -> Iterator[FlowBlock
 
 def layout_translations(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]:
     """Yield an annex for each non-prevailing language, if the translations are annexed."""
-    for number, language in enumerate(letter.languages[1:] if letter.annexed else ()):
+    for number, language in enumerate(letter.languages[1:] if letter.annexes_translations else ()):
         yield PageBreak()
         annex = _get_annex_letter(letter, number)
         titles = [
@@ -85,10 +85,12 @@ def layout_translations(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak
             )
             for title_language in letter.languages
         ]
-        yield build_heading("\n".join(titles), letter.main, bookmark=titles[0])
-        only = word("translation_only", language, prevailing=get_language_name(letter.main, language))
+        yield build_heading("\n".join(titles), letter.main_language, bookmark=titles[0])
+        only = word(
+            "translation_only", language, prevailing=get_language_name(letter.main_language, language)
+        )
         yield build_small_text(only, language, colour=GREY, after=6)
-        yield build_heading(str(letter.one(letter.record["subject"], language)), language, level=2)
+        yield build_heading(str(letter.get_localized(letter.record["subject"], language)), language, level=2)
         yield from _layout_sections(letter, language)
 
 
@@ -175,13 +177,13 @@ def _layout_demand(block: Mapping[str, Any], texts: ParagraphBuilder, items: Laz
 def _layout_prevailing_clause(letter: LayoutContext, language: str) -> Iterator[TextBlock]:
     if len(letter.languages) < 2:
         return
-    prevailing = str(letter.record.get("prevails") or letter.main)
-    named = letter.languages[1:] if letter.annexed else letter.languages
+    prevailing = str(letter.record.get("prevails") or letter.main_language)
+    named = letter.languages[1:] if letter.annexes_translations else letter.languages
     # With an annex, the clause is repeated in the translation's language.
-    readers = letter.languages if letter.annexed else (language,)
+    readers = letter.languages if letter.annexes_translations else (language,)
     for number, reader in enumerate(readers):
         clause = word(
-            "prevails_alone" if letter.annexed else "prevails",
+            "prevails_alone" if letter.annexes_translations else "prevails",
             reader,
             languages=word("and", reader).join(get_language_name(tag, reader) for tag in named),
             prevailing=get_language_name(prevailing, reader),

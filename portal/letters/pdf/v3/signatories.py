@@ -35,7 +35,7 @@ def layout_signatories(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]
     """Yield the signatories page: the totals and ordering in each language, then the names."""
     yield PageBreak()
     title = multilingual_label("members", letter.languages, "\n")
-    yield build_heading(title, letter.main, bookmark=label("members", letter.main))
+    yield build_heading(title, letter.main_language, bookmark=label("members", letter.main_language))
     signatories = letter.record["signatories"]
     named, total = signatories["named"], int(signatories["total"])
     for language in letter.languages:
@@ -73,11 +73,14 @@ def _build_names_table(letter: LayoutContext, named: list[Mapping[str, Any]]) ->
         if under and (before is None or before["category"] != member["category"]):
             rows.append(
                 GroupHeading(
-                    " / ".join(_capitalize_first(text) for _, text in letter.said(under[member["category"]]))
+                    " / ".join(
+                        _capitalize_first(text)
+                        for _, text in letter.list_translations(under[member["category"]])
+                    )
                 )
             )
-        names, member_language = member["names"], member.get("language") or letter.main
-        first = letter.one(names, member_language) or ""
+        names, member_language = member["names"], member.get("language") or letter.main_language
+        first = letter.get_localized(names, member_language) or ""
         second = next((name for key, name in names.items() if key != member_language and name != first), "")
         mark = "*" if member.get("recorded") else ""
         rows.append(
@@ -94,7 +97,7 @@ def _build_names_table(letter: LayoutContext, named: list[Mapping[str, Any]]) ->
         PdfColumn(multilingual_label("name_original", languages), half - 11),
         PdfColumn(multilingual_label("name_latin", languages), half - 11),
     ]
-    style, bold = get_serif_family(letter.main), get_serif_family(letter.main, bold=True)
+    style, bold = get_serif_family(letter.main_language), get_serif_family(letter.main_language, bold=True)
     continued = multilingual_label("continued", languages, " ") if under else ""
     look = PdfTableStyle(style, bold, size=10, leading=13.5, pad=2.6, gutter=8, continued=continued)
     if len(named) > _SMALL_FONT_THRESHOLD:
@@ -129,10 +132,12 @@ def _capitalize_first(text: str) -> str:
 
 def _layout_mandate(letter: LayoutContext) -> Iterator[FlowBlock]:
     mandate = (letter.record.get("mandate") or {}).get("text") or {}
-    texts = letter.said(mandate)
+    texts = letter.list_translations(mandate)
     if not texts:
         return
-    yield build_heading(multilingual_label("mandate", letter.languages), letter.main, level=2, before=14)
+    yield build_heading(
+        multilingual_label("mandate", letter.languages), letter.main_language, level=2, before=14
+    )
     for language, text in texts:  # Keep with the next block, so that no officer signs an empty page.
         yield build_paragraph(text, language, size=9.5, after=4, keep=True)
 
@@ -143,7 +148,11 @@ def layout_countersignatures(letter: LayoutContext) -> Iterator[FlowBlock]:
     if not signatures:
         return
     yield build_heading(
-        multilingual_label("countersigned", letter.languages), letter.main, level=2, before=16, after=6
+        multilingual_label("countersigned", letter.languages),
+        letter.main_language,
+        level=2,
+        before=16,
+        after=6,
     )
     stamp = letter.record["association"].get("stamp")
     if stamp:
@@ -160,14 +169,14 @@ def layout_countersignatures(letter: LayoutContext) -> Iterator[FlowBlock]:
 def _build_stamp(letter: LayoutContext, stamp: Mapping[str, Any]) -> DrawingBlock:
     """Build the association's stamp, drawn to the right of the officers. It takes no vertical space."""
     wide, high = fit_image_size(stamp, _STAMP, _STAMP)
-    whose = letter.one(letter.record["association"]["names"], letter.main)
-    alternative = label("stamp", letter.main, association=whose)
+    whose = letter.get_localized(letter.record["association"]["names"], letter.main_language)
+    alternative = label("stamp", letter.main_language, association=whose)
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         sheet.draw_figure(
-            letter.picture(stamp),
+            letter.get_image(stamp),
             (x + WIDTH - wide, top - high, wide, high),
-            language=letter.main,
+            language=letter.main_language,
             alternative=alternative,
         )
 
@@ -178,10 +187,10 @@ def _build_officer_block(
     letter: LayoutContext, signature: Mapping[str, Any], width: float, *, least: float
 ) -> DrawingBlock:
     """Build one officer's block, *width* points wide and at least *least* points high."""
-    main = letter.main
+    main = letter.main_language
     step = get_leading(main)
-    names = "  ".join(dict.fromkeys(text for _, text in letter.said(signature["names"])))
-    names = names or str(letter.one(signature["names"], main))
+    names = "  ".join(dict.fromkeys(text for _, text in letter.list_translations(signature["names"])))
+    names = names or str(letter.get_localized(signature["names"], main))
     titles = join_translations(letter, signature.get("title"))
     times = [
         label("countersigned_at", language, at=format_utc_time(signature["at"], language))
@@ -204,7 +213,7 @@ def _build_officer_block(
         with sheet.marked(sheet.tags.root.add("P", language=main)):
             for line, style, size in broken:
                 colour = GREY if size < 9 else BLACK
-                sheet.words(x + 14, y, line, size, style=style, colour=colour)
+                sheet.draw_text(x + 14, y, line, size, style=style, colour=colour)
                 y -= step if size > 9 else 12
         with sheet.artifact():
             sheet.put(f"0.1 0.17 0.3 RG 1.6 w {x + 1:.2f} {top:.2f} m {x + 1:.2f} {top - height:.2f} l S")
@@ -214,4 +223,4 @@ def _build_officer_block(
 
 def join_translations(letter: LayoutContext, by_language: Mapping[str, Any] | None) -> str:
     """Join the texts in the letter's languages on one line."""
-    return " / ".join(text for _, text in letter.said(by_language))
+    return " / ".join(text for _, text in letter.list_translations(by_language))

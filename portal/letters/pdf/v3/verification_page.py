@@ -40,7 +40,9 @@ def layout_verification_page(letter: LayoutContext) -> Iterator[FlowBlock | Page
 def _layout_page(letter: LayoutContext, code: DrawingBlock, size: float) -> Iterator[FlowBlock]:
     languages = letter.languages
     title = multilingual_label("proof", languages, "\n")
-    head = build_heading(title, letter.main, bookmark=label("proof", letter.main), narrow=QR_SIZE + 16)
+    head = build_heading(
+        title, letter.main_language, bookmark=label("proof", letter.main_language), narrow=QR_SIZE + 16
+    )
     yield head
     yield code
     is_self_made = (letter.record.get("seal") or {}).get("self_made")
@@ -70,8 +72,8 @@ def layout_draft_notice(letter: LayoutContext, made_at: str) -> Iterator[FlowBlo
     yield PageBreak()
     yield build_heading(
         multilingual_label("draft_of", letter.languages, "\n"),
-        letter.main,
-        bookmark=label("draft_of", letter.main),
+        letter.main_language,
+        bookmark=label("draft_of", letter.main_language),
     )
     for language in letter.languages:
         at = format_utc_time(made_at, language)
@@ -86,7 +88,7 @@ def layout_draft_notice(letter: LayoutContext, made_at: str) -> Iterator[FlowBlo
 
 def _get_proof_statements(letter: LayoutContext, language: str) -> list[str]:
     """Return the paragraphs on what is and is not proved, claiming only what this seal provides."""
-    association = letter.one(letter.record["association"]["names"], language)
+    association = letter.get_localized(letter.record["association"]["names"], language)
     seal = letter.record.get("seal") or {}
     words = [label("proves", language, association=association), label("proves_not", language)]
     if letter.rehearsal:
@@ -133,7 +135,9 @@ def _layout_facts(letter: LayoutContext) -> Iterator[TableBlock]:
         ("verify", str(record["verify_url"])),
         (
             "revision",
-            label("revision_value", letter.main, number=revision["number"], digest=revision["digest"]),
+            label(
+                "revision_value", letter.main_language, number=revision["number"], digest=revision["digest"]
+            ),
         ),
         ("schedule_digest", str((record.get("schedule") or {}).get("digest") or "")),
         ("commitment", str(record.get("commitment") or "")),

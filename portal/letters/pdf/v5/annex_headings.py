@@ -20,4 +20,6 @@ def build_annex_heading(letter: LayoutContext, kind: AnnexKind) -> TextBlock:
         f"別紙{annex}　{names['ja']}" if language == "ja" else f"Annex {annex}: {names['en']}"
         for language in letter.languages
     ]
-    return build_heading("\n".join(dict.fromkeys(titles)), letter.main, bookmark=titles[0], before=30)
+    return build_heading(
+        "\n".join(dict.fromkeys(titles)), letter.main_language, bookmark=titles[0], before=30
+    )

@@ -17,7 +17,9 @@ from portal.lib.pdf.pagination import FlowBlock, PageBreak
 
 def layout_letter(letter: LayoutContext, works: Sequence[ScheduleRow]) -> Iterator[FlowBlock | PageBreak]:
     """Yield all blocks. Each part after the signed text starts its own page if it needs one."""
-    yield from _layout_signed_texts(letter, letter.languages[:1] if letter.annexed else letter.languages)
+    yield from _layout_signed_texts(
+        letter, letter.languages[:1] if letter.annexes_translations else letter.languages
+    )
     yield from layout_exhibits(letter, works)
     yield from layout_schedule(letter, works)
     yield from layout_list_annex(letter, works)

@@ -108,22 +108,24 @@ def layout_signed_text(
 
 def layout_translations(letter: LayoutContext) -> Iterator[FlowBlock | PageBreak]:
     """Yield an annex for each language but the prevailing one, if the translations are annexed."""
-    for number, language in enumerate(letter.languages[1:] if letter.annexed else ()):
+    for number, language in enumerate(letter.languages[1:] if letter.annexes_translations else ()):
         yield PageBreak()
         annex = _get_translation_annex(letter, number)
         titles = [
             label("annex_translation", reader, letter=annex, language=get_language_name(language, reader))
             for reader in letter.languages
         ]
-        yield build_heading("\n".join(dict.fromkeys(titles)), letter.main, bookmark=titles[0])
-        only = label("translation_only", language, prevailing=get_language_name(letter.main, language))
+        yield build_heading("\n".join(dict.fromkeys(titles)), letter.main_language, bookmark=titles[0])
+        only = label(
+            "translation_only", language, prevailing=get_language_name(letter.main_language, language)
+        )
         yield build_small_text(only, language, colour=GREY, after=6)
         yield from _layout_translation(letter, language)
 
 
 def _layout_translation(letter: LayoutContext, language: str) -> Iterator[FlowBlock | PageBreak]:
     """Yield the subject and text in *language*, without an opening or signature."""
-    yield build_heading(str(letter.one(letter.record["subject"], language)), language, level=2)
+    yield build_heading(str(letter.get_localized(letter.record["subject"], language)), language, level=2)
     layout = LetterText(letter, language)
     yield from chain(layout.layout_head(), _layout_text(letter, layout))
     for line in _get_ending(layout):
@@ -238,18 +240,18 @@ def _layout_precedence_clause(letter: LayoutContext, layout: LetterText) -> Iter
     )
     if is_headed:
         yield build_heading(_label("language", language), language, level=2)
-    named = letter.languages[1:] if letter.annexed else letter.languages
+    named = letter.languages[1:] if letter.annexes_translations else letter.languages
     clauses = {
         _label(
-            "translated" if letter.annexed else "prevails",
+            "translated" if letter.annexes_translations else "prevails",
             reader,
             languages=label("and", reader).join(get_language_name(tag, reader) for tag in named),
-            prevailing=get_language_name(letter.main, reader),
+            prevailing=get_language_name(letter.main_language, reader),
             annex=_get_translation_annex(letter, 0),
             document=letter.noun,
             both="Both" if len(named) == 2 else "All",
         ): reader
-        for reader in (letter.languages if letter.annexed else (language,))
+        for reader in (letter.languages if letter.annexes_translations else (language,))
     }
     for number, (clause, reader) in enumerate(clauses.items()):
         yield TextLayout(reader).build_plain_paragraph(clause, before=0 if number or is_headed else 6)

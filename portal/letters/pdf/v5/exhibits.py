@@ -80,17 +80,17 @@ def _layout_exhibit(
 ) -> Iterator[FlowBlock]:
     """Yield one exhibit. Its blocks stay on one page unless they are taller than a page."""
     number = multilingual_label("exhibit", letter.languages, " / ", n=exhibit["number"])
-    yield build_heading(number, letter.main, level=2, before=16, bookmark=number, depth=1)
+    yield build_heading(number, letter.main_language, level=2, before=16, bookmark=number, depth=1)
     if "sha256" not in exhibit:  # The public edition has only the number.
         for language in letter.label_languages:
             text = _LABELS["addressee_only"][language].format(number=exhibit["number"])
             yield build_paragraph(text, language, after=1.0)
         return
-    for language, text in letter.said(exhibit.get("title")):
+    for language, text in letter.list_translations(exhibit.get("title")):
         yield build_paragraph(text, language, after=1.0, keep=True)
     if exhibit.get("picture"):
         yield build_exhibit_image(letter, exhibit, _PICTURE if letter.layout < 6 else _LARGE_PICTURE)
-    for language, text in letter.said(exhibit.get("note")):
+    for language, text in letter.list_translations(exhibit.get("note")):
         yield build_paragraph(text, language, size=9.5, after=1.0, keep=True)
     for language in letter.label_languages if exhibit.get("addressee_only") else ():
         yield build_small_text(_LABELS["not_public"][language], language, size=_SIZE, after=1.0, keep=True)
@@ -107,7 +107,7 @@ def _layout_exhibit(
 
 def _layout_details(letter: LayoutContext, details: Mapping[str, str | None]) -> Iterator[TextBlock]:
     """Yield each value after a hanging label. Unlike a table row, a long prompt can span pages."""
-    language = "ja" if "ja" in letter.languages else letter.main
+    language = "ja" if "ja" in letter.languages else letter.main_language
     labels = {key: _join_label(letter, key) for key in details}
     indent = max(map(get_sans_family(language).width, labels.values())) * _SIZE / 1000 + _GUTTER
     shown = [(key, value) for key, value in details.items() if value]
@@ -122,7 +122,7 @@ def _layout_details(letter: LayoutContext, details: Mapping[str, str | None]) ->
             before=3.0 if number == 1 else 0.0,
             after=1.0,
             keep=number < len(shown),
-            language_tag=letter.main,
+            language_tag=letter.main_language,
         )
 
 
@@ -136,7 +136,7 @@ def _describe_work(letter: LayoutContext, work: ScheduleRow) -> str:
     translated = (work.title_ja if language == "ja" else work.title_en for language in letter.languages)
     titles = " / ".join(dict.fromkeys(filter(None, (work.title, *translated))))
     place = _join_label(letter, "listed", annex=get_annex_letters(letter).schedule, number=work.number)
-    return f"{titles}（{place}）" if letter.main == "ja" else f"{titles} ({place})"
+    return f"{titles}（{place}）" if letter.main_language == "ja" else f"{titles} ({place})"
 
 
 def _format_capture_time(letter: LayoutContext, at: str | None) -> str:

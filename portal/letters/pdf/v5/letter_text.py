@@ -100,7 +100,7 @@ class LetterText(TextLayout):
 
         def paint(sheet: PdfCanvas, x: float, top: float) -> None:
             sheet.draw_figure(
-                self._letter.picture(image),
+                self._letter.get_image(image),
                 (x + margin + (available - wide) / 2, top - high, wide, high),
                 language=self.language,
                 alternative=description,

@@ -68,7 +68,7 @@ def layout_opening(
 
 
 def _layout_addressee(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
-    if delivery := letter.one(letter.record.get("delivery"), language):
+    if delivery := letter.get_localized(letter.record.get("delivery"), language):
         yield template.build_small_text(str(delivery), language, colour=GREY, after=5)
     lines = list_addressee_lines(letter, language)
     for number, (line, is_bold) in enumerate(lines, 1):
@@ -91,9 +91,12 @@ def list_addressee_lines(letter: LayoutContext, language: str) -> list[tuple[str
     """
     addressee = letter.record["addressee"]
     name, office, person = (
-        str(letter.one(addressee.get(key), language) or "").strip() for key in ("names", "office", "person")
+        str(letter.get_localized(addressee.get(key), language) or "").strip()
+        for key in ("names", "office", "person")
     )
-    address = [(str(line), False) for line in letter.one(addressee.get("address"), language) or () if line]
+    address = [
+        (str(line), False) for line in letter.get_localized(addressee.get("address"), language) or () if line
+    ]
     if language == "ja":
         if not person and _PERSONAL_OFFICE.fullmatch(office):
             office = add_honorific(office, language, "殿")
@@ -119,10 +122,10 @@ def _build_date_line(letter: LayoutContext, language: str) -> DrawingBlock:
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         with sheet.marked(sheet.tags.root.add("P", language=language)):
-            sheet.words(x, top - 10, day, SIZE, style=style)
+            sheet.draw_text(x, top - 10, day, SIZE, style=style)
         if reference:
             with sheet.marked(sheet.tags.root.add("P", language=language)):
-                sheet.words(x + WIDTH, top - 10, reference, SIZE, style=style, align="right")
+                sheet.draw_text(x + WIDTH, top - 10, reference, SIZE, style=style, align="right")
 
     return DrawingBlock(14.0, paint, after=12)
 
@@ -137,14 +140,14 @@ def _build_japanese_head(letter: LayoutContext) -> DrawingBlock:
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         if logo:
-            name = letter.one(association["names"], "ja")
+            name = letter.get_localized(association["names"], "ja")
             sheet.draw_figure(
-                letter.picture(logo), (x, top - high, wide, high), language="ja", alternative=name
+                letter.get_image(logo), (x, top - high, wide, high), language="ja", alternative=name
             )
         with sheet.marked(sheet.tags.root.add("P", language="ja")):
             for number, line in enumerate(lines):
                 y = top - 11 - 16 * number
-                sheet.words(x + WIDTH, y, line, SIZE, style=get_serif_family("ja"), align="right")
+                sheet.draw_text(x + WIDTH, y, line, SIZE, style=get_serif_family("ja"), align="right")
 
     return DrawingBlock(max(high, 32.0), paint, after=16)
 
@@ -153,9 +156,9 @@ def _list_sender_lines(letter: LayoutContext) -> Sequence[tuple[str, float, bool
     """Return (text, size, is_bold) for the association's address, name and representatives."""
     association = letter.record["association"]
     lines = [(str(line), 9.0, False) for line in _list_address_lines(letter, "ja")]
-    lines.append((str(letter.one(association["names"], "ja")), 12.0, True))
+    lines.append((str(letter.get_localized(association["names"], "ja")), 12.0, True))
     for officer in (letter.record.get("countersignatures") or ())[:_MAX_REPRESENTATIVES]:
-        title, name = (letter.one(officer.get(key), "ja") or "" for key in ("title", "names"))
+        title, name = (letter.get_localized(officer.get(key), "ja") or "" for key in ("title", "names"))
         parts = (title, format_person_name(letter, name, "ja"))
         lines.append(("\u3000".join(filter(None, parts)), SIZE, False))
     return lines
@@ -178,14 +181,17 @@ def _build_japanese_sender(letter: LayoutContext) -> DrawingBlock:
         with sheet.marked(sheet.tags.root.add("P", language="ja")):
             for line, size, style in lines:
                 y -= size * 1.55
-                sheet.words(x + left, y + size * 0.4, line, size, style=style)
+                sheet.draw_text(x + left, y + size * 0.4, line, size, style=style)
         draw_seal(sheet, letter, "ja", x + WIDTH - SEAL_SIZE, top - height + SEAL_SIZE)
 
     return DrawingBlock(height, paint, after=24, text=max((line for line, _, _ in lines), key=len))
 
 
 def _build_subject(letter: LayoutContext, language: str) -> FlowBlock:
-    subject, bold = str(letter.one(letter.record["subject"], language)), get_serif_family(language, bold=True)
+    subject, bold = (
+        str(letter.get_localized(letter.record["subject"], language)),
+        get_serif_family(language, bold=True),
+    )
     options: dict[str, Any]
     if language == "ja":
         margin = _balance_title(subject, 14.0)
@@ -225,13 +231,16 @@ def _balance_title(title: str, size: float) -> float:
 def _list_names(letter: LayoutContext, language: str) -> list[str]:
     """Return the association's name, then those of the joint issuers in the letter's order."""
     issuers = (get_letter_names(member, language)[0][0] for member in letter.joint_issuers)
-    return [letter.one(letter.record["association"]["names"], language), *issuers]
+    return [letter.get_localized(letter.record["association"]["names"], language), *issuers]
 
 
 def _list_address_lines(letter: LayoutContext, language: str) -> list[str]:
     association = letter.record["association"]
     return [
-        *filter(None, (*(letter.one(association.get("address"), language) or ()), association.get("contact")))
+        *filter(
+            None,
+            (*(letter.get_localized(association.get("address"), language) or ()), association.get("contact")),
+        )
     ]
 
 
@@ -279,5 +288,5 @@ def _layout_joint_senders(letter: LayoutContext) -> Iterator[FlowBlock]:
 
 def _describe_representative(letter: LayoutContext, person: Mapping[str, Any]) -> str:
     """Return the title and name of an officer, who has ``names``, or of a signer, who has a ``name``."""
-    name = format_person_name(letter, person.get("name") or letter.one(person["names"], "ja"), "ja")
-    return "\u3000".join(filter(None, (letter.one(person["title"], "ja"), name)))
+    name = format_person_name(letter, person.get("name") or letter.get_localized(person["names"], "ja"), "ja")
+    return "\u3000".join(filter(None, (letter.get_localized(person["title"], "ja"), name)))

@@ -47,22 +47,22 @@ class RunningHeads(PageDecorator):
     def __call__(self, sheet: PdfCanvas, page: int, pages: int) -> None:
         letter, frame, (_, high) = self._letter, self._letter.frame, self._letter.size
         text_language, is_first = self._pages[page - 1]
-        language = text_language or letter.main
+        language = text_language or letter.main_language
         style, is_labelled = get_sans_family(language), letter.shows_labels(language)
-        if letter.stamps:
+        if letter.watermarks:
             self._stamp(sheet)
 
         def write(y: float, left: str, right: str) -> None:
             if left:
-                sheet.words(frame.left, y, left, _SIZE, style=style, colour=GREY)
-            sheet.words(frame.right, y, right, _SIZE, style=style, align="right", colour=GREY)
+                sheet.draw_text(frame.left, y, left, _SIZE, style=style, colour=GREY)
+            sheet.draw_text(frame.right, y, right, _SIZE, style=style, align="right", colour=GREY)
 
         with sheet.artifact("Pagination"):
             if not is_first:
                 name = (
                     ""
                     if letter.joint_issuers
-                    else letter.one(letter.record["association"]["names"], language)
+                    else letter.get_localized(letter.record["association"]["names"], language)
                 )
                 day = letter.get_local_date(language) or format_date(letter, letter.day, language)
                 write(high - 52, truncate_line(f"{letter.reference}   {name}".strip(), 340, _SIZE), day)

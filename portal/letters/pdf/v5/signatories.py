@@ -188,7 +188,7 @@ def layout_signatories(letter: LayoutContext, language: str) -> Iterator[FlowBlo
 
 def _layout_supporters(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
     named, name = list_supporters(letter.record), _word("supporters", language)
-    is_listed = language == letter.main or len(named) <= _MAX_REPEATED
+    is_listed = language == letter.main_language or len(named) <= _MAX_REPEATED
     count = _format_count(letter, language, len(named), count_supporters(letter.record), is_listed=is_listed)
     title, has_list = _word("bracketed", language, text=name, note=count), is_listed and bool(named)
     yield build_heading(title, language, level=2, before=20, after=6, keep=has_list, bookmark=title, depth=1)
@@ -213,7 +213,7 @@ def _layout_members(letter: LayoutContext, language: str) -> Iterator[FlowBlock]
     named, total = _list_named(letter), letter.record["signatories"]["total"] - len(letter.joint_issuers)
     if not total:
         return
-    is_listed = language == letter.main or len(named) <= _MAX_REPEATED
+    is_listed = language == letter.main_language or len(named) <= _MAX_REPEATED
     if letter.layout < 6:
         title = _format_heading(letter, language, is_listed=is_listed)
     else:
@@ -253,7 +253,9 @@ def _format_count(letter: LayoutContext, language: str, named: int, total: int, 
     key = "all_named" if named == total else "some_named" if named else "none_named"
     count = _word(key, language, total=format_count(total), unnamed=format_count(total - named))
     if not is_listed:
-        count = _word("elsewhere", language, counted=count, language=get_language_name(letter.main, language))
+        count = _word(
+            "elsewhere", language, counted=count, language=get_language_name(letter.main_language, language)
+        )
     return count
 
 
@@ -268,7 +270,7 @@ def _format_heading(letter: LayoutContext, language: str, *, is_listed: bool) ->
     members = _word(
         "mixed" if len(kinds) > 1 else min(kinds), language, len(named), organisation=organisation
     )
-    first = get_language_name(letter.main, language)
+    first = get_language_name(letter.main_language, language)
     who = _word("following" if is_listed else "above", language, members=members, language=first)
     return _word("heading", language, who=_word("others", language, unnamed, named=who) if unnamed else who)
 
@@ -294,7 +296,11 @@ def _layout_groups(letter: LayoutContext, language: str) -> Iterator[FlowBlock]:
     across = 3 if style == "logos" else 2 if len(named) > 1 else 1
     for category, group in groupby(named, lambda signatory: signatory["category"] if categories else None):
         if categories:
-            title = letter.one(categories[category], language) if category else _word("no_category", language)
+            title = (
+                letter.get_localized(categories[category], language)
+                if category
+                else _word("no_category", language)
+            )
             yield build_heading(title[:1].upper() + title[1:], language, level=3, size=9.5, colour=INK)
         rows = list_rows(letter, group, language, style, across)
         yield from (
@@ -323,7 +329,7 @@ def list_rows(
 
 def add_location(letter: LayoutContext, signatory: _Signatory, name: str, language: str) -> str:
     """Return *name* followed by the signatory's location in brackets, if the record has one."""
-    location = letter.one(signatory.get("location"), language)
+    location = letter.get_localized(signatory.get("location"), language)
     return _word("bracketed", language, text=name, note=location) if location else name
 
 
@@ -349,7 +355,7 @@ def _build_cell(
         lines, wordmark = [], wrap(marked, name_language, 10, bold=True, colour=INK)
     lines += [line for text, tag in others for line in wrap(text, tag, size - 1, colour=GREY)]
     if style == "signers" and (signer := signatory.get("signer")):
-        title = letter.one(signer["title"], language)
+        title = letter.get_localized(signer["title"], language)
         person = format_person_name(letter, get_signer_name(signer, language), language)
         person = _word("signer", language, name=person, title=title) if title else person
         day = format_date(letter, date.fromisoformat(signer["date"]), language)
@@ -386,7 +392,7 @@ def _build_row(
                 alternative = _word("logo", language, name=cell.name)
                 with sheet.marked(body.add("Figure", language=language, alternative=alternative)):
                     bottom = top - pad - (box + high) / 2
-                    sheet.picture(anchor - wide / 2, bottom, wide, high, letter.picture(logo))
+                    sheet.draw_image(anchor - wide / 2, bottom, wide, high, letter.get_image(logo))
             for lines, upper in (
                 (cell.wordmark, top - pad - (box - _measure(cell.wordmark)) / 2),
                 (cell.lines, top - pad - above),
@@ -409,6 +415,8 @@ def _draw_lines(sheet: PdfCanvas, lines: Sequence[_Line], x: float, top: float, 
     """Draw *lines* below *top* and return their lower edge."""
     for line in lines:
         family = get_serif_family(line.language, bold=line.bold)
-        sheet.words(x, top - line.size, line.text, line.size, style=family, align=align, colour=line.colour)
+        sheet.draw_text(
+            x, top - line.size, line.text, line.size, style=family, align=align, colour=line.colour
+        )
         top -= line.height
     return top

@@ -48,10 +48,10 @@ def draw_seal(sheet: PdfCanvas, letter: LayoutContext, language: str, x: float, 
     """Draw the association's seal, if there is one, in the square to the right of *x* and below *top*."""
     if seal := _get_seal(letter):
         wide, high = fit_image_size(seal, SEAL_SIZE, SEAL_SIZE)
-        name = letter.one(letter.record["association"]["names"], language)
+        name = letter.get_localized(letter.record["association"]["names"], language)
         alternative = label("stamp", language, association=name)
         sheet.draw_figure(
-            letter.picture(seal),
+            letter.get_image(seal),
             (x, top - (SEAL_SIZE + high) / 2, wide, high),
             language=language,
             alternative=alternative,
@@ -65,7 +65,7 @@ def layout_signature_block(letter: LayoutContext, language: str) -> Iterator[Flo
     letter each signature is under the name of its own organisation, and there is no seal.
     """
     officers: Sequence[Officer] = letter.record.get("countersignatures") or ([{}] if letter.draft else [])
-    name = str(letter.one(letter.record["association"]["names"], language))
+    name = str(letter.get_localized(letter.record["association"]["names"], language))
     if letter.joint_issuers:
         officers = [
             *({**officer, "organisation": name} for officer in officers),
@@ -121,7 +121,7 @@ def _build_row(
         if texts:
             with sheet.marked(sheet.tags.root.add("P", language=language)):
                 for number, line in enumerate(texts, 1):
-                    sheet.words(x, top - _LEADING * number, line, SIZE, style=family)
+                    sheet.draw_text(x, top - _LEADING * number, line, SIZE, style=family)
 
     def paint(sheet: PdfCanvas, x: float, top: float) -> None:
         x, y = x + left, top - above - _SPACE
@@ -141,7 +141,7 @@ def _build_row(
 
 def _list_caption_lines(letter: LayoutContext, language: str, officer: Officer) -> list[str]:
     """Return the lines under a signature: the name, the title and, unless it is a draft, the date."""
-    name, title = (str(letter.one(officer.get(key), language) or "") for key in ("names", "title"))
+    name, title = (str(letter.get_localized(officer.get(key), language) or "") for key in ("names", "title"))
     name = format_person_name(letter, name, language)
     style, texts = get_serif_family(language), [name, title]
     if language == "ja":
@@ -165,18 +165,18 @@ def _draw_signature(
     x, y = origin
     if image := officer.get("signature"):
         wide, high = fit_image_size(image, _COLUMN - 8, _SPACE - 4)
-        alternative = _label("signature", language, letter.one(officer["names"], language))
+        alternative = _label("signature", language, letter.get_localized(officer["names"], language))
         sheet.draw_figure(
-            letter.picture(image), (x + 4, y + 2, wide, high), language=language, alternative=alternative
+            letter.get_image(image), (x + 4, y + 2, wide, high), language=language, alternative=alternative
         )
     elif typed := officer.get("typed"):
         style = get_emphasis_family(language)
         size = round(min(_TYPED_SIZE, (_COLUMN - 8) * 1000 / max(style.width(typed), 1)), 1)
         with sheet.marked(sheet.tags.root.add("P", language=language)):
-            sheet.words(x + 4, y + 8, typed, size, style=style, colour=INK)
+            sheet.draw_text(x + 4, y + 8, typed, size, style=style, colour=INK)
     elif letter.shows_labels(language):
         with sheet.marked(sheet.tags.root.add("P", language=language)):
-            sheet.words(
+            sheet.draw_text(
                 x,
                 y + 7,
                 _label("recorded" if officer.get("recorded") else "electronic", language),

@@ -230,7 +230,7 @@ def _layout_page(letter: LayoutContext, code: FlowBlock, size: float) -> Iterato
 def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str, float]]:
     """Yield each paragraph and its indent, claiming only what this letter's seal provides."""
     record = letter.record
-    seal, mandate = record["seal"], letter.one(record["mandate"].get("text"), language)
+    seal, mandate = record["seal"], letter.get_localized(record["mandate"].get("text"), language)
     if letter.rehearsal:
         yield _word("rehearsal", language, document=letter.noun), 0
     approval, authority = (
@@ -246,7 +246,7 @@ def _list_paragraphs(letter: LayoutContext, language: str) -> Iterator[tuple[str
         "time" if seal.get("timestamped") else "no_time",
         "limits_works" if letter.has_schedule else "limits",
     )
-    association = letter.one(record["association"]["names"], language)
+    association = letter.get_localized(record["association"]["names"], language)
     # A name such as "…, Inc." supplies the sentence's period.
     name = association.removesuffix(".") if language == "en" else association
     yield _join_sentences(language, *about_seal, association=name, document=letter.noun), 0
@@ -259,7 +259,7 @@ def _build_particulars(letter: LayoutContext, *, before: float) -> TableBlock:
     seal, log = record["seal"], record["log"]
     fields = [("address", record["verify_url"])]
     for signature in record["countersignatures"]:
-        name = format_person_name(letter, str(letter.one(signature["names"], first)), first)
+        name = format_person_name(letter, str(letter.get_localized(signature["names"], first)), first)
         officer = f"{name}   {_format_time(letter, signature['at'], first)}"
         fields.append(("signed", f"{officer}\n{signature['digest']}"))
     fields += [

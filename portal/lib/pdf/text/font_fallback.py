@@ -106,7 +106,7 @@ def _layout_plain_glyphs(piece: str, used: FontFace) -> Iterator[Glyph]:
     for char, following in zip(piece, [*piece[1:], ""], strict=True):
         glyph = used.get_plain_glyph(char)
         if char == following and char in _DASHES:
-            glyph = Glyph(glyph.gid, char, glyph.advance - used.blank(glyph.gid))
+            glyph = Glyph(glyph.gid, char, glyph.advance - used.get_side_bearings(glyph.gid))
         yield glyph
 
 

@@ -119,7 +119,7 @@ class FontFace:
             fixed=bool(fixed),
         )
 
-    def blank(self, gid: int) -> int:
+    def get_side_bearings(self, gid: int) -> int:
         """Return the sum of a glyph's left and right side bearings, in thousandths of the font size."""
         drawn = self._shaper.get_glyph_extents(gid)
         return self.advances[gid] - round(abs(drawn.width) * self._scale) if drawn else 0

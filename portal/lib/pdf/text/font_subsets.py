@@ -109,7 +109,7 @@ class DocumentFonts:
         """Return the operators for a line that starts at (x, y), in points from the lower left corner."""
         return f"1 0 0 1 {x:.2f} {y:.2f} Tm {self.show(runs, size, extra=extra)}"
 
-    def pen(self, style: FontFamily, size: float) -> Callable[[str], str]:
+    def make_text_writer(self, style: FontFamily, size: float) -> Callable[[str], str]:
         """Return a function like `show` for unshaped text, optimized for long tables of plain text.
 
         Its result starts with a space or is empty.

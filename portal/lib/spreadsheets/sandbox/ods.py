@@ -71,9 +71,9 @@ def read_ods(parts: dict[str, ZipPart], wanted: str) -> None:
     if any(name.startswith(("basic/", "scripts/")) for name in parts):
         raise WorkbookRejectedError("macros")
     manifest = parts.get("meta-inf/manifest.xml")
-    if manifest and b"encryption-data" in manifest.small():
+    if manifest and b"encryption-data" in manifest.read_small():
         raise WorkbookRejectedError("password")
-    if parts["mimetype"].small().strip() not in {_MIME_TYPE, _MIME_TYPE + b"-template"}:
+    if parts["mimetype"].read_small().strip() not in {_MIME_TYPE, _MIME_TYPE + b"-template"}:
         raise WorkbookRejectedError("not-a-workbook")
     content = parts["content.xml"]
     reader = _ContentHandler()
@@ -105,7 +105,7 @@ def read_ods(parts: dict[str, ZipPart], wanted: str) -> None:
 
 def _find_active_sheet(parts: dict[str, ZipPart]) -> str:
     settings = parts.get("settings.xml")
-    match = _ACTIVE_SHEET.search(settings.small()) if settings else None
+    match = _ACTIVE_SHEET.search(settings.read_small()) if settings else None
     return unescape(match[1].decode("utf-8", "replace")) if match else ""
 
 

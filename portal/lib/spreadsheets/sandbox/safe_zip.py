@@ -42,7 +42,7 @@ class ZipPart:
     crc: int
     packed: memoryview
 
-    def pieces(self) -> Iterator[bytes]:
+    def iter_chunks(self) -> Iterator[bytes]:
         """Yield the content in chunks. Raises `WorkbookRejectedError` on a size or CRC mismatch."""
         inflate = zlib.decompressobj(-15) if self.method == 8 else None
         size = crc = 0
@@ -64,7 +64,7 @@ class ZipPart:
     def tags(self) -> Iterator[bytes]:
         """Yield XML in chunks that never split a tag. Raises `WorkbookRejectedError`."""
         rest = b""
-        for number, piece in enumerate(self.pieces()):
+        for number, piece in enumerate(self.iter_chunks()):
             if not number and (b"\0" in piece[:200] or _ENCODING.search(piece[:200])):
                 # Any encoding but UTF-8 would evade the byte patterns.
                 raise WorkbookRejectedError("damaged")
@@ -77,11 +77,11 @@ class ZipPart:
                 yield text[:cut]
         yield rest
 
-    def small(self) -> bytes:
+    def read_small(self) -> bytes:
         """Return the entire content of a part that must be small."""
         if self.size > MAX_METADATA_BYTES:
             raise WorkbookRejectedError("inflates", most=MAX_METADATA_BYTES >> 20)
-        return b"".join(self.pieces())
+        return b"".join(self.iter_chunks())
 
 
 def make_stored_part(data: bytes) -> ZipPart:

@@ -36,7 +36,7 @@ class SheetExtent:
         self.errors = self.counted = False
         self._row = self._column = 0
 
-    def look(self, text: bytes) -> None:
+    def scan_chunk(self, text: bytes) -> None:
         """Scan a chunk that ends before a tag. Raises `WorkbookRejectedError` if the sheet is too big."""
         self.inflated += len(text)
         if b"|" in text and _DDE_FORMULA.search(text):

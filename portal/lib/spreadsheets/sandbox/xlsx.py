@@ -51,7 +51,7 @@ def read_xlsx(parts: dict[str, ZipPart], wanted: str) -> None:
     widths = [(name, max(len(_VALUE.findall(row)) for row in rows)) for name, rows in samples.items()]
     name = widths[choose_sheet(widths, wanted)][0]
     epoch = EPOCH_1904 if book.since_1904 else EPOCH_1900
-    styles_xml = book.parts["styles"].small() if "styles" in book.parts else b""
+    styles_xml = book.parts["styles"].read_small() if "styles" in book.parts else b""
     styles = read_styles(styles_xml)
     formatters = styles.get_formatters(epoch)
     strings = book.parts.get("sharedStrings")
@@ -112,11 +112,11 @@ def _prepare_sheet(
         if error.code not in {"rows", "columns", "sparse", "memory"}:
             raise
         # Cells with nothing but a border or a colour do not count.
-        sheet = make_stored_part(_EMPTY_CELL.sub(b"", b"".join(sheet.pieces())))
+        sheet = make_stored_part(_EMPTY_CELL.sub(b"", b"".join(sheet.iter_chunks())))
         scanner = LayoutScanner(styles, list(formatters), struck_strings)
         extent = _measure_extent(sheet, scanner)
     if extent.errors or scanner.needs_rewriting:
-        sheet = make_stored_part(preserve_displayed_values(b"".join(sheet.pieces()), formatters))
+        sheet = make_stored_part(preserve_displayed_values(b"".join(sheet.iter_chunks()), formatters))
     return sheet, extent, scanner
 
 
@@ -124,13 +124,13 @@ def _measure_extent(sheet: ZipPart, scanner: LayoutScanner | None = None) -> She
     """Measure the sheet. Raises `WorkbookRejectedError` if it is too large."""
     extent = SheetExtent()
     for text in sheet.tags():
-        extent.look(text)
+        extent.scan_chunk(text)
         if scanner:
             scanner.scan(text)
     if extent.counted:
         extent = SheetExtent(closely=True)
         for text in sheet.tags():
-            extent.look(text)
+            extent.scan_chunk(text)
     extent.finish()
     return extent
 
@@ -152,7 +152,9 @@ class _WorkbookIndex:
         self.sheets: dict[str, str] = {}
         self.since_1904 = False
         names, tabs = [], []
-        for name, attributes in find_elements(parts[path].small(), "workbookPr", "workbookView", "sheet"):
+        for name, attributes in find_elements(
+            parts[path].read_small(), "workbookPr", "workbookView", "sheet"
+        ):
             if name == "workbookPr":  # Newer versions of Excel add a second one, without the attribute.
                 self.since_1904 |= attributes.get("date1904") in {"1", "true"}
             elif name == "workbookView":
@@ -185,7 +187,7 @@ def _read_relationships(parts: dict[str, ZipPart], path: str) -> dict[str, tuple
             attributes.get("Type", "").rpartition("/")[2],
             normpath(join("/", folder, attributes.get("Target", "").lower()))[1:],
         )
-        for _, attributes in find_elements(part.small(), "Relationship")
+        for _, attributes in find_elements(part.read_small(), "Relationship")
     }
 
 

@@ -100,7 +100,7 @@ def find_struck_strings(strings: ZipPart | None) -> set[bytes]:
         return set()
     return {
         b"%d" % index
-        for index, string in enumerate(b"".join(strings.pieces()).split(b"<si")[1:])
+        for index, string in enumerate(b"".join(strings.iter_chunks()).split(b"<si")[1:])
         if b"<r>" in string and all(map(_STRIKE.search, string.split(b"<r>")[1:]))
     }
 

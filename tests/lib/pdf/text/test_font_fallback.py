@@ -31,7 +31,7 @@ def render_pdf(lines, style="serif", language="ja"):
     canvas = PdfCanvas(METADATA)
     for number, line in enumerate(lines):
         with canvas.marked(canvas.tags.root.add("P")):
-            canvas.words(60, 780 - 20 * number, line, 11, style=get_font_family(style, language))
+            canvas.draw_text(60, 780 - 20 * number, line, 11, style=get_font_family(style, language))
     return canvas.finish()
 
 

@@ -86,7 +86,10 @@ def test_japanese_next_to_chinese_name_keeps_japanese_font():
 
 def test_chinese_name_in_table_cell_is_set_in_one_font():
     fonts = DocumentFonts()
-    assert len(set(re.findall(r"/F\d+", fonts.pen(get_font_family("sans", "ja"), 8)("上海东方")))) == 1
+    assert (
+        len(set(re.findall(r"/F\d+", fonts.make_text_writer(get_font_family("sans", "ja"), 8)("上海东方"))))
+        == 1
+    )
 
 
 @pytest.mark.parametrize("style", STYLES)
@@ -130,7 +133,7 @@ def test_complex_scripts_and_emoji_are_extracted_from_pdf_unchanged():
     lines = ["เมื่อคืนน้ำขึ้น", *NEW_SCRIPTS, *(f"山{text}の家" for text in (*VARIANTS, *EMOJI, "♥\ufe0e"))]
     canvas = PdfCanvas(PdfMetadata("Test", "Fictional", "en", datetime(2026, 11, 21, tzinfo=UTC)))
     for number, line in enumerate(lines):
-        canvas.words(50, 800 - 30 * number, line, 12, style=get_font_family("serif", "ja"))
+        canvas.draw_text(50, 800 - 30 * number, line, 12, style=get_font_family("serif", "ja"))
     assert extract_pdf_text(canvas.finish(), "-raw").strip().splitlines() == lines
 
 
