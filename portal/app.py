@@ -59,7 +59,7 @@ from portal.web.cookies import SessionCookie
 from portal.web.csrf import FormProtection
 from portal.web.form_parser import LimitedFormRequest
 from portal.web.hooks import EXTENSION_KEY
-from portal.web.installation import INSTALLATION_KEY, SETTINGS_KEY
+from portal.web.installation import INSTALLATION_KEY, LOG_SIGNER_KEY, SETTINGS_KEY, TEMP_FILES_KEY
 from portal.web.jinja.environment import TemplateEnvironment
 from portal.web.layout import NavigationItem
 from portal.web.submissions import guard as submissions
@@ -121,8 +121,8 @@ def create_app(settings: Settings | None = None) -> Flask:
         EXTENSION_KEY: hooks.create_hooks(installation),
         SETTINGS_KEY: settings,
         INSTALLATION_KEY: installation,
-        "rensho-log-key": installation.log_key,
-        "rensho-passing": installation.passing,
+        LOG_SIGNER_KEY: installation.log_key,
+        TEMP_FILES_KEY: installation.passing,
         "rensho-worker": partial(make_worker, installation),
         "rensho-workers": partial(make_workers, installation),
         "rensho-make-worker": make_worker,

@@ -18,6 +18,7 @@ from portal.jobs import queue
 from portal.letters.installation import Installation
 from portal.letters.preflight.layout import describe_unprintable_text, iter_strings
 from portal.letters.record.editions import get_edition_exhibits, get_hidden_content
+from portal.letters.record.redaction import list_member_names
 from portal.letters.record.schema import EditionKind
 from portal.letters.seal.signer import REVOKED
 from portal.letters.seal.timestamps import (
@@ -28,6 +29,8 @@ from portal.letters.seal.timestamps import (
 )
 from portal.letters.seal.trial import is_revoked
 from portal.letters.verification.service import check_seal_health
+from portal.lib.pdf.text.font_fallback import FontFamily, total_width
+from portal.signoffs.disclosure.matcher import Matcher
 from portal.signoffs.disclosure.passages import iter_exhibit_mentions, iter_letter_mentions
 
 _CHECKED_PARTS: Final = (
@@ -102,3 +105,19 @@ def check_installation_health(
         for job in queue.list_failing_jobs(session, act)
     ]
     return findings
+
+
+def find_hidden_names(
+    value: Any, shown: Sequence[Mapping[str, Any]], hidden: Sequence[Mapping[str, Any]]
+) -> tuple[str, ...]:
+    """Return the distinct names of hidden members that occur in the strings of *value*."""
+    matcher = Matcher(
+        (name for member in hidden for name in list_member_names(member)),
+        visible_names=(name for member in shown for name in list_member_names(member)),
+    )
+    return tuple(dict.fromkeys(mention.term for mention in matcher.find(value) if mention.is_certain))
+
+
+def get_text_width(family: FontFamily, text: str, size: float) -> float:
+    """Return the width of *text* in points."""
+    return total_width(family.runs(text)) * size / 1000

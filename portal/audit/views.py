@@ -16,13 +16,12 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Final
 
-from flask import Blueprint, Response, current_app, render_template, request
+from flask import Blueprint, Response, render_template, request
 from flask.typing import ResponseReturnValue
 from sqlalchemy.orm import Session
 
 from portal import db
 from portal.audit import attestation, log, public_log, recovery
-from portal.audit.keys import LogKey
 from portal.audit.log import AuditEntry, SignedCheckpoint
 from portal.audit.public_log import PublicAuditEntry
 from portal.core.actor import Actor, system_actor
@@ -32,6 +31,7 @@ from portal.core.i18n.messages import msg
 from portal.core.permissions import Permission
 from portal.web.access import public, route
 from portal.web.context import current_actor
+from portal.web.installation import current_log_key
 from portal.web.parameters import get_int_parameter
 from portal.web.responses import make_download_response
 
@@ -50,15 +50,10 @@ def _public_reader() -> Actor:
     return system_actor(datetime.now(UTC))
 
 
-def _get_log_key() -> LogKey:
-    key: LogKey = current_app.extensions["rensho-log-key"]
-    return key
-
-
 @bp.app_template_global()
 def get_recoveries() -> tuple[recovery.Recovery, ...]:
     """Return the recoveries, oldest first. An installation that never had one needs no query."""
-    return db.fetch(recovery.list_recoveries) if _get_log_key().series else ()
+    return db.fetch(recovery.list_recoveries) if current_log_key().series else ()
 
 
 # --- Page ---
@@ -74,7 +69,7 @@ def index() -> ResponseReturnValue:
         entries=entries,
         size=size,
         checkpoint=checkpoint,
-        key=_get_log_key(),
+        key=current_log_key(),
         page=PAGE_SIZE,
         whole=current_actor().may(Permission.log_read),
         attested=db.read(attestation.list_latest_attestations, _public_reader()),
@@ -133,7 +128,7 @@ def checkpoint() -> ResponseReturnValue:
 @public(bp, "/log/vkey")
 def vkey() -> ResponseReturnValue:
     """Serve the key that verifies checkpoints (a C2SP signed-note verifier key)."""
-    return Response(_get_log_key().vkey + "\n", content_type=_TEXT)
+    return Response(current_log_key().vkey + "\n", content_type=_TEXT)
 
 
 @public(bp, "/log/proof/<int:position>")

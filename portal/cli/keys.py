@@ -13,7 +13,6 @@ from typing import Final
 
 import sqlalchemy as sa
 from cryptography.fernet import InvalidToken
-from flask import current_app
 from sqlalchemy.orm import Session
 
 from portal import db
@@ -27,7 +26,7 @@ from portal.core.encryption import Secrets, create_cipher
 from portal.core.files import write_file_atomically
 from portal.core.i18n.messages import msg, msg_plural
 from portal.db import Base
-from portal.web.installation import current_installation
+from portal.web.installation import current_installation, current_log_key
 
 ENCRYPTED_TABLES: Final = {
     "totp": "totp",
@@ -139,7 +138,7 @@ def change_log_key() -> None:
     require_database()
     path: Path = get_settings().keys_dir / "log.seed"
     try:
-        new_key = keys.rotate_log_key(path, current_app.extensions["rensho-log-key"].origin)
+        new_key = keys.rotate_log_key(path, current_log_key().origin)
     except NoteError as error:
         print_error(error.sentence)
         sys.exit(1)

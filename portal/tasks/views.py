@@ -6,7 +6,7 @@ import io
 from collections.abc import Mapping
 from typing import cast
 
-from flask import Blueprint, current_app, g, render_template, request, send_file, session
+from flask import Blueprint, g, render_template, request, send_file, session
 from flask.typing import ResponseReturnValue
 from flask_babel import format_decimal
 from flask_login import current_user
@@ -16,10 +16,11 @@ from portal.core.errors import Conflict
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.permissions import Permission
 from portal.tasks import service
-from portal.tasks.service import ProgressUnit, TaskState, TaskView, TempFileStore
+from portal.tasks.service import ProgressUnit, TaskState, TaskView
 from portal.web.access import route
 from portal.web.context import current_actor, get_signed_in_user
 from portal.web.hooks import get_hooks
+from portal.web.installation import current_temp_files
 from portal.web.responses import flash_and_redirect
 
 bp = Blueprint("errands", __name__)
@@ -77,7 +78,7 @@ def show(errand_id: str) -> ResponseReturnValue:
 def file(errand_id: str) -> ResponseReturnValue:
     """Download the task's result file."""
     task_file = db.read(service.get_task_file, current_actor(), errand_id=errand_id)
-    data = cast("TempFileStore", current_app.extensions["rensho-passing"]).get(task_file.digest)
+    data = current_temp_files().get(task_file.digest)
     return send_file(
         io.BytesIO(data),
         mimetype=task_file.mimetype,

@@ -9,11 +9,15 @@ from flask import current_app
 from portal.config import Settings
 
 if TYPE_CHECKING:
+    from portal.audit.keys import LogKey
     from portal.letters.installation import Installation
+    from portal.lib.storage.store import FileStore
 
 # Keys of ``app.extensions``. Existing programs use their values, so they cannot change.
 INSTALLATION_KEY: Final = "rensho-house"
+LOG_SIGNER_KEY: Final = "rensho-log-key"
 SETTINGS_KEY: Final = "rensho-settings"
+TEMP_FILES_KEY: Final = "rensho-passing"
 
 
 def current_installation() -> Installation:
@@ -24,3 +28,13 @@ def current_installation() -> Installation:
 def current_settings() -> Settings:
     """Return the settings that the application started with, without those saved in the browser."""
     return cast("Settings", current_app.extensions[SETTINGS_KEY])
+
+
+def current_log_key() -> LogKey:
+    """Return the key that signs the transparency log."""
+    return cast("LogKey", current_app.extensions[LOG_SIGNER_KEY])
+
+
+def current_temp_files() -> FileStore:
+    """Return the store of temporary uploads and downloads."""
+    return cast("FileStore", current_app.extensions[TEMP_FILES_KEY])

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 from urllib.parse import parse_qsl, urlencode
 
-from flask import current_app, request
+from flask import request
 from wtforms import HiddenField
 
 from portal.core.errors import FieldError, NotFound, ValidationError
@@ -24,6 +24,7 @@ from portal.drafting.text.validation import list_exceeded_limits
 from portal.lib.storage.store import FileStore
 from portal.web.context import current_actor
 from portal.web.forms import FORM_ID_FIELD, SEAT_FIELD, Form
+from portal.web.installation import current_temp_files
 from portal.web.parameters import get_upload_name
 
 _PAGE_FIELDS: Final = ("csrf_token", SEAT_FIELD, FORM_ID_FIELD, "detected", "staged_", "part_", "update")
@@ -40,7 +41,7 @@ def read_upload(name: str = "file") -> tuple[bytes, str] | None:
 
 def get_upload_store() -> FileStore:
     """Return the store for the pending uploads of the current actor's member."""
-    return WordUploadStore(current_app.extensions["rensho-passing"]).get_member_store(current_actor())
+    return WordUploadStore(current_temp_files()).get_member_store(current_actor())
 
 
 class ImportForm(Form):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from flask import Response, current_app, render_template
+from flask import Response, render_template
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -18,6 +18,7 @@ from portal.signoffs.receipts.labels import RECEIPT_FACTOR_LABELS
 from portal.signoffs.views.base import bp
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
+from portal.web.installation import current_log_key
 
 
 @route(bp, "/signoffs/<signoff_id>", Permission.signoff_read)
@@ -74,7 +75,7 @@ def receipt_paper(signoff_id: str) -> ResponseReturnValue:
 
 
 def _load_proof_document(signoff_id: str) -> Mapping[str, Any]:
-    vkey = current_app.extensions["rensho-log-key"].vkey
+    vkey = current_log_key().vkey
     document = db.read(service.get_proof_document, current_actor(), signoff_id=signoff_id, vkey=vkey)
     if document is None:
         raise NotFound(msg("The log entry is still being signed. Try again in a few seconds."))

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, cast
+from typing import Any
 
-from flask import Blueprint, current_app, redirect, render_template, request, url_for
+from flask import Blueprint, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -12,7 +12,6 @@ from portal.campaigns import service as campaigns
 from portal.core.actor import Actor
 from portal.core.errors import Conflict, NotFound
 from portal.core.i18n.messages import LazyMessage
-from portal.tasks.service import TempFileStore
 from portal.web.context import current_actor
 from portal.works.fields.schema import FIELD_LABELS
 from portal.works.fields.work import (
@@ -77,8 +76,3 @@ def render_page(template: str, act: Actor, campaign_id: str, **values: Any) -> s
 def redirect_to_task(errand_id: str) -> ResponseReturnValue:
     """Redirect to a background task's progress page."""
     return redirect(url_for("errands.show", errand_id=errand_id), 303)
-
-
-def get_temp_file_store() -> TempFileStore:
-    """Return the temporary file store."""
-    return cast("TempFileStore", current_app.extensions["rensho-passing"])

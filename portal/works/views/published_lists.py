@@ -20,6 +20,7 @@ from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
 from portal.web.components.tables import TableColumn, TableFilter, TableSpec, paginate_rows
 from portal.web.context import current_actor, current_language
+from portal.web.installation import current_temp_files
 from portal.web.responses import flash_and_redirect, make_download_response
 from portal.works.fields.columns import WorkField
 from portal.works.formats.spreadsheet_export import work_to_cells, write_safe_csv
@@ -28,7 +29,6 @@ from portal.works.published_lists import reading, service, tasks
 from portal.works.published_lists.service import Outcome, Result, list_results
 from portal.works.views.base import (
     bp,
-    get_temp_file_store,
     member_scope,
     redirect_to_task,
     render_page,
@@ -123,7 +123,7 @@ def check_list(campaign_id: str) -> ResponseReturnValue:
         name=form.name.data,
         source=form.source.data,
         published_on=form.published_on.data.isoformat(),
-        file_digest=get_temp_file_store().put(data),
+        file_digest=current_temp_files().put(data),
     )
     return redirect_to_task(db.run(tasks.enqueue_check, act, upload=upload))
 

@@ -26,6 +26,7 @@ from portal.web.imports import (
     has_changed_settings,
     read_import_choices,
 )
+from portal.web.installation import current_temp_files
 from portal.web.parameters import get_upload_name
 from portal.web.responses import flash_and_redirect, flash_message, make_download_response
 from portal.works import service, tasks
@@ -39,7 +40,6 @@ from portal.works.forms import ConfirmUploadForm, PasteForm, UploadForm
 from portal.works.lists import uploads
 from portal.works.views.base import (
     bp,
-    get_temp_file_store,
     is_for_statement,
     member_scope,
     redirect_to_task,
@@ -91,7 +91,7 @@ def start_import(
     # transaction, because it can take seconds.
     db.fetch(campaigns.require_joined, **scope)
     if not spreadsheet.is_small_file(data) and len(data) <= spreadsheet.MAX_BYTES:
-        digest = get_temp_file_store().put(data)
+        digest = current_temp_files().put(data)
         return redirect_to_task(
             db.run(
                 tasks.enqueue_read_upload,
