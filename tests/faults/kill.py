@@ -12,11 +12,13 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import sqlalchemy as sa
+from sqlalchemy.orm import Session
 
 from deploy.loopback import Topology, list_child_pids, wait_until
 from portal import db
-from portal.core.actor import system_actor
+from portal.core.actor import Actor, system_actor
 from portal.jobs.models import Job
+from portal.notifications.models import Message, MessageState
 from tests.faults.coalition import build_coalition, open_node_app
 from tests.faults.signing import LinkSigners, Mailboxes, use_standard_assurance
 from tests.faults.workload import (
@@ -59,7 +61,8 @@ def kill_at_random(
             counts[f"a process of {name}"] += 1
         else:
             topology.kill(name)
-            _expire_job_leases(pid)
+            if name.startswith("worker"):
+                db.run(_expire_leases, system_actor(datetime.now(UTC)), pid=pid)
             topology.start(name)
             counts[name] += 1
         before = len(work.signed)
@@ -67,11 +70,14 @@ def kill_at_random(
     return counts
 
 
-def _expire_job_leases(pid: int) -> None:
-    """Skip the minute for which a dead worker's jobs stay leased. No link or code is sent during it."""
-    now = datetime.now(UTC)
-    expire = sa.update(Job).where(Job.lease_owner.contains(f":{pid}:")).values(lease_until=now)
-    db.run(lambda session, _act: session.execute(expire).close(), system_actor(now))
+def _expire_leases(session: Session, act: Actor, *, pid: int) -> None:
+    """Skip the minutes for which the only worker's jobs and email stay leased after its death.
+
+    A code whose sender is killed again and again would otherwise expire in the queue, as it is meant to.
+    """
+    session.execute(sa.update(Job).where(Job.lease_owner.contains(f":{pid}:")).values(lease_until=act.at))
+    is_leased = sa.and_(Message.state == MessageState.queued, Message.attempts > 0)
+    session.execute(sa.update(Message).where(is_leased).values(next_at=act.at))
 
 
 def _has_threads(pid: int) -> bool:

@@ -357,7 +357,7 @@ def audit_work(
             )
         )
         issues = rows("SELECT letter_id, id, state, reference FROM letter_issue")
-        messages = rows("SELECT id, key, state FROM message")
+        messages = rows("SELECT id, key, state, last_error FROM message")
     sent = set(work.sent.values())
     placed = [(key, row_id) for round_id, _, key, row_id in answers if round_id in {coalition.vote, *sent}]
     lost += [f"round {round_id}" for _letter, round_id in set(work.sent.items()) - set(rounds)]
@@ -372,7 +372,9 @@ def audit_work(
     by_key = dict(placed)
     lost += [f"sign-off {row_id}" for key, row_id in work.signed.items() if by_key.get(key) != row_id]
     lost += [
-        f"message {key}: {state}" for row_id, key, state in messages if state != "sent" or not arrived[row_id]
+        f"message {key}: {state} ({error})"
+        for row_id, key, state, error in messages
+        if state != "sent" or not arrived[row_id]
     ]
     duplicated += [
         f"message {row_id} without a row" for row_id in arrived.keys() - {row[0] for row in messages}
