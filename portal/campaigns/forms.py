@@ -106,7 +106,7 @@ class CampaignForm(LetterOptionsForm):
     def values(self) -> dict[str, Any]:
         """Return the keyword arguments for `create_campaign` and `update_campaign`."""
 
-        def both(name: str) -> dict[str, str]:
+        def by_language(name: str) -> dict[str, str]:
             texts = {code: (self[f"{name}_{code}"].data or "").strip() for code in ("en", "ja")}
             return {code: text for code, text in texts.items() if text}
 
@@ -114,17 +114,18 @@ class CampaignForm(LetterOptionsForm):
         lists = {key: self[key].data.splitlines() for key in ("recipients", "cc") if self[key].raw_data}
         is_set = self.has_options.raw_data or self.collects_works.raw_data
         addressee = {
-            "names": both("addressee") or {"en": ""},  # A blank name is an error; no name is a statement.
-            "office": both("office") or None,
-            "person": both("person") or None,
+            "names": by_language("addressee")
+            or {"en": ""},  # A blank name is an error; no name is a statement.
+            "office": by_language("office") or None,
+            "person": by_language("person") or None,
             "address": {"en": lines},
             "email": (self.email.data or "").strip() or None,
             **lists,
         }
         return {
             **({"collects_works": bool(self.collects_works.data)} if is_set else {}),
-            "title": both("title"),
-            "summary": both("summary"),
+            "title": by_language("title"),
+            "summary": by_language("summary"),
             "addressee": remove_recipients(addressee) if self.statement.data else addressee,
             "order_rule": self.order_rule.data,
             "letter_options": self.get_letter_options(),

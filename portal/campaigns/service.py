@@ -1,12 +1,10 @@
-"""Create and query campaigns, manage their participants and advance their stage."""
+"""Create, edit and query campaigns, and advance their stage. Re-exports `participation`."""
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from itertools import chain
 from typing import Any, Final
 
 import sqlalchemy as sa
@@ -21,13 +19,27 @@ from portal.campaigns.letter_options import (
     parse_letter_options,
 )
 from portal.campaigns.models import (
-    PARTICIPATION_TRANSITIONS,
     STAGE_TRANSITIONS,
     Campaign,
     Participation,
-    ParticipationState,
     Stage,
     StageMove,
+)
+from portal.campaigns.participation import (
+    Participant,
+    answer_invitation,
+    count_participants,
+    end_participation,
+    ensure_joined,
+    get_joined_campaign_ids,
+    get_participant,
+    has_joined,
+    invite_members,
+    joined_condition,
+    list_participants,
+    may_answer_invitation,
+    require_joined,
+    select_participants,
 )
 from portal.campaigns.recipients import (
     get_recipient_lists,
@@ -40,16 +52,14 @@ from portal.campaigns.signing_rounds import has_live_round
 from portal.campaigns.works_setting import NO_WORKS_MESSAGE, check_setting_can_change, require_collects_works
 from portal.core import normalization
 from portal.core.actor import Actor, require_permission, system_actor
-from portal.core.digest import digest_bytes, digest_of
-from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
+from portal.core.digest import digest_of
+from portal.core.errors import FieldError, NotFound, ValidationError
 from portal.core.i18n.messages import LazyMessage, msg
 from portal.core.ids import new_id
-from portal.core.permissions import Permission, Role
+from portal.core.permissions import Permission
 from portal.core.state_machine import transition
 from portal.core.statements import is_statement
-from portal.members import service as members
 from portal.members.names import OrderRule
-from portal.notifications import outbox
 
 __all__ = [
     "NO_WORKS_MESSAGE",
@@ -60,9 +70,10 @@ __all__ = [
     "SignatoryStyle",
     "Stage",
     "answer_invitation",
-    "count_participants_by_state",
+    "count_participants",
     "create_campaign",
     "end_participation",
+    "ensure_joined",
     "get_campaign",
     "get_joined_campaign_ids",
     "get_participant",
@@ -70,10 +81,12 @@ __all__ = [
     "has_joined",
     "invite_members",
     "is_strict",
+    "joined_condition",
     "list_campaigns",
     "list_participants",
     "list_recipient_errors",
     "list_stage_history",
+    "load_campaign",
     "lock_campaign",
     "may_answer_invitation",
     "move_stage",
@@ -82,11 +95,14 @@ __all__ = [
     "require_collects_works",
     "require_joined",
     "search_campaigns",
+    "select_participants",
     "set_letter_options",
     "update_campaign",
 ]
 
 Text = Mapping[str, str]
+
+_ORDER_RULE_ERROR: Final = FieldError("order_rule", msg("Select the order in which signatories are listed."))
 
 STAGE_LABELS: dict[Stage, LazyMessage] = {
     Stage.outreach: msg("Private outreach"),
@@ -122,17 +138,6 @@ class CampaignView:
     def is_statement(self) -> bool:
         """Whether the campaign's letters have no recipient."""
         return is_statement(self.addressee)
-
-
-@dataclass(frozen=True)
-class Participant:
-    """A member's participation in a campaign. Times are UTC."""
-
-    member_id: str
-    state: ParticipationState
-    invited_at: datetime
-    answered_at: datetime | None
-    reason: str | None
 
 
 @dataclass(frozen=True)
@@ -246,9 +251,7 @@ def set_letter_options(
     stored = _to_stored_options(options, _get_issuers(row) if issuers is None else issuers)
     order_rule = order_rule or row.order_rule
     if order_rule not in set(OrderRule):
-        raise ValidationError(
-            [FieldError("order_rule", msg("Select the order in which signatories are listed."))]
-        )
+        raise ValidationError([_ORDER_RULE_ERROR])
     if (stored, order_rule) != (row.letter_options or {}, row.order_rule):
         row.letter_options, row.order_rule = stored, order_rule
         log.append(session, act, "campaigns:campaign:edited", row.id, {"content": _digest_content(row)})
@@ -288,110 +291,6 @@ def list_stage_history(session: Session, act: Actor, *, campaign_id: str) -> tup
     reached = {move.stage: StageHistoryEntry(move.stage, move.at, move.reason) for move in moves}
     reached[Stage.outreach] = StageHistoryEntry(Stage.outreach, campaign.created_at)
     return tuple(reached.get(stage, StageHistoryEntry(stage)) for stage in Stage)
-
-
-# --- Participation ---
-
-
-def invite_members(
-    session: Session, act: Actor, *, campaign_id: str, member_ids: Iterable[str], notify: bool = True
-) -> int:
-    """Invite members, skipping those already invited, and return the number of new invitations.
-
-    Without *notify*, their users get no email, because the caller sends its own. Raise `NotFound` if a member
-    does not exist.
-    """
-    require_permission(act, Permission.campaign_invite)
-    campaign = db.lock_row(session, Campaign, campaign_id)
-    invited_ids = set(
-        session.scalars(sa.select(Participation.member_id).where(Participation.campaign_id == campaign_id))
-    )
-    new = [member_id for member_id in dict.fromkeys(member_ids) if member_id not in invited_ids]
-    if len(members.load_members(session, new)) < len(new):
-        raise NotFound
-    for member_id in new:
-        session.add(
-            Participation(
-                campaign_id=campaign_id,
-                member_id=member_id,
-                state=ParticipationState.invited,
-                invited_at=act.at,
-            )
-        )
-        log.append(session, act, "campaigns:participation:invited", campaign_id, {"member": member_id})
-    session.flush()
-    for seat in chain.from_iterable(
-        members.get_active_seats_by_member(session, new if notify else ()).values()
-    ):
-        outbox.enqueue_message(
-            session,
-            act,
-            key=f"campaigns/invited:{campaign_id}:{seat.id}",
-            to=seat.email,
-            language=seat.language,
-            template="campaigns/invited",
-            context={
-                "member": dict(seat.member_names or {}),
-                "title": dict(campaign.title),
-                "campaign_id": campaign_id,
-                "reader": seat.person_name,
-                "collects_works": campaign.collects_works,
-            },
-        )
-    return len(new)
-
-
-def answer_invitation(
-    session: Session, act: Actor, *, campaign_id: str, member_id: str, join: bool, reason: str = ""
-) -> Participant:
-    """Join or decline the campaign for a member. Raises `NotFound` if it was not invited."""
-    require_permission(act, Permission.campaign_answer, member_id=member_id)
-    row = db.lock_row(session, Participation, (campaign_id, member_id))
-    new = ParticipationState.joined if join else ParticipationState.declined
-    if row.state == new:
-        return _to_participant(row)
-    row.state = transition(PARTICIPATION_TRANSITIONS, row.state, new, msg("Your company’s participation"))
-    row.answered_at, row.reason = act.at, (reason.strip() or None)
-    log.append(
-        session,
-        act,
-        f"campaigns:participation:{new.value}",
-        campaign_id,
-        {"member": member_id, "reason": digest_bytes(row.reason.encode()) if row.reason else None},
-    )
-    return _to_participant(row)
-
-
-def ensure_joined(session: Session, act: Actor, campaign_id: str, member_id: str) -> None:
-    """Make a member that was invited or had declined a participant. The caller must check access."""
-    pending = {ParticipationState.invited, ParticipationState.declined}
-    if get_participant(session, campaign_id, member_id).state not in pending:
-        return
-    row = db.lock_row(session, Participation, (campaign_id, member_id))
-    if row.state in pending:
-        row.state, row.answered_at, row.reason = ParticipationState.joined, act.at, None
-        session.flush()
-        log.append(
-            session, act, "campaigns:participation:joined", campaign_id, {"member": member_id, "reason": None}
-        )
-
-
-def end_participation(
-    session: Session, act: Actor, *, campaign_id: str, member_id: str, reason: str = ""
-) -> Participant:
-    """Record that a member has left the campaign.
-
-    This does not check for votes that prevent leaving. Call `portal.signoffs.service.leave_campaign`, which
-    does.
-    """
-    require_permission(act, Permission.campaign_leave, member_id=member_id)
-    row = db.lock_row(session, Participation, (campaign_id, member_id))
-    row.state = transition(
-        PARTICIPATION_TRANSITIONS, row.state, ParticipationState.left, msg("Your company’s participation")
-    )
-    row.answered_at, row.reason = act.at, (reason.strip() or None)
-    log.append(session, act, "campaigns:participation:left", campaign_id, {"member": member_id})
-    return _to_participant(row)
 
 
 # --- Queries ---
@@ -451,112 +350,9 @@ def search_campaigns(
     return tuple((_to_campaign_view(row), row.search_key) for row in session.scalars(query))
 
 
-def get_joined_campaign_ids(session: Session, member_id: str) -> frozenset[str]:
-    """Return the ids of the campaigns that a member currently takes part in."""
-    query = sa.select(Participation.campaign_id).where(
-        Participation.member_id == member_id, Participation.state == ParticipationState.joined
-    )
-    return frozenset(session.scalars(query))
-
-
-@db.cached_query
-def list_participants(session: Session, campaign_id: str) -> tuple[Participant, ...]:
-    """Return all invited members, in order of invitation.
-
-    The caller must check access: members may not see each other.
-    """
-    return tuple(_to_participant(row) for row in _query_participations(session, campaign_id))
-
-
-def select_participants(campaign_id: str) -> sa.Subquery:
-    """Return a subquery of the invited members, for joins. The caller must check access."""
-    columns = (
-        Participation.member_id,
-        Participation.state,
-        Participation.invited_at,
-        Participation.answered_at,
-    )
-    return sa.select(*columns).where(Participation.campaign_id == campaign_id).subquery()
-
-
-def _select_participations(campaign_id: str) -> sa.Select[Participation]:
-    query = sa.select(Participation).where(Participation.campaign_id == campaign_id)
-    return query.order_by(Participation.invited_at, Participation.member_id)
-
-
-_query_participations: Final = db.prepared_query(_select_participations)
-
-
-@db.cached_query
-def list_participants_page(
-    session: Session, campaign_id: str, first: int, most: int
-) -> tuple[Participant, ...]:
-    """Return up to *most* of `list_participants`, starting at the zero-based offset *first*."""
-    return tuple(
-        _to_participant(row)
-        for row in session.scalars(_select_participations(campaign_id).offset(first).limit(most))
-    )
-
-
-@db.cached_query
-def count_participants(session: Session, campaign_id: str) -> int:
-    """Return the number of invited members. The caller must check access."""
-    return session.scalar(sa.select(sa.func.count()).where(Participation.campaign_id == campaign_id)) or 0
-
-
-def filter_joined_members(session: Session, campaign_id: str, member_ids: Iterable[str]) -> frozenset[str]:
-    """Return those of *member_ids* that currently take part. The caller must check access."""
-    rows = _query_participations_of(session, campaign_id, tuple(member_ids))
-    return frozenset(row.member_id for row in rows if row.state is ParticipationState.joined)
-
-
-@db.prepared_query
-def _query_participations_of(campaign_id: str, member_ids: tuple[str, ...]) -> sa.Select[Participation]:
-    return _select_participations(campaign_id).where(Participation.member_id.in_(member_ids))
-
-
-def joined_condition(campaign_id: Any, member_id: Any) -> sa.ColumnElement[bool]:
-    """Return an SQL condition that a member currently takes part. The arguments are columns or values."""
-    return sa.exists().where(
-        Participation.campaign_id == campaign_id,
-        Participation.member_id == member_id,
-        Participation.state == ParticipationState.joined,
-    )
-
-
-def get_participant(session: Session, campaign_id: str, member_id: str) -> Participant:
-    """Return a member's participation. Raises `NotFound` if it was not invited."""
-    row = db.get_row(session, Participation, campaign_id, member_id)
-    if row is None:
-        raise NotFound
-    return _to_participant(row)
-
-
-def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
-    """Raise `NotFound` if the member was not invited, or `Conflict` if it does not take part."""
-    if get_participant(session, campaign_id, member_id).state is not ParticipationState.joined:
-        raise Conflict(
-            msg("Your company is not taking part in this letter. Open the invitation to take part.")
-        )
-
-
-def has_joined(session: Session, campaign_id: str, member_id: str | None) -> bool:
-    """Return True if the member currently takes part. *member_id* may be None."""
-    row = db.get_row(session, Participation, campaign_id, member_id) if member_id else None
-    return row is not None and row.state is ParticipationState.joined
-
-
-def count_participants_by_state(session: Session, campaign_ids: Iterable[str]) -> dict[str, Counter[str]]:
-    """Return the number of members in each participation state, by campaign id."""
-    result: dict[str, Counter[str]] = {campaign_id: Counter() for campaign_id in campaign_ids}
-    rows = session.execute(
-        sa.select(Participation.campaign_id, Participation.state, sa.func.count())
-        .where(Participation.campaign_id.in_(result))
-        .group_by(Participation.campaign_id, Participation.state)
-    )
-    for campaign_id, state, number in rows:
-        result[campaign_id][state.value] = number
-    return result
+def lock_campaign(session: Session, campaign_id: str) -> None:
+    """Lock the campaign until the transaction ends, to serialize numbering within it."""
+    db.lock_row(session, Campaign, campaign_id)
 
 
 # --- Helpers ---
@@ -570,7 +366,7 @@ def _validate_campaign(title: Text, addressee: Mapping[str, Any], order_rule: st
         problems.append(FieldError("addressee_en", msg("Enter the recipient’s name.")))
     problems += list_addressee_errors(addressee) + list_recipient_errors(addressee)
     if order_rule not in set(OrderRule):
-        problems.append(FieldError("order_rule", msg("Select the order in which signatories are listed.")))
+        problems.append(_ORDER_RULE_ERROR)
     if problems:
         raise ValidationError(problems)
 
@@ -613,17 +409,3 @@ def _to_campaign_view(row: Campaign) -> CampaignView:
         load_letter_options(row.letter_options),
         _get_issuers(row),
     )
-
-
-def _to_participant(row: Participation) -> Participant:
-    return Participant(row.member_id, row.state, row.invited_at, row.answered_at, row.reason)
-
-
-def may_answer_invitation(act: Actor) -> bool:
-    """Return True if the actor's role allows joining or declining for its member."""
-    return bool(act.roles & {Role.manager, Role.signatory})
-
-
-def lock_campaign(session: Session, campaign_id: str) -> None:
-    """Lock the campaign until the transaction ends, to serialize numbering within it."""
-    db.lock_row(session, Campaign, campaign_id)

@@ -110,7 +110,7 @@ def show(campaign_id: str) -> ResponseReturnValue:
     return render_template(
         "campaigns/show.html",
         campaign=campaign,
-        own=db.fetch(service.get_participant, campaign_id, act.member_id or ""),
+        own=db.fetch(service.get_participant, campaign_id, act.member_id),
         may_answer=service.may_answer_invitation(act),
         form=InvitationResponseForm(),
         leave_form=LeaveForm(),
@@ -165,11 +165,7 @@ def invite(campaign_id: str) -> ResponseReturnValue:
     if request.method == "GET":
         form.members.data = [member.id for member in candidates]
     if form.validate_on_submit():
-        number = db.run(service.invite_members, act, campaign_id=campaign_id, member_ids=form.members.data)
-        sentence = msg_plural(
-            "%(n)s member invited to take part.", "%(n)s members invited to take part.", number
-        )
-        return flash_and_redirect(sentence, "desk.status", campaign_id=campaign_id)
+        return _invite_members(campaign_id, form.members.data)
     page = render_template("campaigns/invite.html", campaign=campaign, form=form, candidates=candidates)
     return page, form.status_code
 
@@ -185,17 +181,18 @@ def ask() -> ResponseReturnValue:
         (campaign.id, select_translation(campaign.title)) for campaign in db.read(service.list_campaigns, act)
     ]
     if chosen and form.validate_on_submit():
-        campaign_id = form.campaign.data
-        number = db.run(service.invite_members, act, campaign_id=campaign_id, member_ids=list(chosen))
-        sentence = msg_plural(
-            "%(n)s member invited to take part.", "%(n)s members invited to take part.", number
-        )
-        return flash_and_redirect(sentence, "desk.status", campaign_id=campaign_id)
+        return _invite_members(form.campaign.data, list(chosen))
     names = [
         member.names for member in member_names.sort_members(chosen.values(), member_names.OrderRule.gojuon)
     ]
     page = render_template("campaigns/ask.html", form=form, chosen=chosen, names=names)
     return page, form.status_code
+
+
+def _invite_members(campaign_id: str, member_ids: list[str]) -> ResponseReturnValue:
+    count = db.run(service.invite_members, current_actor(), campaign_id=campaign_id, member_ids=member_ids)
+    message = msg_plural("%(n)s member invited to take part.", "%(n)s members invited to take part.", count)
+    return flash_and_redirect(message, "desk.status", campaign_id=campaign_id)
 
 
 @route(bp, "/campaigns/<campaign_id>/answer", Permission.campaign_answer, methods=("POST",))
@@ -213,8 +210,8 @@ def answer(campaign_id: str) -> ResponseReturnValue:
         join=join,
         reason=form.reason.data or "",
     )
-    sentence = msg("Your company is taking part.") if join else msg("Your company is not taking part.")
-    return flash_and_redirect(sentence, "desk.campaign", campaign_id=campaign_id)
+    message = msg("Your company is taking part.") if join else msg("Your company is not taking part.")
+    return flash_and_redirect(message, "desk.campaign", campaign_id=campaign_id)
 
 
 def _to_form_data(campaign: service.CampaignView) -> dict[str, Any]:

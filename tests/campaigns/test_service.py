@@ -7,6 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal._deprecated.campaigns import count_participants_by_state
 from portal.campaigns import service as campaigns
 from portal.campaigns.models import PARTICIPATION_TRANSITIONS, STAGE_TRANSITIONS, ParticipationState, Stage
 from portal.core.actor import Actor
@@ -128,7 +129,7 @@ def test_invited_members_join_decline_and_leave_and_each_step_is_logged(actors):
     assert left.state == "left"
     with pytest.raises(Conflict):
         answer(actors, campaign, actors.other_member)
-    assert db.read(lambda s, _a: campaigns.count_participants_by_state(s, [campaign.id]), actors.staff)[
+    assert db.read(lambda s, _a: count_participants_by_state(s, [campaign.id]), actors.staff)[
         campaign.id
     ] == {
         "joined": 1,

@@ -3,7 +3,7 @@
 from flask import Blueprint
 
 from portal import db
-from portal.campaigns.letter_numbering import is_numbered
+from portal.campaigns.signing_rounds import is_numbered
 from portal.drafting.composition.composer import format_deadline
 from portal.drafting.text.blocks import nest_blocks, split_at_coalition, split_at_signature, split_head
 from portal.drafting.text.document import section_from_json

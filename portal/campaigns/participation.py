@@ -1,0 +1,227 @@
+"""Invite members to a campaign, record their answers and look up who takes part."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from itertools import chain
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from portal import db
+from portal.audit import log
+from portal.campaigns.models import (
+    PARTICIPATION_TRANSITIONS,
+    Campaign,
+    Participation,
+    ParticipationState,
+)
+from portal.core.actor import Actor, require_permission
+from portal.core.digest import digest_bytes
+from portal.core.errors import Conflict, NotFound
+from portal.core.i18n.messages import msg
+from portal.core.permissions import Permission, Role
+from portal.core.state_machine import transition
+from portal.members import service as members
+from portal.notifications import outbox
+
+
+@dataclass(frozen=True)
+class Participant:
+    """A member's participation in a campaign. Times are UTC."""
+
+    member_id: str
+    state: ParticipationState
+    invited_at: datetime
+    answered_at: datetime | None
+    reason: str | None
+
+
+def invite_members(
+    session: Session, act: Actor, *, campaign_id: str, member_ids: Iterable[str], notify: bool = True
+) -> int:
+    """Invite members, skipping those already invited, and return the number of new invitations.
+
+    Without *notify*, their users get no email, because the caller sends its own. Raise `NotFound` if a member
+    does not exist.
+    """
+    require_permission(act, Permission.campaign_invite)
+    campaign = db.lock_row(session, Campaign, campaign_id)
+    invited_ids = set(
+        session.scalars(sa.select(Participation.member_id).where(Participation.campaign_id == campaign_id))
+    )
+    new_ids = [member_id for member_id in dict.fromkeys(member_ids) if member_id not in invited_ids]
+    if len(members.load_members(session, new_ids)) < len(new_ids):
+        raise NotFound
+    for member_id in new_ids:
+        session.add(
+            Participation(
+                campaign_id=campaign_id,
+                member_id=member_id,
+                state=ParticipationState.invited,
+                invited_at=act.at,
+            )
+        )
+        log.append(session, act, "campaigns:participation:invited", campaign_id, {"member": member_id})
+    session.flush()
+    if notify:
+        _email_invitations(session, act, campaign, new_ids)
+    return len(new_ids)
+
+
+def _email_invitations(session: Session, act: Actor, campaign: Campaign, member_ids: Sequence[str]) -> None:
+    for seat in chain.from_iterable(members.get_active_seats_by_member(session, member_ids).values()):
+        outbox.enqueue_message(
+            session,
+            act,
+            key=f"campaigns/invited:{campaign.id}:{seat.id}",
+            to=seat.email,
+            language=seat.language,
+            template="campaigns/invited",
+            context={
+                "member": dict(seat.member_names or {}),
+                "title": dict(campaign.title),
+                "campaign_id": campaign.id,
+                "reader": seat.person_name,
+                "collects_works": campaign.collects_works,
+            },
+        )
+
+
+def answer_invitation(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, join: bool, reason: str = ""
+) -> Participant:
+    """Join or decline the campaign for a member. Raises `NotFound` if it was not invited."""
+    require_permission(act, Permission.campaign_answer, member_id=member_id)
+    row = db.lock_row(session, Participation, (campaign_id, member_id))
+    state = ParticipationState.joined if join else ParticipationState.declined
+    if row.state == state:
+        return _to_participant(row)
+    row.state = transition(PARTICIPATION_TRANSITIONS, row.state, state, msg("Your company’s participation"))
+    row.answered_at, row.reason = act.at, (reason.strip() or None)
+    log.append(
+        session,
+        act,
+        f"campaigns:participation:{state.value}",
+        campaign_id,
+        {"member": member_id, "reason": digest_bytes(row.reason.encode()) if row.reason else None},
+    )
+    return _to_participant(row)
+
+
+def ensure_joined(session: Session, act: Actor, campaign_id: str, member_id: str) -> None:
+    """Make a member that was invited or had declined a participant. The caller must check access."""
+    pending = {ParticipationState.invited, ParticipationState.declined}
+    if get_participant(session, campaign_id, member_id).state not in pending:
+        return
+    row = db.lock_row(session, Participation, (campaign_id, member_id))
+    if row.state in pending:
+        row.state, row.answered_at, row.reason = ParticipationState.joined, act.at, None
+        session.flush()
+        log.append(
+            session, act, "campaigns:participation:joined", campaign_id, {"member": member_id, "reason": None}
+        )
+
+
+def end_participation(
+    session: Session, act: Actor, *, campaign_id: str, member_id: str, reason: str = ""
+) -> Participant:
+    """Record that a member has left the campaign.
+
+    This does not check for votes that prevent leaving. Call `portal.signoffs.service.leave_campaign`, which
+    does.
+    """
+    require_permission(act, Permission.campaign_leave, member_id=member_id)
+    row = db.lock_row(session, Participation, (campaign_id, member_id))
+    row.state = transition(
+        PARTICIPATION_TRANSITIONS, row.state, ParticipationState.left, msg("Your company’s participation")
+    )
+    row.answered_at, row.reason = act.at, (reason.strip() or None)
+    log.append(session, act, "campaigns:participation:left", campaign_id, {"member": member_id})
+    return _to_participant(row)
+
+
+# --- Queries ---
+
+
+def may_answer_invitation(act: Actor) -> bool:
+    """Return True if the actor's role allows joining or declining for its member."""
+    return bool(act.roles & {Role.manager, Role.signatory})
+
+
+def get_participant(session: Session, campaign_id: str, member_id: str) -> Participant:
+    """Return a member's participation. Raises `NotFound` if it was not invited."""
+    row = db.get_row(session, Participation, campaign_id, member_id)
+    if row is None:
+        raise NotFound
+    return _to_participant(row)
+
+
+def has_joined(session: Session, campaign_id: str, member_id: str | None) -> bool:
+    """Return True if the member currently takes part. *member_id* may be None."""
+    row = db.get_row(session, Participation, campaign_id, member_id) if member_id else None
+    return row is not None and row.state is ParticipationState.joined
+
+
+def require_joined(session: Session, campaign_id: str, member_id: str) -> None:
+    """Raise `NotFound` if the member was not invited, or `Conflict` if it does not take part."""
+    if get_participant(session, campaign_id, member_id).state is not ParticipationState.joined:
+        raise Conflict(
+            msg("Your company is not taking part in this letter. Open the invitation to take part.")
+        )
+
+
+def get_joined_campaign_ids(session: Session, member_id: str) -> frozenset[str]:
+    """Return the ids of the campaigns that a member currently takes part in."""
+    query = sa.select(Participation.campaign_id).where(
+        Participation.member_id == member_id, Participation.state == ParticipationState.joined
+    )
+    return frozenset(session.scalars(query))
+
+
+@db.cached_query
+def list_participants(session: Session, campaign_id: str) -> tuple[Participant, ...]:
+    """Return all invited members, in order of invitation.
+
+    The caller must check access: members may not see each other.
+    """
+    return tuple(_to_participant(row) for row in _query_participations(session, campaign_id))
+
+
+@db.prepared_query
+def _query_participations(campaign_id: str) -> sa.Select[Participation]:
+    query = sa.select(Participation).where(Participation.campaign_id == campaign_id)
+    return query.order_by(Participation.invited_at, Participation.member_id)
+
+
+@db.cached_query
+def count_participants(session: Session, campaign_id: str) -> int:
+    """Return the number of invited members. The caller must check access."""
+    return session.scalar(sa.select(sa.func.count()).where(Participation.campaign_id == campaign_id)) or 0
+
+
+def select_participants(campaign_id: str) -> sa.Subquery:
+    """Return a subquery of the invited members, for joins. The caller must check access."""
+    columns = (
+        Participation.member_id,
+        Participation.state,
+        Participation.invited_at,
+        Participation.answered_at,
+    )
+    return sa.select(*columns).where(Participation.campaign_id == campaign_id).subquery()
+
+
+def joined_condition(campaign_id: Any, member_id: Any) -> sa.ColumnElement[bool]:
+    """Return an SQL condition that a member currently takes part. The arguments are columns or values."""
+    return sa.exists().where(
+        Participation.campaign_id == campaign_id,
+        Participation.member_id == member_id,
+        Participation.state == ParticipationState.joined,
+    )
+
+
+def _to_participant(row: Participation) -> Participant:
+    return Participant(row.member_id, row.state, row.invited_at, row.answered_at, row.reason)
