@@ -117,49 +117,65 @@ def send_for_signature(
         _ask_companies(session, act, running, review.new_signers, member_ids, message=message, about=about)
         delete_signers(session, letter_id)
         return running
-    campaign_id = review.letter.campaign_id
     campaigns.invite_members(
-        session, act, campaign_id=campaign_id, member_ids=member_ids.values(), notify=False
+        session, act, campaign_id=review.letter.campaign_id, member_ids=member_ids.values(), notify=False
     )
     _update_campaign(session, act, review, strict=strict)
     _set_options(session, act, review, letter_options, order_rule, _bind_issuers(review, issuers, member_ids))
-    was_asked = _list_asked(session, review)
     _publish(session, act, review, note, notify=False)
-    other_ids = [line.member_id for line in review.members_without_signer]
-    view = signoffs.open_round(
+    terms = signoffs.RoundTerms(deadline, visibility, officers_needed)
+    view = _open_round(
         session,
         act,
-        letter_id=letter_id,
-        rule=bind_members(parse_rule(rule), member_ids | {other: other for other in other_ids}),
-        deadline=deadline,
-        visibility=visibility,
-        officers_needed=officers_needed,
+        review,
+        member_ids,
+        rule=rule,
+        terms=terms,
         seal=seal,
-        include_invited=True,
-        also=member_ids.values(),
-        only=member_ids.values() if review.letter.supplements and signers else None,
-        notify=False,
         accept_typed_signatories=accept_typed_signatories,
     )
-    invitees = [_to_invitee(view.subject, member_ids[match.key], match.signer) for match in review.matches]
-    requests.request_signatures(
-        session, act, round_id=view.id, invitees=invitees, message=message, about=about
-    )
-    _notify_others(session, act, view, set(other_ids), was_asked, note)
+    _request_signatures(session, act, view, review.matches, member_ids, message=message, about=about)
+    _notify_others(session, act, review, view, note)
     delete_signers(session, letter_id)
     return view
 
 
-def _notify_others(
+def _open_round(
     session: Session,
     act: Actor,
-    view: signoffs.RoundView,
-    member_ids: set[str],
-    was_asked: set[str],
-    note: str,
-) -> None:
-    """Email the members on the roll that have no named signer. Those asked before are told what changed."""
-    for context, ids in (({"note": note}, was_asked & member_ids), ({}, member_ids - was_asked)):
+    review: Review,
+    member_ids: Mapping[str, str],
+    *,
+    rule: Rule,
+    terms: signoffs.RoundTerms,
+    seal: SealFacts | None,
+    accept_typed_signatories: bool,
+) -> signoffs.RoundView:
+    """Open the reviewed round without emailing anyone. *member_ids* are the signers', by `Match.key`."""
+    other_ids = {line.member_id: line.member_id for line in review.members_without_signer}
+    return signoffs.open_round(
+        session,
+        act,
+        letter_id=review.letter.id,
+        rule=bind_members(parse_rule(rule), {**member_ids, **other_ids}),
+        deadline=terms.deadline,
+        visibility=terms.visibility,
+        officers_needed=terms.officers_needed,
+        seal=seal,
+        include_invited=True,
+        also=member_ids.values(),
+        only=member_ids.values() if review.letter.supplements and review.matches else None,
+        notify=False,
+        accept_typed_signatories=accept_typed_signatories,
+    )
+
+
+def _notify_others(session: Session, act: Actor, review: Review, view: signoffs.RoundView, note: str) -> None:
+    """Email the members on the roll that have no named signer. Those in the replaced round get *note*."""
+    other_ids = {line.member_id for line in review.members_without_signer}
+    replaced_roll = signoffs.get_roll(session, review.open_round.id) if review.open_round else ()
+    replaced_ids = {line.member_id for line in replaced_roll}
+    for context, ids in (({"note": note}, other_ids & replaced_ids), ({}, other_ids - replaced_ids)):
         emails.notify_members(
             session, act, template="signoffs/opened", round_=view, member_ids=ids, context=context
         )
@@ -283,15 +299,28 @@ def _ask_companies(
     about: str,
 ) -> list[signoffs.RollLine]:
     """Add the companies to an open round and ask their signers to sign."""
-    invitees = [_to_invitee(view.subject, member_ids[match.key], match.signer) for match in matches]
     lines = [
-        signoffs.add_to_roll(session, act, round_id=view.id, member_id=invitee.member_id, notify=False)
-        for invitee in invitees
+        signoffs.add_to_roll(session, act, round_id=view.id, member_id=member_ids[match.key], notify=False)
+        for match in matches
     ]
+    _request_signatures(session, act, view, matches, member_ids, message=message, about=about)
+    return lines
+
+
+def _request_signatures(
+    session: Session,
+    act: Actor,
+    view: signoffs.RoundView,
+    matches: Sequence[Match],
+    member_ids: Mapping[str, str],
+    *,
+    message: str,
+    about: str,
+) -> None:
+    invitees = [_to_invitee(view.subject, member_ids[match.key], match.signer) for match in matches]
     requests.request_signatures(
         session, act, round_id=view.id, invitees=invitees, message=message, about=about
     )
-    return lines
 
 
 def _lock_registry(session: Session) -> None:
@@ -324,9 +353,10 @@ def _is_repeat(
     session: Session, act: Actor, view: signoffs.RoundView, matches: Sequence[Match], deadline: datetime
 ) -> bool:
     """Return True if the round has this deadline and has already asked each of these signers."""
-    asked = requests.list_requests(session, act, round_id=view.id)
+    sent_requests = requests.list_requests(session, act, round_id=view.id)
     return view.deadline == deadline and all(
-        match.key in asked and address_key(asked[match.key].email) == address_key(match.signer.email)
+        match.key in sent_requests
+        and address_key(sent_requests[match.key].email) == address_key(match.signer.email)
         for match in matches
     )
 
@@ -408,12 +438,6 @@ def _publish(session: Session, act: Actor, review: Review, note: str, *, notify:
         session, act, letter_id=letter_id, versions=versions, note=note, notify=notify, notify_signers=False
     )
     _close_due_rounds(session, act, letter_id, notify=notify)
-
-
-def _list_asked(session: Session, review: Review) -> set[str]:
-    """Return the ids of the members in the vote that sending would replace."""
-    roll = signoffs.get_roll(session, review.open_round.id) if review.open_round else ()
-    return {line.member_id for line in roll}
 
 
 def _to_invitee(languages: Iterable[str], member_id: str, signer: Signer) -> Invitee:

@@ -102,12 +102,8 @@ def record_offline_answer(
     """
     require_permission(act, Permission.answer_record)
     row = db.lock_row(session, Round, round_id)
-    line = session.get(RollEntry, (round_id, member_id))
-    if line is None or line.kind == SUPPORTER_KIND:
-        raise NotFound(msg("This company was not asked to sign this letter."))
-    existing = session.scalar(
-        sa.select(OfflineAnswer).where(OfflineAnswer.round_id == round_id, OfflineAnswer.key == key)
-    )
+    _require_on_roll(session, round_id, member_id)
+    existing = session.scalar(sa.select(OfflineAnswer).filter_by(round_id=round_id, key=key))
     if existing is not None:
         return to_offline_view(session, existing)
     _require_independent(session, act, member_id, heard.name)
@@ -140,11 +136,24 @@ def record_offline_answer(
         person_name=act.person_name,
         at=act.at,
     )
-    session.add(new)
+    return _submit_for_confirmation(session, act, view, new)
+
+
+def _require_on_roll(session: Session, round_id: str, member_id: str) -> None:
+    line = session.get(RollEntry, (round_id, member_id))
+    if line is None or line.kind == SUPPORTER_KIND:
+        raise NotFound(msg("This company was not asked to sign this letter."))
+
+
+def _submit_for_confirmation(
+    session: Session, act: Actor, view: RoundView, answer: OfflineAnswer
+) -> OfflineAnswerView:
+    """Store and log the answer, and email the staff who can confirm it."""
+    session.add(answer)
     session.flush()
-    log.append(session, act, "signoffs:answer:heard", new.id, {"round": round_id})
-    emails.request_offline_confirmation(session, act, round_=view, heard_id=new.id)
-    return to_offline_view(session, new)
+    log.append(session, act, "signoffs:answer:heard", answer.id, {"round": view.id})
+    emails.request_offline_confirmation(session, act, round_=view, heard_id=answer.id)
+    return to_offline_view(session, answer)
 
 
 def _require_recordable(

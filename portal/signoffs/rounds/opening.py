@@ -112,10 +112,7 @@ def open_round(
         else build_roll_lines(session, letter.campaign_id, sorted(only))
     )
     parsed_rule = parse_rule_for_roll(rule, lines)
-    if not 1 <= officers_needed <= MAX_OFFICERS:
-        raise ValidationError(
-            [FieldError("officers_needed", msg("The number of countersignatures must be between 1 and 20."))]
-        )
+    _validate_officer_count(officers_needed)
     terms = RoundTerms(deadline.astimezone(UTC), visibility, officers_needed)
     letter_frame = frame.build_frame(session, act, letter, lines)
     if seen is not None:
@@ -133,13 +130,26 @@ def open_round(
         session, act, letter, lines=lines, rule=parsed_rule, letter_frame=letter_frame, terms=terms
     )
     view = build_round_view(session, row)
-    log.append(session, act, "signoffs:round:opened", row.id, _build_log_payload(view, len(lines)))
+    _record_opening(session, act, view, [line.member_id for line in lines], notify=notify)
+    return view
+
+
+def _validate_officer_count(count: int) -> None:
+    if not 1 <= count <= MAX_OFFICERS:
+        raise ValidationError(
+            [FieldError("officers_needed", msg("The number of countersignatures must be between 1 and 20."))]
+        )
+
+
+def _record_opening(
+    session: Session, act: Actor, view: RoundView, member_ids: Sequence[str], *, notify: bool
+) -> None:
+    """Log the new round, lapse outdated sign-on requests, and ask earlier supporters to sign again."""
+    log.append(session, act, "signoffs:round:opened", view.id, _build_log_payload(view, len(member_ids)))
     lapse_requests(session, act, view)
     _carry_over_supporters(session, act, view)
     if notify:
-        member_ids = [line.member_id for line in lines]
         emails.notify_members(session, act, template="signoffs/opened", round_=view, member_ids=member_ids)
-    return view
 
 
 def _insert_round(
