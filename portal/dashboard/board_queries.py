@@ -1,4 +1,4 @@
-"""The SQL behind the campaign board: each member's facts from all features, as rows or as totals.
+"""The SQL behind the table of companies: each member's facts from all features.
 
 `portal.dashboard.progress` interprets the rows and checks access. *revision_id* and *round_id* are empty if
 the campaign has no revision or vote.
@@ -59,29 +59,6 @@ def query_rows(campaign_id: str, revision_id: str, round_id: str, ids: tuple[str
     """Select a row for each of these members, in any order."""
     facts = _select_facts(campaign_id, revision_id, round_id)
     return facts.where(facts.selected_columns.member_id.in_(ids))
-
-
-@db.prepared_query
-def query_groups(campaign_id: str, revision_id: str, round_id: str) -> sa.Executable:
-    """Count the members, works lists and works for each combination of category and progress."""
-    query = _select_facts(campaign_id, revision_id, round_id)
-    answer = [column.key for column in vote_groups.select_answer_columns(round_id)]
-    needed = (
-        query.selected_columns[key] for key in ("category", "state", "on_roll", "works", "read_at", *answer)
-    )
-    facts = db.fenced_subquery(query.with_only_columns(*needed)).c
-    shared = (
-        facts.category,
-        facts.state,
-        facts.on_roll,
-        facts.works.is_not(None).label("submitted"),
-        facts.read_at.is_not(None).label("has_read"),
-        *(facts[key] for key in answer),
-    )
-    rows = sa.select(facts.works, *shared).subquery()
-    size, *keys = rows.c
-    totals = sa.func.count().label("members"), sa.func.coalesce(sa.func.sum(size), 0).label("works")
-    return sa.select(*totals, *keys).group_by(*keys)
 
 
 @db.prepared_query

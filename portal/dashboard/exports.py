@@ -10,8 +10,9 @@ from typing import Any, Final
 from sqlalchemy.orm import Session
 
 from portal import db
+from portal.campaigns import service as campaigns
 from portal.core.actor import Actor, require_permission
-from portal.core.i18n.messages import msg, msg_plural
+from portal.core.i18n.messages import get_localized_text, msg, msg_plural
 from portal.core.permissions import Permission
 from portal.dashboard import progress
 from portal.dashboard.company_table import load_all_companies
@@ -134,9 +135,7 @@ def write_exhibits_csv(found: Iterable[evidence.ExhibitView]) -> bytes:
 def request_campaign_export(session: Session, act: Actor, *, campaign_id: str) -> str:
     """Enqueue a background task that exports all of a campaign's tables as a ZIP. Return the task's id."""
     require_permission(act, Permission.board_read)
-    board = progress.get_campaign_board(session, act, campaign_id)
-    title = board.campaign.title
-    name = title.get(act.language) or next((text for text in title.values() if text), "")
+    name = get_localized_text(campaigns.get_campaign(session, act, campaign_id).title, act.language)
     return tasks.enqueue_task(
         session,
         act,
@@ -155,7 +154,7 @@ def request_campaign_export(session: Session, act: Actor, *, campaign_id: str) -
 def make_campaign_export_handler(files: TempFileStore) -> TaskHandler:
     """Return the export task's handler. It uses the requester's rights and loads one works list at a time."""
 
-    def make(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
+    def export_tables(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
         paths = db.read(_collect_files, act, campaign_id=payload["campaign_id"])
         progress.step(1)
@@ -167,7 +166,7 @@ def make_campaign_export_handler(files: TempFileStore) -> TaskHandler:
         )
         return TaskResult(lambda _session, _act: summary, file)
 
-    return make
+    return export_tables
 
 
 def _collect_files(session: Session, act: Actor, *, campaign_id: str) -> dict[str, Callable[[], bytes]]:

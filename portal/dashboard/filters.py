@@ -142,20 +142,3 @@ def _matches_filter(selected: str, line: BoardRow, contact: LastContact) -> bool
         "declined": line.progress is MemberProgress.declined,
         "no_works": not line.submitted,
     }[selected]
-
-
-def list_progress_steps(line: BoardRow, *, with_works: bool = True) -> tuple[tuple[LazyMessage, str], ...]:
-    """Return a member's progress steps, each with its state: ``done``, ``part``, ``no`` or ``open``."""
-    part = dict.fromkeys((MemberProgress.waiting, MemberProgress.reserved, MemberProgress.abstained), "part")
-    answer = {MemberProgress.approved: "done", **part}
-    answered = "open" if line.answered_at is None else answer.get(line.progress, "no")
-    takes_part = {None: "open", True: "done", False: "no"}[line.takes_part]
-    # The sign-off page shows the text, so answering implies reading.
-    read = line.read_at is not None or line.answered_at is not None
-    return (
-        (msg("Invited"), "done"),
-        (msg("Taking part"), takes_part),
-        *([(msg("Works submitted"), "done" if line.submitted else "open")] if with_works else []),
-        (msg("Draft read"), "done" if read else "open"),
-        (msg("Answered"), answered),
-    )

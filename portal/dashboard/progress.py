@@ -97,7 +97,7 @@ class CampaignStatus:
     circulation: Circulation | None = field(default=None, kw_only=True)
     """Set while the letter is out for comments."""
     is_finished: bool = field(default=False, kw_only=True)
-    """Whether the round is still open but about to close by itself, so that an officer can countersign."""
+    """Whether the round is still open but about to close automatically, so that an officer can countersign."""
 
     @property
     def stage(self) -> LetterStage:
@@ -116,9 +116,9 @@ class CampaignStatus:
         """The number of signatures that the round's rule requires, or None if it does not count them."""
         if self.round is None or self.verdict is None:
             return None
-        whole = self.round.rule["condition"]
+        root = self.round.rule["condition"]
         conditions = zip(
-            whole["of"] if whole["kind"] == "all" else [whole], self.verdict.conditions, strict=True
+            root["of"] if root["kind"] == "all" else [root], self.verdict.conditions, strict=True
         )
         return max(
             (
@@ -246,7 +246,9 @@ def get_campaign_status(
         for letter in drafting.list_letters(session, act, campaign_id=campaign_id)
         if not letter.supplements
     ]
-    letter = _choose_letter(session, originals) or max(originals, key=lambda one: one.number, default=None)
+    letter = _choose_letter(session, originals) or max(
+        originals, key=lambda letter: letter.number, default=None
+    )
     status = get_letter_status(session, act, campaign, letter)
     return replace(status, asked=campaigns.count_participants(session, campaign_id)) if with_asked else status
 
@@ -272,7 +274,7 @@ def get_letter_status(
         verdict=verdict,
         issue=letters.find_letter_issue(session, letter.id) if letter and may_be_issued else None,
         asked=0,
-        claims=works.count_open_claims(session, campaign.id),
+        claims=works.count_open_claims(session, campaign.id) if campaign.collects_works else 0,
         objections_until=tally.get_objection_deadline(session, round_, act.at) if round_ else None,
         circulation=_find_circulation(session, letter, db.first_or_none(rounds)) if letter else None,
         is_finished=round_ is not None and has_all_answers and is_finished(session, round_, act.at),
@@ -285,25 +287,12 @@ def _find_circulation(
     """Return the open request for comments. Publishing a first draft to invited members is one too."""
     if letter.latest is None or letter.abandoned_at or letter.supplements or (last and last.leads_to_letter):
         return None
-    if found := find_circulation(session, letter.id, since=last.opened_at if last else letter.created_at):
-        return found
+    if circulation := find_circulation(
+        session, letter.id, since=last.opened_at if last else letter.created_at
+    ):
+        return circulation
     return (
         Circulation() if last is None and campaigns.count_participants(session, letter.campaign_id) else None
-    )
-
-
-def get_campaign_board(
-    session: Session, act: Actor, campaign_id: str, *, with_lines: bool = True
-) -> CampaignBoard:
-    """Return the data of the campaign board. Without *with_lines*, ``lines`` is left empty."""
-    status = get_campaign_status(session, act, campaign_id, with_asked=False)
-    groups = board_queries.query_groups(session, *_get_query_ids(status))
-    status = replace(status, asked=sum(group.members for group in groups))
-    return CampaignBoard(
-        **vars(status),
-        lines=load_board_rows(session, act, status) if with_lines else (),
-        sums=_sum_groups(groups, _get_answer_reader(session, act, status)),
-        approvals=tally.get_approval_timeline(session, status.round.id, act.at) if status.round else (),
     )
 
 
@@ -337,24 +326,21 @@ def _get_answer_reader(session: Session, act: Actor, status: CampaignStatus) -> 
     return tally.get_answer_reader(session, status.round.id, status.round.counted_at(act.at))
 
 
-def _get_progress(
-    facts: Any, reader: AnswerReader, *, submitted: bool, has_read: bool
-) -> tuple[MemberProgress, VoteChoice | None]:
-    """Return the progress of a member or group, and its vote if that counts or will count."""
+def _get_progress(facts: Any, reader: AnswerReader) -> tuple[MemberProgress, VoteChoice | None]:
+    """Return a member's progress, and its vote if that counts or will count."""
     if vote := reader.get_vote(facts):
         return _PROGRESS_BY_CHOICE[vote], vote
     if vote := reader.get_vote(facts, AnswerValidity.waits):
         return MemberProgress.waiting, vote
     if facts.state != "joined":
         return _PROGRESS_BY_STATE[facts.state], None
-    if has_read:
+    if facts.read_at is not None:
         return MemberProgress.read, None
-    return MemberProgress.works if submitted else MemberProgress.joined, None
+    return MemberProgress.joined if facts.works is None else MemberProgress.works, None
 
 
 def _build_row(facts: Any, reader: AnswerReader) -> BoardRow:
-    submitted = facts.works is not None
-    progress, vote = _get_progress(facts, reader, submitted=submitted, has_read=facts.read_at is not None)
+    progress, vote = _get_progress(facts, reader)
     participation = _PROGRESS_BY_STATE[facts.state]
     actions = [  # On a tie, the first is preferred.
         *([(facts.answered_at, _PROGRESS_BY_CHOICE[vote])] if vote else []),
@@ -371,7 +357,7 @@ def _build_row(facts: Any, reader: AnswerReader) -> BoardRow:
         category=facts.category,
         kind=facts.kind.value,
         progress=progress,
-        submitted=submitted,
+        submitted=facts.works is not None,
         works=facts.works or 0,
         read_at=facts.read_at,
         answered_at=facts.answered_at if vote else None,
@@ -379,30 +365,6 @@ def _build_row(facts: Any, reader: AnswerReader) -> BoardRow:
         did=did,
         on_roll=facts.on_roll,
         takes_part=None if facts.state == "invited" else facts.state == "joined",
-    )
-
-
-def _sum_groups(groups: Sequence[Any], reader: AnswerReader) -> BoardTotals:
-    """Compute the same totals as `BoardTotals.from_lines`, from `board_queries.query_groups`."""
-    by_progress, on_roll, missing = Counter[MemberProgress](), Counter[str](), Counter[str]()
-    taking_part = 0
-    for group in groups:
-        progress, vote = _get_progress(group, reader, submitted=group.submitted, has_read=group.has_read)
-        by_progress[progress] += group.members
-        if vote or group.state == "joined":
-            taking_part += group.members
-        if group.on_roll:
-            on_roll[group.category] += group.members
-            if not vote:
-                missing[group.category] += group.members
-    return BoardTotals(
-        progress=by_progress,
-        categories=tuple(sorted({group.category for group in groups} - {""})),
-        on_roll=on_roll,
-        missing=missing,
-        taking_part=taking_part,
-        lists=sum(group.members for group in groups if group.submitted),
-        works=sum(group.works for group in groups),
     )
 
 

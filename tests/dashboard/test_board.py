@@ -10,9 +10,10 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal._deprecated.dashboard import get_campaign_board, list_progress_steps
 from portal.core.actor import system_actor
 from portal.core.permissions import Role
-from portal.dashboard import filters, progress
+from portal.dashboard import filters
 from portal.dashboard.last_contact import get_last_contacts
 from portal.drafting import read_confirmations
 from portal.members.invitations.service import create_invitation
@@ -42,7 +43,7 @@ class Voting:
         self.path = f"/campaigns/{self.scenario.campaign_id}/board"
 
     def board(self):
-        return db.read(progress.get_campaign_board, self.scenario.staff, self.scenario.campaign_id)
+        return db.read(get_campaign_board, self.scenario.staff, self.scenario.campaign_id)
 
     def contacts(self):
         """Return each member's last contact, in scenario order."""
@@ -73,8 +74,7 @@ def test_board_shows_each_members_progress_steps(voting):
         revision_id=scenario.round.revision_id,
     )
     steps = {
-        line.member_id: [state for _, state in filters.list_progress_steps(line)]
-        for line in voting.board().lines
+        line.member_id: [state for _, state in list_progress_steps(line)] for line in voting.board().lines
     }
     assert [steps[member_id] for member_id in scenario.member_ids] == [
         ["done", "done", "open", "done", "done"],

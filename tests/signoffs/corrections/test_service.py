@@ -7,9 +7,9 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal._deprecated.dashboard import get_campaign_board
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
-from portal.dashboard import progress
 from portal.dashboard.progress import MemberProgress
 from portal.drafting import corrections as drafts
 from portal.drafting import working_copy
@@ -180,7 +180,7 @@ def test_member_in_objection_period_is_not_reminded(corrected):
         lambda session, _act: signoffs.get_pending_approvals(session, corrected.round.id, AT), corrected.staff
     )
     assert list(waiting) == [waits]
-    board = db.read(progress.get_campaign_board, corrected.staff, corrected.round.campaign_id)
+    board = db.read(get_campaign_board, corrected.staff, corrected.round.campaign_id)
     lines = {line.member_id: line for line in board.lines}
     assert lines[waits].progress is MemberProgress.waiting
     assert [member_id for member_id in (waits, stale, silent) if lines[member_id].is_missing] == [
@@ -208,7 +208,7 @@ def test_cached_board_count_changes_when_objection_period_ends(corrected):
     def read_board(at):
         with db.shared_read_transaction():
             board = db.read(
-                progress.get_campaign_board, corrected.at(corrected.staff, at), corrected.round.campaign_id
+                get_campaign_board, corrected.at(corrected.staff, at), corrected.round.campaign_id
             )
         return (
             board.verdict.tally.approved,
