@@ -81,7 +81,10 @@ def load_rows(
     latest = tally.get_latest_answers(session, round_.id) if round_ else {}  # Status has loaded them already.
     answers = {line.member_id: latest[line.member_id] for line in page.rows if line.answered_at}
     added = overview.get_late_additions(session, round_.id) if round_ else {}
-    submissions = works.get_latest_submissions_for(session, status.campaign.id, ids)
+    campaign = status.campaign
+    submissions = (
+        works.get_latest_submissions_for(session, campaign.id, ids) if campaign.collects_works else {}
+    )
     unsigned = {}
     if round_ and round_.leads_to_letter and round_.frozen_at is None:
         unsigned = find_unsigned_lists(session, round_, answers.values(), submissions)
@@ -146,15 +149,15 @@ def _order_by_answer(session: Session, act: Actor, status: CampaignStatus) -> tu
     rows = [row for row in found if row.id not in omitted]
     if status.round:
         reader = tally.get_answer_reader(session, round_id, status.round.counted_at(act.at))
-        asked = {row.id for row in rows if row.on_roll}
-        answered = {
+        asked_ids = {row.id for row in rows if row.on_roll}
+        answered_ids = {
             row.id for row in rows if reader.get_vote(row) or reader.get_vote(row, AnswerValidity.waits)
         }
     else:
-        asked = {row.id for row in rows if status.circulation and row.state in {"invited", "joined"}}
-        answered = {row.member_id for row in query_contributions(session, letter_id)}
+        asked_ids = {row.id for row in rows if status.circulation and row.state in {"invited", "joined"}}
+        answered_ids = {row.member_id for row in query_contributions(session, letter_id)}
     ids = sort_ids_by_name(((row.id, row.names_json, row.reading) for row in rows), act.language)
-    ids.sort(key=lambda one: rank_by_attention(is_asked=one in asked, has_answered=one in answered))
+    ids.sort(key=lambda id_: rank_by_attention(is_asked=id_ in asked_ids, has_answered=id_ in answered_ids))
     return ids, {row.id for row in rows if row.is_suspect}
 
 

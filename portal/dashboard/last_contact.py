@@ -104,20 +104,22 @@ def get_last_contacts(
     seats = members.get_active_seats_by_member(session, member_ids)
     sent = _get_latest_messages(session, board, seats)
     signers = _get_signers(session, board, member_ids, seats)
-    reminded = signoffs.get_reminder_history(session, board.round.id, member_ids) if board.round else {}
+    reminded = signoffs.get_reminder_history(session, board.round.id) if board.round else {}
     written = query_contributions(session, board.letter.id) if board.letter else ()
     contributions = {row.member_id: row for row in written}
     contacts = {}
     for line in lines:
-        own = signers.get(line.member_id, ())
+        own_signers = signers.get(line.member_id, ())
         mails = {seat.email: sent[seat.id] for seat in seats.get(line.member_id, ()) if seat.id in sent}
         reminders, contribution = reminded.get(line.member_id, ()), contributions.get(line.member_id)
         is_consulted = board.circulation and not board.round and line.takes_part is not False
         contacts[line.member_id] = LastContact(
-            *_find_last_event(line, contribution and contribution.last, reminders, own, mails.values()),
-            lost=_list_undelivered(own, mails),
+            *_find_last_event(
+                line, contribution and contribution.last, reminders, own_signers, mails.values()
+            ),
+            lost=_list_undelivered(own_signers, mails),
             reminders=reminders,
-            signers=own,
+            signers=own_signers,
             comments=(contribution.number if contribution else 0) if is_consulted else None,
         )
     return contacts
@@ -148,7 +150,11 @@ def _find_last_event(
         (line.last, PROGRESS_LABELS[line.did][0], line.did.value),
         (commented_at, msg("Commented"), "commented"),
         *((reminder.at, msg("Reminder email"), "signoffs/reminder") for reminder in reminders),
-        *((one.emailed_at, msg("Request email"), "signoffs/request") for one in signers if one.has_link),
+        *(
+            (signer.emailed_at, msg("Request email"), "signoffs/request")
+            for signer in signers
+            if signer.has_link
+        ),
         *((mail.at, _describe_email(mail.template), mail.template) for mail in mails),
     ]
     return max(events, key=lambda event: event[0].timestamp() if event[0] else 0)
@@ -173,22 +179,25 @@ def _get_signers(
 ) -> Mapping[str, tuple[Signer, ...]]:
     """Return `LastContact.signers` by member id."""
     requested = query_signers(session, board.letter.id, member_ids) if board.letter else ()
-    found = {
+    signers = {
         row.member_id: [replace(_to_signer(row), has_link=True, is_locked=row.is_locked)] for row in requested
     }
     users = {
-        member_id: choose_signing_users(own) for member_id, own in seats.items() if member_id not in found
+        member_id: choose_signing_users(people)
+        for member_id, people in seats.items()
+        if member_id not in signers
     }
     sent = _get_latest_messages(session, board, seats, _REQUEST_TEMPLATES)
-    for member_id, own in users.items():
-        for seat in own:
+    for member_id, people in users.items():
+        for seat in people:
             state = get_email_state(mail.id, mail.state) if (mail := sent.get(seat.id)) else None
-            found.setdefault(member_id, []).append(Signer(seat.person_name, seat.email, state))
-    for row in query_invitees(session, tuple(one for one in member_ids if one not in found)):
-        found.setdefault(row.member_id, []).append(_to_signer(row))
+            signers.setdefault(member_id, []).append(Signer(seat.person_name, seat.email, state))
+    without_signer = tuple(member_id for member_id in member_ids if member_id not in signers)
+    for row in query_invitees(session, without_signer):
+        signers.setdefault(row.member_id, []).append(_to_signer(row))
     return {
-        member_id: tuple(sorted(own, key=lambda signer: not signer.is_undelivered))
-        for member_id, own in found.items()
+        member_id: tuple(sorted(people, key=lambda signer: not signer.is_undelivered))
+        for member_id, people in signers.items()
     }
 
 

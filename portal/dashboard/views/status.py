@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, replace
+from typing import Any
+
 from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 
@@ -10,15 +13,28 @@ from portal.core.actor import Actor
 from portal.core.errors import FieldError
 from portal.core.permissions import Permission
 from portal.correspondence.views.base import get_association_date
-from portal.dashboard import progress
+from portal.dashboard import filters, progress
+from portal.dashboard.company_table import CompanyRow, load_rows
+from portal.dashboard.progress import CampaignStatus
 from portal.dashboard.status_page import StatusPage, get_round_status_page, get_status_page
 from portal.dashboard.views.base import bp
-from portal.dashboard.views.company_table import load_company_table
 from portal.dashboard.views.sign_on import load_sign_on_section
 from portal.signoffs.views.base import get_section_headings, get_template_context
 from portal.signoffs.views.countersign import OfficerAction, build_officer_action
 from portal.web.access import route
+from portal.web.components.table_view import TableListing, get_table_listing
 from portal.web.context import current_actor, is_polling_request
+
+
+@dataclass(frozen=True)
+class _CompanyTable:
+    """What the ``company_table`` macro renders. ``is_open`` means that its round accepts answers."""
+
+    status: CampaignStatus
+    listing: TableListing
+    rows: tuple[CompanyRow, ...]
+    is_open: bool
+    export_url: str
 
 
 @route(bp, "/campaigns/<campaign_id>/status", Permission.board_read)
@@ -48,19 +64,34 @@ def render_round_status(
 def _render(
     act: Actor, page: StatusPage, problems: tuple[FieldError, ...] = (), action: OfficerAction | None = None
 ) -> str:
-    letter, round_ = page.status.letter, page.status.round if page.signing else None
+    round_ = page.status.round if page.signing else None
     has_reservations = page.signing is not None and bool(page.signing.reservations)
     shows_sign_on = not page.is_outdated and not is_polling_request()
     return render_template(
         "desk/status.html",
         **get_template_context(),
         page=page,
-        table=load_company_table(
-            act, page.status.campaign.id, letter.id if letter else None, round_.id if round_ else None
-        ),
+        table=_load_company_table(act, replace(page.status, round=round_)),
         sign_on=load_sign_on_section(act, round_) if round_ and shows_sign_on else None,
         action=action or (build_officer_action(act, round_) if round_ else None),
         headings=get_section_headings(act, round_.revision_id) if round_ and has_reservations else {},
         problems=problems,
         is_polled=is_polling_request(),
     )
+
+
+def _load_company_table(act: Actor, current: progress.CampaignStatus) -> _CompanyTable:
+    """Return the page of the table that the request's query parameters select."""
+    letter, round_ = current.letter, current.round
+    listing = get_table_listing(filters.build_table_spec(current))
+    if round_:  # The request may be a failed POST, whose URL the table's links cannot use.
+        listing = replace(listing, endpoint="signoffs.show", url_values={"round_id": round_.id})
+    listing, rows = db.read(load_rows, act, current, replace(listing, anchor="companies"))
+    arguments: dict[str, Any] = {
+        "letter": letter and letter.id,
+        "round": round_ and round_.id,
+        "sort": listing.wanted.sort,
+        **dict(listing.filters),
+    }
+    export_url = url_for("desk.export", campaign_id=current.campaign.id, **arguments)
+    return _CompanyTable(current, listing, rows, bool(round_ and round_.accepts_answers(act.at)), export_url)

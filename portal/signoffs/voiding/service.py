@@ -205,7 +205,8 @@ def _list_signer_changes(
     session: Session, view: RoundView, approvals: Sequence[SignoffView]
 ) -> Iterator[SignerChange]:
     departures: dict[tuple[str, str], list[Departure]] = {}
-    for departure in list_departures(session, since=view.opened_at):
+    has_accounts = any("signature_request" not in approval.act["evidence"] for approval in approvals)
+    for departure in list_departures(session, since=view.opened_at) if has_accounts else ():
         departures.setdefault((departure.member_id, departure.person_id), []).append(departure)
     has_links = any("signature_request" in approval.act["evidence"] for approval in approvals)
     revoked = list_revoked_signers(session, view.id) if has_links else ()
