@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 
 from babel.dates import format_skeleton
@@ -10,12 +10,11 @@ from flask_babel import gettext, ngettext
 
 from portal.campaigns.service import STAGE_LABELS
 from portal.core.i18n.dates import format_day, get_babel_locale, to_local_time
-from portal.core.i18n.messages import LazyMessage
 from portal.dashboard.stats import CampaignStats, CategoryCounts, VoteStats
 from portal.letters.timeline import CampaignEvent
 from portal.lib.charts import bars, maps, timelines
 from portal.lib.charts.bars import QuorumMeter, StackedBar
-from portal.lib.charts.shapes import ChartDrawing, ChartLabels
+from portal.lib.charts.shapes import ChartLabels
 from portal.lib.charts.timelines import ApprovalCaptions, ApprovalHistory, StageMarker, TimelineEvent
 from portal.signoffs.quorum.evaluation import ConditionResult, Tally
 from portal.signoffs.quorum.page_wording import reword_rule
@@ -89,8 +88,8 @@ def _build_meters(
     """Flatten the conditions into meters, with each one's parts indented below it."""
     meters = []
     for condition, best_case in zip(now, best, strict=True):
-        more = condition.have > condition.need and condition.kind != "declines_at_most"
-        template = gettext("%(have)s (%(need)s required)") if more else gettext("%(have)s of %(need)s")
+        is_exceeded = condition.have > condition.need and condition.kind != "declines_at_most"
+        template = gettext("%(have)s (%(need)s required)") if is_exceeded else gettext("%(have)s of %(need)s")
         text = template % {"have": condition.have, "need": condition.need}
         label = reword_rule(condition.sentence).render(current_language())
         meters.append(QuorumMeter(label, condition.have, condition.need, best_case.have, text, depth))
@@ -101,10 +100,10 @@ def _build_meters(
 def build_approvals_chart(vote: VoteStats | None, now: datetime) -> ChartFigure:
     """Chart the approvals over time, with the deadline and the quorum."""
     title = gettext("Signatures over time")
-    head = [gettext("Time"), gettext("Signatures")]
-    nothing = gettext("The letter has not been sent for signature yet.")
+    header = [gettext("Time"), gettext("Signatures")]
+    empty_text = gettext("The letter has not been sent for signature yet.")
     if vote is None:
-        return ChartFigure("approvals", title, (), build_chart_table(head, ()), nothing)
+        return ChartFigure("approvals", title, (), build_chart_table(header, ()), empty_text)
     tally, round_ = vote.verdict.tally, vote.round
     needed = next(
         (condition.need for condition in vote.verdict.conditions if condition.kind in {"count", "share"}),
@@ -125,18 +124,12 @@ def build_approvals_chart(vote: VoteStats | None, now: datetime) -> ChartFigure:
         deadline=gettext("Deadline: %(date)s", date=_format_month_day(round_.deadline)),
         day=_format_month_day,
     )
-    sentence = gettext("%(have)s of %(roll)s companies have signed.", have=count, roll=tally.roll)
-    labels = ChartLabels("approvals", title, f"{sentence} {captions.deadline}.")
-    draw = _make_approvals_renderer(series, labels, captions)
-    return ChartFigure(
-        "approvals", title, render_responsive_chart(draw), build_chart_table(head, vote.approvals), nothing
+    summary = gettext("%(have)s of %(roll)s companies have signed.", have=count, roll=tally.roll)
+    labels = ChartLabels("approvals", title, f"{summary} {captions.deadline}.")
+    drawings = render_responsive_chart(
+        lambda width: timelines.draw_approvals_over_time(series, said=labels, words=captions, width=width)
     )
-
-
-def _make_approvals_renderer(
-    series: ApprovalHistory, said: ChartLabels, words: ApprovalCaptions
-) -> Callable[[float], ChartDrawing]:
-    return lambda width: timelines.draw_approvals_over_time(series, said=said, words=words, width=width)
+    return ChartFigure("approvals", title, drawings, build_chart_table(header, vote.approvals), empty_text)
 
 
 def _format_month_day(at: datetime) -> str:
@@ -261,7 +254,7 @@ def _build_map_note(works: WorksStatistics, bases: Mapping[str, int]) -> str:
 def build_stage_chart(found: CampaignStats) -> ChartFigure:
     """Chart the campaign's stages, with the current one and the date each was reached."""
     title = gettext("Stages")
-    rungs = [
+    markers = [
         StageMarker(
             label.render(current_language()),
             _format_date(found.reached[stage]) if stage in found.reached else "",
@@ -269,16 +262,16 @@ def build_stage_chart(found: CampaignStats) -> ChartFigure:
         )
         for stage, label in STAGE_LABELS.items()
     ]
-    current = next((step.label for step in rungs if step.here), "")
+    current = next((step.label for step in markers if step.here), "")
     labels = ChartLabels("stages", title, gettext("Current stage: %(stage)s.", stage=current))
     rows: list[tuple[str, str | datetime, str]] = [
-        (rung.label, found.reached.get(stage, "—"), gettext("Current stage") if rung.here else "")
-        for rung, stage in zip(rungs, STAGE_LABELS, strict=True)
+        (marker.label, found.reached.get(stage, "—"), gettext("Current stage") if marker.here else "")
+        for marker, stage in zip(markers, STAGE_LABELS, strict=True)
     ]
     return ChartFigure(
         "stages",
         title,
-        render_responsive_chart(lambda width: timelines.draw_stages(rungs, said=labels, width=width)),
+        render_responsive_chart(lambda width: timelines.draw_stages(markers, said=labels, width=width)),
         build_chart_table([gettext("Stage"), gettext("Date reached"), gettext("Now")], rows),
         "",
     )
@@ -299,11 +292,7 @@ def build_timeline_chart(found: Sequence[CampaignEvent]) -> ChartFigure:
         render_responsive_chart(lambda width: timelines.draw_timeline(events, said=labels, width=width)),
         build_chart_table(
             [gettext("Time"), gettext("Details")],
-            [(item.at, _render_message(item.what)) for item in found],
+            [(item.at, item.what.render(current_language())) for item in found],
         ),
         "",
     )
-
-
-def _render_message(sentence: LazyMessage) -> str:
-    return sentence.render(current_language())

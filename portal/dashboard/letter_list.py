@@ -53,7 +53,7 @@ def load_rows(session: Session, act: Actor, campaign_ids: Iterable[str], today: 
             _count_signatories(session, todos.board),
         )
         for todos in todo.sort_by_urgency(
-            todo.get_campaign_todos(session, act, one, today) for one in statuses
+            todo.get_campaign_todos(session, act, status, today) for status in statuses
         )
     ]
 

@@ -97,7 +97,7 @@ class CampaignStatus:
     circulation: Circulation | None = field(default=None, kw_only=True)
     """Set while the letter is out for comments."""
     is_finished: bool = field(default=False, kw_only=True)
-    """Whether the round is still open but about to close automatically, so that an officer can countersign."""
+    """Whether the round is open but about to close automatically, so that an officer can countersign."""
 
     @property
     def stage(self) -> LetterStage:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Final
 
@@ -75,9 +75,9 @@ class SearchResultGroup:
     kind: SearchKind
     hits: tuple[Any, ...]
     found: int
-    more: bool
-    campaigns: Mapping[str, Mapping[str, str]]
-    companies: Mapping[str, Mapping[str, str]]
+    more: bool = False
+    campaigns: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    companies: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -128,8 +128,10 @@ def search_all(
         for candidate in SearchKind
         if kind in {None, candidate}
     ]
-    full = tuple(group for group in groups if group.found)
-    return GlobalSearchResults(words, full, () if full or kind else _suggest_names(session, act, text))
+    non_empty = tuple(group for group in groups if group.found)
+    return GlobalSearchResults(
+        words, non_empty, () if non_empty or kind else _suggest_names(session, act, text)
+    )
 
 
 Finder = Callable[[Session, Actor, SearchTerms, int, int], SearchResultGroup]
@@ -162,7 +164,7 @@ def _search_campaigns(
     views = {view.id: view for view, _ in matches}
     order = _rank_ids({view.id: text for view, text in matches}, words)
     hits = tuple(views[key] for key in order[first : first + number])
-    return SearchResultGroup(SearchKind.campaigns, hits, len(matches), more=False, campaigns={}, companies={})
+    return SearchResultGroup(SearchKind.campaigns, hits, len(matches))
 
 
 def _search_letters(
@@ -181,12 +183,7 @@ def _search_letters(
     order = _rank_ids(texts, words)[first : first + number]
     titles = _get_campaign_titles(session, act) if order else {}
     return SearchResultGroup(
-        SearchKind.letters,
-        tuple(hits[key] for key in order),
-        len(hits),
-        more=False,
-        campaigns=titles,
-        companies={},
+        SearchKind.letters, tuple(hits[key] for key in order), len(hits), campaigns=titles
     )
 
 
@@ -197,7 +194,7 @@ def _search_members(
     order = _rank_ids(texts, words)[first : first + number]
     views = members.load_members(session, order)
     hits = tuple(views[key] for key in order)
-    return SearchResultGroup(SearchKind.members, hits, len(texts), more=False, campaigns={}, companies={})
+    return SearchResultGroup(SearchKind.members, hits, len(texts))
 
 
 def _search_people(
@@ -219,9 +216,7 @@ def _search_people(
     for key, seats in members.get_seats_by_person(session, act, person_ids=order).items():
         hits[key] = PersonHit(seats[0].person_name, seats[0].email, seats)
     ranked = tuple(hits[key] for key in order if key in hits)
-    return SearchResultGroup(
-        SearchKind.people, ranked, len(texts), more=False, campaigns={}, companies=companies
-    )
+    return SearchResultGroup(SearchKind.people, ranked, len(texts), companies=companies)
 
 
 def _search_works(
@@ -242,9 +237,7 @@ def _search_exhibits(
     )[first : first + number]
     titles = _get_campaign_titles(session, act) if order else {}
     hits = tuple(matches[exhibit_id] for exhibit_id in order)
-    return SearchResultGroup(
-        SearchKind.exhibits, hits, len(matches), more=False, campaigns=titles, companies={}
-    )
+    return SearchResultGroup(SearchKind.exhibits, hits, len(matches), campaigns=titles)
 
 
 # --- Suggestions ---
@@ -252,20 +245,14 @@ def _search_exhibits(
 
 def _suggest_names(session: Session, act: Actor, text: str) -> tuple[Mapping[str, str], ...]:
     """Return the visible names of members, campaigns and people that are spelled like *text*."""
-    texts: dict[tuple[SearchKind, str], str] = {}
-    texts |= {
-        (SearchKind.members, key): normalized
-        for key, normalized in members.find_members(session, act, words=()).items()
+    visible_campaigns = campaigns.search_campaigns(session, act, words=())
+    titles = {view.id: view.title for view, _ in visible_campaigns}
+    texts_by_kind = {
+        SearchKind.members: members.find_members(session, act, words=()),
+        SearchKind.people: members.find_seated_people(session, act, words=()),
+        SearchKind.campaigns: {view.id: search_key for view, search_key in visible_campaigns},
     }
-    texts |= {
-        (SearchKind.people, key): normalized
-        for key, normalized in members.find_seated_people(session, act, words=()).items()
-    }
-    views = {view.id: view for view, _ in campaigns.search_campaigns(session, act, words=())}
-    texts |= {
-        (SearchKind.campaigns, view.id): normalized
-        for view, normalized in campaigns.search_campaigns(session, act, words=())
-    }
+    texts = {(kind, key): name for kind, names in texts_by_kind.items() for key, name in names.items()}
     order = find_similar_texts(text, texts)
     names = members.member_names(session, [key for kind, key in order if kind is SearchKind.members])
     seats = members.get_seats_by_person(
@@ -278,7 +265,7 @@ def _suggest_names(session: Session, act: Actor, text: str) -> tuple[Mapping[str
         elif kind is SearchKind.people and key in seats:
             suggestions.append({"": seats[key][0].person_name})
         elif kind is SearchKind.campaigns:
-            suggestions.append(views[key].title)
+            suggestions.append(titles[key])
     return tuple(suggestions)
 
 

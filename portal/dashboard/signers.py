@@ -28,9 +28,9 @@ def list_signers(
     if member_ids is None:
         people += [*list_planned_people(session), *list_applicants(session)]
     unique: dict[tuple[str, str, str | None], RequestedPerson] = {}
-    asked = {(person.name, address_key(person.email)) for person in people if person.sent_at}
+    requested = {(person.name, address_key(person.email)) for person in people if person.sent_at}
     for person in people:
         identity = (person.name, address_key(person.email))
-        if person.sent_at or identity not in asked:
+        if person.sent_at or identity not in requested:
             unique.setdefault((*identity, person.member_id), person)
     return tuple(unique.values())

@@ -81,12 +81,12 @@ def get_campaign_todos(
     if board.issue is not None and (send := _build_send_todo(board.issue)) in others:
         step, others = send, tuple(item for item in others if item != send)
     everything = ((step,) if step else ()) + others
-    open_ = board.round is not None and board.round.state == "open"
+    is_open = board.round is not None and board.round.state == "open"
     return CampaignTodos(
         board=board,
         next=step,
         beside=others,
-        until=board.round.deadline if board.round is not None and open_ else None,
+        until=board.round.deadline if board.round is not None and is_open else None,
         mine=any(act.may(item.permission) for item in everything),
     )
 
@@ -121,13 +121,13 @@ def list_general_todos(session: Session, act: Actor) -> tuple[TodoItem, ...]:
 
 def sort_by_urgency(lines: Iterable[CampaignTodos]) -> list[CampaignTodos]:
     """Sort campaigns: overdue tasks first, then tasks that the actor can do, then the nearest deadline."""
-    far = datetime.max.replace(tzinfo=UTC)
+    no_deadline = datetime.max.replace(tzinfo=UTC)
     return sorted(
         lines,
         key=lambda todos: (
             not any(item.overdue for item in todos.all_items),
             not todos.mine,
-            todos.until or far,
+            todos.until or no_deadline,
         ),
     )
 
@@ -152,13 +152,13 @@ def get_next_step(board: CampaignStatus) -> TodoItem | None:
         sentence = msg("The letter must be sent for signature again.")
     else:
         sentence = msg("The letter has not been sent to members yet.")
-    at = {"letter_id": board.letter.id}
-    return TodoItem(sentence, "sending.review", at, msg("Review and send"), Permission.round_open)
+    values = {"letter_id": board.letter.id}
+    return TodoItem(sentence, "sending.review", values, msg("Review and send"), Permission.round_open)
 
 
 def _get_signing_step(board: CampaignStatus, round_: signoffs.RoundView) -> TodoItem | None:
     """Return the next step for a letter that has been sent: close signing, countersign or issue."""
-    at = {"round_id": round_.id}
+    values = {"round_id": round_.id}
     if board.stage is LetterStage.signing:
         if not (
             board.verdict
@@ -168,14 +168,14 @@ def _get_signing_step(board: CampaignStatus, round_: signoffs.RoundView) -> Todo
             return None
         if round_.collects_late_signatures:
             sentence, label = msg("New signatures are ready to be added"), msg("Review and countersign")
-            return TodoItem(sentence, "signoffs.show", at, label, Permission.countersignature_place)
+            return TodoItem(sentence, "signoffs.show", values, label, Permission.countersignature_place)
         sentence = msg("Enough companies have signed.")
-        return TodoItem(sentence, "signoffs.show", at, msg("View status"), Permission.round_close)
+        return TodoItem(sentence, "signoffs.show", values, msg("View status"), Permission.round_close)
     if round_.countersigning is None or round_.countersigning.state == "open":
         return TodoItem(
             msg("The letter is awaiting an officer’s countersignature."),
             "signoffs.show",
-            at,
+            values,
             msg("Review and countersign"),
             Permission.countersignature_place,
         )
@@ -298,14 +298,14 @@ def _list_reservation_todos(session: Session, act: Actor, round_id: str) -> Iter
         )
 
 
-def _list_discussion_todos(act: Actor, letter_id: str, open_: int) -> Iterable[TodoItem]:
+def _list_discussion_todos(act: Actor, letter_id: str, open_count: int) -> Iterable[TodoItem]:
     """Yield a task for the unresolved comments and proposals on the draft."""
-    if act.may(Permission.comment_moderate) and open_:
+    if act.may(Permission.comment_moderate) and open_count:
         yield TodoItem(
             msg_plural(
                 "The draft has %(n)s open comment or proposal.",
                 "The draft has %(n)s open comments or proposals.",
-                open_,
+                open_count,
             ),
             "drafting.discussion",
             {"letter_id": letter_id, "state": "open"},
@@ -342,14 +342,14 @@ def _list_correspondence_todos(
 ) -> Iterable[TodoItem]:
     overview = correspondence.get_correspondence(session, act, campaign_id=board.campaign.id, today=today)
     endpoint, label = "correspondence.index", msg("View enquiries")
-    raised = sum(inquiry.state == "open" for inquiry in overview.inquiries)
-    if raised:
+    open_count = sum(inquiry.state == "open" for inquiry in overview.inquiries)
+    if open_count:
         yield _build_campaign_todo(
             board,
             msg_plural(
                 "%(n)s enquiry from a member needs to be forwarded.",
                 "%(n)s enquiries from members need to be forwarded.",
-                raised,
+                open_count,
             ),
             endpoint,
             label,
@@ -361,7 +361,7 @@ def _list_correspondence_todos(
         reference = entry.issue.reference
         yield from _list_delivery_todos(session, entry)
         yield from _list_withdrawal_todos(session, entry.issue)
-        if overdue := sum(standing.overdue for standing in entry.demands):
+        if overdue := sum(demand.overdue for demand in entry.demands):
             sentence = msg_plural(
                 "The deadline for %(n)s demand in %(reference)s has passed.",
                 "The deadlines for %(n)s demands in %(reference)s have passed.",
@@ -435,22 +435,22 @@ def _list_supplement_todos(session: Session, act: Actor, board: CampaignStatus) 
         if (step := get_next_step(status)) and act.may(step.permission):
             yield step if status.stage is LetterStage.signing else replace(step, sentence=sentence)
         elif status.round is not None:
-            at = {"round_id": status.round.id}
+            values = {"round_id": status.round.id}
             yield TodoItem(
-                sentence, "signoffs.show", at, msg("View status"), Permission.round_read, optional=True
+                sentence, "signoffs.show", values, msg("View status"), Permission.round_read, optional=True
             )
 
 
 def _list_withdrawal_todos(session: Session, issue: IssueView) -> Iterable[TodoItem]:
     """Yield a task for members that withdrew from the issued letter, until a supplement records it."""
-    if gone := supplements.list_unrecorded_withdrawals(session, issue):
+    if withdrawn := supplements.list_unrecorded_withdrawals(session, issue):
         yield TodoItem(
             msg_plural(
                 "%(n)s member has withdrawn its signature from %(reference)s since the reference number "
                 "was assigned.",
                 "%(n)s members have withdrawn their signatures from %(reference)s since the reference "
                 "number was assigned.",
-                len(gone),
+                len(withdrawn),
                 reference=issue.reference,
             ),
             "letters.show",

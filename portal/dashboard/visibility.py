@@ -35,22 +35,22 @@ def _require_own_reservation(session: Session, act: Actor, parts: UrlArguments) 
 
 
 _LOOKUPS: Final[Mapping[str, Callable[[Session, Actor, UrlArguments], object]]] = {
-    "campaign_id": lambda s, act, at: campaigns.get_campaign(s, act, at["campaign_id"]),
-    "member_id": lambda s, act, at: members.get_member(s, act, member_id=at["member_id"]),
-    "seat_id": lambda s, act, at: members.get_seat(s, act, seat_id=at["seat_id"]),
-    "authority_id": lambda s, act, at: members.get_claim(s, act, claim_id=at["authority_id"]),
-    "provider_id": lambda s, act, at: identity.get_provider(s, act, provider_id=at["provider_id"]),
-    "letter_id": lambda s, act, at: drafting.get_letter(s, act, letter_id=at["letter_id"]),
-    "revision_id": lambda s, act, at: drafting.get_revision(s, act, revision_id=at["revision_id"]),
-    "round_id": lambda s, act, at: signoffs.get_round(s, act, round_id=at["round_id"]),
+    "campaign_id": lambda s, act, ids: campaigns.get_campaign(s, act, ids["campaign_id"]),
+    "member_id": lambda s, act, ids: members.get_member(s, act, member_id=ids["member_id"]),
+    "seat_id": lambda s, act, ids: members.get_seat(s, act, seat_id=ids["seat_id"]),
+    "authority_id": lambda s, act, ids: members.get_claim(s, act, claim_id=ids["authority_id"]),
+    "provider_id": lambda s, act, ids: identity.get_provider(s, act, provider_id=ids["provider_id"]),
+    "letter_id": lambda s, act, ids: drafting.get_letter(s, act, letter_id=ids["letter_id"]),
+    "revision_id": lambda s, act, ids: drafting.get_revision(s, act, revision_id=ids["revision_id"]),
+    "round_id": lambda s, act, ids: signoffs.get_round(s, act, round_id=ids["round_id"]),
     "reservation_id": _require_own_reservation,
-    "signoff_id": lambda s, act, at: signoffs.get_receipt(s, act, signoff_id=at["signoff_id"]),
-    "heard_id": lambda s, act, at: get_offline_answer(s, act, heard_id=at["heard_id"]),
-    "exhibit_id": lambda s, act, at: evidence.get_exhibit(s, act, exhibit_id=at["exhibit_id"]),
-    "issue_id": lambda s, act, at: letters.get_issue(s, act, at["issue_id"]),
-    "delivery_id": lambda s, act, at: correspondence.get_delivery(s, act, delivery_id=at["delivery_id"]),
-    "response_id": lambda s, act, at: correspondence.get_response(s, act, response_id=at["response_id"]),
-    "inquiry_id": lambda s, act, at: correspondence.get_inquiry(s, act, inquiry_id=at["inquiry_id"]),
+    "signoff_id": lambda s, act, ids: signoffs.get_receipt(s, act, signoff_id=ids["signoff_id"]),
+    "heard_id": lambda s, act, ids: get_offline_answer(s, act, heard_id=ids["heard_id"]),
+    "exhibit_id": lambda s, act, ids: evidence.get_exhibit(s, act, exhibit_id=ids["exhibit_id"]),
+    "issue_id": lambda s, act, ids: letters.get_issue(s, act, ids["issue_id"]),
+    "delivery_id": lambda s, act, ids: correspondence.get_delivery(s, act, delivery_id=ids["delivery_id"]),
+    "response_id": lambda s, act, ids: correspondence.get_response(s, act, response_id=ids["response_id"]),
+    "inquiry_id": lambda s, act, ids: correspondence.get_inquiry(s, act, inquiry_id=ids["inquiry_id"]),
 }
 """The permission-checked lookup for each URL argument. An id that is not listed is visible to nobody."""
 

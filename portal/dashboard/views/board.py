@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from flask import Response, request, url_for
+from flask import request, url_for
 from flask.typing import ResponseReturnValue
 
 from portal import db
@@ -17,6 +17,7 @@ from portal.dashboard.views.status import redirect_with_query
 from portal.web.access import route
 from portal.web.components.table_view import get_table_listing
 from portal.web.context import current_actor, current_language
+from portal.web.responses import make_download_response
 
 
 @route(bp, "/campaigns/<campaign_id>/board", Permission.board_read)
@@ -45,8 +46,5 @@ def export(campaign_id: str) -> ResponseReturnValue:
     page = filters.select_board_page(
         spec, replace(get_table_listing(spec).wanted, page=1), campaign_board, last_contacts
     )
-    return Response(
-        exports.write_board_csv(page.rows, last_contacts, with_works=campaign_board.campaign.collects_works),
-        mimetype="text/csv",
-        headers={"Content-Disposition": "attachment; filename=board.csv"},
-    )
+    data = exports.write_board_csv(page.rows, last_contacts, with_works=status.campaign.collects_works)
+    return make_download_response(data, "board.csv", "text/csv")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 
@@ -31,6 +30,7 @@ from portal.web.hooks import get_hooks
 from portal.web.installation import current_settings
 from portal.web.jinja.filters import format_deadline_text
 from portal.web.parameters import get_int_parameter
+from portal.web.responses import make_download_response
 from portal.works.formats.spreadsheet_export import write_safe_csv
 
 _LETTERS_PER_PAGE: Final = 20
@@ -114,11 +114,6 @@ def make_tables(campaign_id: str) -> ResponseReturnValue:
     return redirect(url_for("errands.show", errand_id=task_id), 303)
 
 
-def _build_csv_response(rows: Iterable[Sequence[str | int]], name: str) -> Response:
-    disposition = {"Content-Disposition": f"attachment; filename={name}.csv"}
-    return Response(write_safe_csv(rows), mimetype="text/csv", headers=disposition)
-
-
 @route(bp, "/campaigns/<campaign_id>/figures", Permission.board_read)
 def figures(campaign_id: str) -> ResponseReturnValue:
     """Show the campaign's charts, each with its data table and a CSV link."""
@@ -135,12 +130,11 @@ def figures(campaign_id: str) -> ResponseReturnValue:
 def export_figures(campaign_id: str, name: str) -> ResponseReturnValue:
     """Export one chart's data as CSV."""
     act = current_actor()
-    chart = charts.build_campaign_charts(db.read(stats.collect_campaign_stats, act, campaign_id), act.at).get(
-        name
-    )
+    campaign_stats = db.read(stats.collect_campaign_stats, act, campaign_id)
+    chart = charts.build_campaign_charts(campaign_stats, act.at).get(name)
     if chart is None:
         raise NotFound
-    return _build_csv_response(chart.table.to_export_rows(), name)
+    return make_download_response(write_safe_csv(chart.table.to_export_rows()), f"{name}.csv", "text/csv")
 
 
 @route(bp, "/calendar.ics", Permission.desk_open)
@@ -270,17 +264,17 @@ def _build_signoff_item(steps: MemberChecklist) -> dict[str, Any]:
     if ballot.has_unsigned_list:
         text = msg("Your works list has changed since your company signed. Review the list and sign again.")
         return {**task, "state": "now", "href": href, "action": msg("Review and sign"), "text": text}
-    if ballot.answered or (ballot.stands is not None and not ballot.round.accepts_answers(datetime.now(UTC))):
+    is_open = ballot.round.accepts_answers(datetime.now(UTC))
+    if ballot.answered or (ballot.stands is not None and not is_open):
+        action = msg("View or change answer") if is_open else msg("View")
         return {
             **task,
             "state": "done",
             "href": href,
-            "action": msg("View or change answer")
-            if ballot.round.accepts_answers(datetime.now(UTC))
-            else msg("View"),
+            "action": action,
             "text": msg("Your company has answered."),
         }
-    if ballot.round.accepts_answers(datetime.now(UTC)):
+    if is_open:
         text = msg("Signing is open until %(date)s.", date=format_deadline_text(ballot.round.deadline))
         return {**task, "state": "now", "href": href, "action": msg("Review and sign"), "text": text}
     return {

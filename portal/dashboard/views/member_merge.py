@@ -36,9 +36,11 @@ def merge(member_id: str) -> ResponseReturnValue:
     twin_id = request.form.get("twin", "") or request.args.get("twin", "")
     if not twin_id:
         text, matches = search_other_members(frozenset({member_id}))
-        alike = db.read(members.find_members_by_name, act, names=list(view.names.values()), besides=member_id)
+        similar = db.read(
+            members.find_members_by_name, act, names=list(view.names.values()), besides=member_id
+        )
         return render_template(
-            "desk/merge.html", member=view, plan=None, alike=alike, text=text, found=matches
+            "desk/merge.html", member=view, plan=None, alike=similar, text=text, found=matches
         )
     plan = db.read(member_merge.preview_member_merge, act, kept_id=member_id, twin_id=twin_id)
     form = MemberMergeForm()

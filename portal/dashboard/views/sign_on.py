@@ -55,12 +55,12 @@ class SignOnSection:
 
 def load_sign_on_section(act: Actor, round_: signoffs.RoundView) -> SignOnSection | None:
     """Return the pages that the query string selects, or None if the letter never had a sign-on link."""
-    if (found := db.read(queue.find_queue, act, letter_id=round_.letter_id)) is None:
+    if (letter_queue := db.read(queue.find_queue, act, letter_id=round_.letter_id)) is None:
         return None
     return SignOnSection(
-        found,
-        _paginate(found.requests, "requests_page", round_.id),
-        _paginate(found.supporters, "supporters_page", round_.id),
+        letter_queue,
+        _paginate(letter_queue.requests, "requests_page", round_.id),
+        _paginate(letter_queue.supporters, "supporters_page", round_.id),
     )
 
 

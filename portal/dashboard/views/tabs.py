@@ -40,7 +40,7 @@ def letter(campaign_id: str) -> ResponseReturnValue:
     """
     act = current_actor()
     letters = db.read(drafting.list_letters, act, campaign_id=campaign_id)
-    letters = tuple(one for one in letters if not (act.is_staff and one.supplements))
+    letters = tuple(view for view in letters if not (act.is_staff and view.supplements))
     if len(letters) != 1:
         return redirect(url_for("drafting.letters", campaign_id=campaign_id), 303)
     [only] = letters
