@@ -163,7 +163,7 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
     if letter.supplements:
         is_sent = any(view.leads_to_letter for view in list_letter_rounds(session, letter_id))
         return () if is_sent else list_late_signers(session, act, letter=letter)
-    asked = requests.list_letter_requests(session, act, letter_id=letter_id)
+    sent_requests = requests.list_letter_requests(session, act, letter_id=letter_id)
     return tuple(
         Signer(
             member.names.get(member.language, ""),
@@ -172,8 +172,10 @@ def list_signers(session: Session, act: Actor, *, letter_id: str) -> tuple[Signe
             member.member_id,
             language=request.language,
         )
-        for member in sorted(members.roll_members(session, asked), key=lambda member: member.member_id)
-        if (request := asked[member.member_id])
+        for member in sorted(
+            members.roll_members(session, sent_requests), key=lambda member: member.member_id
+        )
+        if (request := sent_requests[member.member_id])
     )
 
 
@@ -199,10 +201,10 @@ def list_late_signers(session: Session, act: Actor, *, letter: drafting.LetterVi
         answers = tally.get_latest_answers(session, round_id).values()
         waiting -= {answer.member_id for answer in answers if not answer.approves}
         waiting -= set(tally.list_members_with_withdrawals(session, round_id))
-    asked = requests.get_latest_signers(session, act, campaign_id=letter.campaign_id)
+    latest_requests = requests.get_latest_signers(session, act, campaign_id=letter.campaign_id)
     signers = (
         replace(signer, name=request.name, email=request.email, language=request.language)
-        if (request := asked.get(signer.member_id or ""))
+        if (request := latest_requests.get(signer.member_id or ""))
         else signer
         for signer in suggest_signers(session, act)
         if signer.member_id in waiting
@@ -219,7 +221,7 @@ def list_typed_signers(session: Session, act: Actor, *, letter: drafting.LetterV
 
 
 def suggest_signers(session: Session, act: Actor) -> tuple[Signer, ...]:
-    """Return a signer for each member: whoever was last asked, else a signatory, else its contact address."""
+    """Return a signer for each member: its latest signer, else a signatory, else its contact address."""
     require_permission(act, Permission.round_open)
     registry = members.list_members(session, act)
     latest = requests.get_latest_signers(session, act)

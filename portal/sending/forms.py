@@ -73,20 +73,20 @@ class LetterForm(NewLetterForm):
 
     def detect_values(self, imported: ImportedLetter) -> dict[str, str]:
         """Return the letter's subject, recipients and copies. Another recipient does not get its address."""
-        found, shown, typed = (
+        detected, shown, typed = (
             detect_addressee(imported),
             self.shown_values,
             (self.addressee.data or "").strip(),
         )
-        name = get_localized_text(found["names"], "en")
+        name = get_localized_text(detected["names"], "en")
         is_correction = typed and shown.keys() & _RECIPIENT_DETAILS
         is_same = is_correction or typed in {name, shown.get("addressee", "")}
         return super().detect_values(imported) | {
             "addressee": name,
-            **{key: found[key]["en"] if is_same and found[key] else "" for key in ("person", "office")},
-            "address": "\n".join(found["address"]["en"] if is_same else ()),
-            "recipients": "\n".join(found["recipients"] if is_same else ()),
-            "cc": "\n".join(found["cc"]),
+            **{key: detected[key]["en"] if is_same and detected[key] else "" for key in ("person", "office")},
+            "address": "\n".join(detected["address"]["en"] if is_same else ()),
+            "recipients": "\n".join(detected["recipients"] if is_same else ()),
+            "cc": "\n".join(detected["cc"]),
         }
 
     @property

@@ -53,7 +53,7 @@ class Match:
 
     @property
     def full_placeholder(self) -> str:
-        """The placeholder that includes the legal form, and so tells sister companies apart."""
+        """The placeholder that includes the legal form, and so distinguishes affiliates."""
         return f"new-full-{get_legal_key(self.signer.company)}"
 
     @property
@@ -68,7 +68,7 @@ class Match:
         return bool(entered) and entered not in map(get_exact_key, self.names.values())
 
     def describe_similar(self, language: str) -> LazyMessage:
-        """Return a sentence that names the similar members in *language*."""
+        """Return a message that names the similar members in *language*."""
         names = "; ".join(str(get_localized_text(member.names, language)) for member in self.similar)
         return msg(
             "“%(entered)s” may be an existing member: %(names)s.", entered=self.signer.company, names=names
@@ -99,8 +99,8 @@ def inspect_signers(
     seen: set[str] = set()
     for signer, found in zip(signers, candidates, strict=True):
         member = found[0] if len(found) == 1 else None
-        is_open = not (member or signer.is_new or signer.member_id)
-        similar = (found or registry.find_similar(signer, listed))[:_MAX_SIMILAR] if is_open else ()
+        is_undecided = not (member or signer.is_new or signer.member_id)
+        similar = (found or registry.find_similar(signer, listed))[:_MAX_SIMILAR] if is_undecided else ()
         match = Match(
             signer, member, tuple(similar), has_namesake=namesakes[get_base_key(signer.company)] > 1
         )
@@ -120,10 +120,10 @@ def match_signers(
     matches = inspect_signers(session, act, letter, signers)
     errors = []
     for match in matches:
-        sentences = [problem.sentence for problem in match.problems]
-        if ask and match.similar and not sentences:
-            sentences.append(match.describe_similar(act.language))
-        errors += [FieldError(match.signer.place or match.signer.company, text) for text in sentences]
+        messages = [problem.sentence for problem in match.problems]
+        if ask and match.similar and not messages:
+            messages.append(match.describe_similar(act.language))
+        errors += [FieldError(match.signer.place or match.signer.company, text) for text in messages]
     if errors:
         raise ValidationError(errors)
     return matches
@@ -147,9 +147,9 @@ def get_name_keys(name: str) -> tuple[set[str], set[str]]:
 
 def _record_company(match: Match, seen: set[str]) -> bool:
     """Add the company to *seen* and return True if it was there. "Nova" and "Nova Ltd" count as one."""
-    own, rivals = ({match.member.id},) * 2 if match.member else get_name_keys(match.signer.company)
-    is_repeated = not seen.isdisjoint(rivals)
-    seen |= own
+    keys, conflicting_keys = ({match.member.id},) * 2 if match.member else get_name_keys(match.signer.company)
+    is_repeated = not seen.isdisjoint(conflicting_keys)
+    seen |= keys
     return is_repeated
 
 
@@ -178,7 +178,7 @@ def _list_errors(signer: Signer, company_error: LazyMessage | None) -> tuple[Fie
         else msg("Enter the signer’s name."),
         "email": get_email_error(signer.email),
     }
-    return tuple(FieldError(where, sentence) for where, sentence in errors.items() if sentence)
+    return tuple(FieldError(field, message) for field, message in errors.items() if message)
 
 
 _Index = dict[str, list[members.MemberView]]
@@ -208,7 +208,7 @@ class _Registry:
     def find(self, signer: Signer) -> list[members.MemberView]:
         """Return the members that have the signer's id or name, which may lack the legal form.
 
-        The address only breaks a tie, or stands in for a name that was left out.
+        The address only breaks a tie, or replaces a name that was left out.
         """
         if signer.member_id:
             return [self._by_id[signer.member_id]] if signer.member_id in self._by_id else []

@@ -227,13 +227,13 @@ def _check_email(
     if mail.awaits_server:
         message = msg("No email server is set up, so the requests will stay queued until there is one.")
         yield readiness.CheckResult("email", readiness.Severity.mind, message)
-    elif mail.daily_limit and needed > (room := count_sendable_today(session, act.at, mail.daily_limit)):
+    elif mail.daily_limit and needed > (sendable := count_sendable_today(session, act.at, mail.daily_limit)):
         message = msg(
             "The email server’s daily limit of %(limit)s leaves room for %(room)s of the %(needed)s "
             "requests, because a quarter is kept for verification codes. The rest will be sent as the limit "
             "allows, so allow extra days before the deadline.",
             limit=mail.daily_limit,
-            room=room,
+            room=sendable,
             needed=needed,
         )
         yield readiness.CheckResult("email", readiness.Severity.mind, message)

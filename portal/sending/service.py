@@ -427,7 +427,7 @@ def _update_campaign(session: Session, act: Actor, review: Review, *, strict: bo
 def _publish(session: Session, act: Actor, review: Review, note: str, *, notify: bool) -> None:
     """Publish the working copy if it has changed, and cancel the vote on the revision that it replaces.
 
-    Without *notify*, the caller tells the members about both.
+    Without *notify*, the caller notifies the members of both.
     """
     if not review.is_changed:
         return

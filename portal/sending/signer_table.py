@@ -16,7 +16,7 @@ from portal.sending.signers import ParsedSigners, Signer
 
 PAGE_SIZE: Final = 100
 _NEW: Final = "new"
-"""Stands for a new company where a member's id is expected."""
+"""Denotes a new company where a member's id is expected."""
 _CELLS: Final = ("company", "name", "email", "language")
 
 

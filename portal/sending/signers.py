@@ -114,15 +114,6 @@ def read_signer_table(source: bytes | str, choices: ImportChoices | None = None)
     return ParsedSigners(tuple(signers), tuple(errors), report, table.text, rows)
 
 
-def parse_signers(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, ...]]:
-    """Return the signers and the errors of `read_signer_table`, without its report."""
-    try:
-        parsed = read_signer_table(text)
-    except ReadError as error:
-        return (), (FieldError("lines", error.sentence),)
-    return parsed.signers, parsed.problems
-
-
 def _iter_signers(rows: Iterable[ContactRow]) -> Iterator[Signer]:
     """Yield each row as a signer with a place of its own, even if several people share a line."""
     for line, people in groupby(rows, lambda row: row.line):
@@ -190,17 +181,6 @@ def _address_suggests_swap(signer: Signer) -> bool:
     if any(word in mailbox for word in name) or any(word in domain for word in company):
         return False
     return any(word in mailbox for word in company) or any(word in domain for word in name)
-
-
-def format_signers(signers: Iterable[Signer]) -> str:
-    """Return text that `parse_signers` reads back as the same signers."""
-    return "\n".join(
-        ", ".join(map(_quote, (signer.company, signer.name, signer.email))) for signer in signers
-    )
-
-
-def _quote(cell: str) -> str:
-    return '"{}"'.format(cell.replace('"', '""')) if re.search(r'[,;"、，；|]', cell) else cell
 
 
 def is_japanese(text: str) -> bool:

@@ -10,13 +10,13 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal._deprecated.signers import parse_signers
 from portal.core.errors import Conflict
 from portal.dashboard import company_table, filters, progress
 from portal.members.models import Member
 from portal.notifications import delivery
 from portal.notifications.models import Message
 from portal.sending import drafts
-from portal.sending.signers import parse_signers
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests.codes import MAX_WRONG_CODES
 from portal.signoffs.requests.models import SignatureRequest

@@ -7,6 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal._deprecated.signers import parse_signers
 from portal.core.actor import Actor, system_actor
 from portal.core.permissions import Role
 from portal.drafting import service as drafting
@@ -15,7 +16,6 @@ from portal.drafting.imports.reader import import_text
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.sending import service as sending
-from portal.sending.signers import parse_signers
 from tests.conftest import make_actor
 from tests.identity.pages import small_app
 

@@ -9,6 +9,7 @@ import pytest
 import sqlalchemy as sa
 
 from portal import db
+from portal._deprecated.signers import parse_signers
 from portal.drafting import service as drafting
 from portal.drafting import working_copy
 from portal.drafting.discussion import comments, proposals
@@ -18,7 +19,6 @@ from portal.drafting.visibility import Audience
 from portal.notifications import delivery, mailer
 from portal.notifications.models import Message
 from portal.sending import service as sending
-from portal.sending.signers import parse_signers
 from portal.signoffs.answers import participation
 from portal.signoffs.requests import links, scope
 from portal.signoffs.requests import service as requests

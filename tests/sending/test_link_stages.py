@@ -11,13 +11,13 @@ import sqlalchemy as sa
 import time_machine
 
 from portal import db
+from portal._deprecated.signers import parse_signers
 from portal.campaigns import service as campaigns
 from portal.core.errors import StepUpRequiredError
 from portal.drafting.imports.reader import import_text
 from portal.notifications import delivery, mailer
 from portal.notifications.models import Message
 from portal.sending import service as sending
-from portal.sending.signers import parse_signers
 from portal.signoffs import service as signoffs
 from portal.signoffs.requests import service as requests
 from portal.signoffs.requests.models import SignatureLink, SignatureRequest

@@ -12,10 +12,10 @@ import lxml.html
 import pytest
 
 from portal import db
+from portal._deprecated.signers import parse_signers
 from portal.core.errors import Conflict, Forbidden, NotFound
 from portal.drafting.imports.reader import import_text
 from portal.sending import service as sending
-from portal.sending.signers import parse_signers
 from portal.works import service as works
 from portal.works.fields.identifiers import Identifier, IdentifierScheme
 from portal.works.fields.work import KIND_LABELS, WorkKind, WorkRow

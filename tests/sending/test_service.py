@@ -7,13 +7,14 @@ from datetime import timedelta
 import pytest
 
 from portal import db
+from portal._deprecated.signers import parse_signers
 from portal.campaigns import service as campaigns
 from portal.core.actor import system_actor
 from portal.core.errors import Conflict, Forbidden, StaleDataError, StepUpRequiredError, ValidationError
 from portal.core.permissions import Role
 from portal.sending import service as sending
 from portal.sending.privacy import erase_planned_signer
-from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, Signer, parse_signers
+from portal.sending.signers import MAX_SIGNERS, TOO_MANY_SIGNERS, Signer
 from portal.signoffs import service as signoffs
 from portal.signoffs.rounds.frame import get_assurance
 from portal.signoffs.rounds.roll import digest_roll

@@ -2,8 +2,9 @@
 
 import pytest
 
+from portal._deprecated.signers import format_signers, parse_signers
 from portal.lib.company_names import get_base_key
-from portal.sending.signers import Signer, format_signers, parse_signers, read_signer_table
+from portal.sending.signers import Signer, read_signer_table
 
 JANE = ("Jane Smith", "jane@acme.example")
 

@@ -60,15 +60,15 @@ class PendingRequest:
 
     @property
     def flags(self) -> list[str]:
-        """The reasons to look at this request before accepting it."""
-        found = {
+        """The reasons to check this request before accepting it."""
+        conditions = {
             "outdated": self.is_outdated,
             "duplicate": self.resembles or (self.listed_as and not self.members),
             "member": self.members,
             "free_mail": is_free_mail(self.answer.email),
             "logo": self.answer.logo,
         }
-        return [flag for flag, applies in found.items() if applies]
+        return [flag for flag, applies in conditions.items() if applies]
 
 
 @dataclass(frozen=True)
@@ -106,7 +106,9 @@ def find_queue(session: Session, act: Actor, *, letter_id: str) -> Queue | None:
     rounds = [original, *_list_supplement_rounds(session, original, issue.reference)] if issue else [original]
     gathering = next((view for view in rounds if not _is_sealed(session, view)), None)
     is_issued = gathering is not original
-    supporters = [one for view in rounds for one in list_supporters(session, act, round_id=view.id)]
+    supporters = [
+        supporter for view in rounds for supporter in list_supporters(session, act, round_id=view.id)
+    ]
     listed = _index_names(session, rounds, supporters)
     return Queue(
         original,
@@ -195,7 +197,7 @@ def _load_requests(
     }
     lookalikes = _find_lookalikes(
         [(answer.organisation, answer.email) for answer in answers.values()],
-        [(name, _get_email(one)) for one in supporters for name in one.line.names.values()],
+        [(name, _get_email(supporter)) for supporter in supporters for name in supporter.line.names.values()],
     )
     unanswered = _list_unanswered_ids(session, act, gathering)
     return [
@@ -244,15 +246,16 @@ def _match_members(session: Session, act: Actor, answers: Sequence[SignOnAnswer]
         if member.contact_email and not is_free_mail(member.contact_email)
     }
     named = list_possible_members(
-        registry, (Signer(one.organisation, one.name, one.email) for one in answers)
+        registry, (Signer(answer.organisation, answer.name, answer.email) for answer in answers)
     )
     return [
-        found or by_domain.get(_get_domain(one.email), []) for one, found in zip(answers, named, strict=True)
+        similar or by_domain.get(_get_domain(answer.email), [])
+        for answer, similar in zip(answers, named, strict=True)
     ]
 
 
 def _list_unanswered_ids(session: Session, act: Actor, view: RoundView | None) -> set[str]:
-    """Return the members for which a request can stand as the answer."""
+    """Return the members whose answer a request can become."""
     if view is None or not view.accepts_answers(act.at) or has_two_person_rule(session):
         return set()
     answered = {

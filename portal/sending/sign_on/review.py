@@ -47,7 +47,8 @@ def accept_requests(session: Session, act: Actor, *, letter_id: str, request_ids
 def accept_unflagged(session: Session, act: Actor, *, letter_id: str, until: datetime) -> Outcome:
     """Like `accept_requests`, for those without a flag. Staff have not seen any confirmed after *until*."""
     queue = _lock_queue(session, act, letter_id)
-    return _accept(session, act, queue, [one for one in queue.unflagged if one.answer.confirmed_at <= until])
+    seen = [request for request in queue.unflagged if request.answer.confirmed_at <= until]
+    return _accept(session, act, queue, seen)
 
 
 def accept_for_member(
@@ -64,7 +65,7 @@ def accept_for_member(
     accepted = supporters.accept_as_member(
         session, act, round_id=queue.gathering.id, member_id=member_id, answer=chosen[0].answer
     )
-    _record_acceptance(session, act, queue, list(zip(chosen, [accepted], strict=True)), as_member=True)
+    _record_acceptance(session, act, queue, [(chosen[0], accepted)], as_member=True)
     return Outcome([request_id])
 
 
@@ -72,10 +73,12 @@ def reject_requests(session: Session, act: Actor, *, letter_id: str, request_ids
     """Reject requests. Neither the emails nor the log contain anything that the visitors typed."""
     queue = _lock_queue(session, act, letter_id)
     chosen = _select(queue, request_ids)
-    _record_decision(session, act, queue, RequestState.rejected, dict.fromkeys(one.id for one in chosen))
+    _record_decision(
+        session, act, queue, RequestState.rejected, dict.fromkeys(request.id for request in chosen)
+    )
     context = {"subject": dict(queue.original.subject)}
     outbox.enqueue_messages(
-        session, [_build_email(act, one, "signoffs/sign_on_rejected", context) for one in chosen]
+        session, [_build_email(act, request, "signoffs/sign_on_rejected", context) for request in chosen]
     )
     return Outcome([request.id for request in chosen])
 

@@ -7,7 +7,7 @@ from flask.typing import ResponseReturnValue
 
 from portal import db
 from portal.core.actor import Actor
-from portal.core.errors import FieldError, ValidationError
+from portal.core.errors import ValidationError
 from portal.core.permissions import Permission
 from portal.sending import service
 from portal.sending.forms import LetterForm
@@ -22,17 +22,14 @@ def new() -> ResponseReturnValue:
     """Start a letter and its campaign."""
     act, form = current_actor(), LetterForm()
     form.offer_copies(act)
-    problems: tuple[FieldError, ...] = ()
     if form.is_submitted():
-        try:
+        with form.catch_errors(ValidationError, inline=False):
             if url := _start_letter(act, form):
                 return redirect(url, 303)
-        except ValidationError as error:
-            problems = error.problems
     page = render_template(
-        "sending/parts.html" if form.pending else "sending/letter.html", form=form, problems=problems
+        "sending/parts.html" if form.pending else "sending/letter.html", form=form, problems=form.problems
     )
-    return page, 422 if problems or form.errors else 200
+    return page, form.status_code
 
 
 def _start_letter(act: Actor, form: LetterForm) -> str | None:

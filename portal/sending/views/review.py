@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import io
 from typing import Any
 
-from flask import redirect, render_template, request, send_file, url_for
+from flask import redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
 from werkzeug.datastructures import MultiDict
 
@@ -45,7 +44,7 @@ from portal.web.context import current_actor, current_language
 from portal.web.form_errors import to_form_errors
 from portal.web.hooks import get_hooks
 from portal.web.installation import current_installation
-from portal.web.responses import flash_and_redirect
+from portal.web.responses import flash_and_redirect, make_download_response
 
 
 @route(bp, "/drafts/<letter_id>/review", Permission.round_open, methods=("GET", "POST"))
@@ -72,7 +71,9 @@ def review(letter_id: str) -> ResponseReturnValue:
     editor = _read_rule(form, current)
     # The countries of new members are only defaults, so they are shown before they are frozen.
     must_check = (
-        form.locations.data and not saved.locations.data and not all(m.member for m in current.matches)
+        form.locations.data
+        and not saved.locations.data
+        and not all(match.member for match in current.matches)
     )
     is_sending = bool({"send", "circulate"} & set(request.form))
     if editor.complete and ("save_options" in request.form or (is_sending and must_check)):
@@ -203,13 +204,11 @@ def _submit(
         act = form.verify_step_up()
     if "circulate" in request.form:
         db.run(circulate_on_terms, act, review=current, **arguments)
-        sentence = msg("Draft circulated for comments.")
-        asked = db.read(requests.list_letter_requests, act, letter_id=current.letter.id).values()
-        if asked and not current.is_changed and all(each.sent_at < act.at for each in asked):
-            sentence = msg(
-                "Everyone has already been asked to comment on this draft, so no emails were sent."
-            )
-        return flash_and_redirect(sentence, "desk.status", campaign_id=current.letter.campaign_id)
+        message = msg("Draft circulated for comments.")
+        sent_requests = db.read(requests.list_letter_requests, act, letter_id=current.letter.id).values()
+        if sent_requests and not current.is_changed and all(sent.sent_at < act.at for sent in sent_requests):
+            message = msg("Everyone has already been asked to comment on this draft, so no emails were sent.")
+        return flash_and_redirect(message, "desk.status", campaign_id=current.letter.campaign_id)
     view = db.run(
         send_on_terms,
         act,
@@ -227,7 +226,7 @@ def _render_review(
     form.bind_to("send letter", current.digest)
     problems: tuple[FieldError, ...] = merge_form_errors(stale, editor.problems)
     terms = form.entered_terms if editor.complete else signoffs.RoundTerms(act.at + DEFAULT_ROUND_DURATION)
-    seal, sentence = get_hooks().describe_seal(act.at), None
+    seal, rule_text = get_hooks().describe_seal(act.at), None
     try:
         checks = db.read(
             service.check_review,
@@ -242,7 +241,7 @@ def _render_review(
         checks, problems = (), problems or error.problems
     else:
         names = {line.member_id: line.names for line in current.lines}
-        sentence = editor.rule and describe_quorum_rule(editor.rule, names)
+        rule_text = editor.rule and describe_quorum_rule(editor.rule, names)
     campaign_id = current.letter.campaign_id
     categories = sorted({line.category for line in current.lines} - {""})
     page = render_template(
@@ -254,7 +253,7 @@ def _render_review(
         problems=problems,
         checks=checks,
         edit=db.read(find_edit, act, letter_id=current.letter.id) if current.open_round else None,
-        sentence=sentence,
+        sentence=rule_text,
         notices=list_import_notices(current.letter),
         is_custom=form.threshold.data == CUSTOM_THRESHOLD,
         is_strict=db.fetch(requests.needs_step_up, campaign_id),
@@ -280,6 +279,4 @@ def preview(letter_id: str) -> ResponseReturnValue:
         )
     except ValidationError:
         return _redirect_to_errors(act, letter_id)
-    return send_file(
-        io.BytesIO(pdf), "application/pdf", as_attachment=True, download_name="draft.pdf", max_age=0
-    )
+    return make_download_response(pdf, "draft.pdf", "application/pdf")

@@ -154,7 +154,13 @@ def _read_beside_file(text: str) -> tuple[tuple[Signer, ...], tuple[FieldError, 
     except ReadError as error:
         return (), (FieldError("lines", error.sentence),), ()
     skipped = [row for row in parsed.report.skipped if has_address(row.text)]
-    problems = (*parsed.problems, *(FieldError(msg("Line %(line)s", line=r.line), r.reason) for r in skipped))
+    problems = (
+        *parsed.problems,
+        *(
+            FieldError(msg("Line %(line)s", line=skipped_row.line), skipped_row.reason)
+            for skipped_row in skipped
+        ),
+    )
     notices = (
         Notice(notice.code, msg("In the pasted text: %(notice)s", notice=notice.message))
         for notice in parsed.report.notices

@@ -101,7 +101,9 @@ def _update_table(
         table.read(ParsedSigners(), act.language, is_same_list=True)
     entries = form.read_entries() if form.validate() else SignerEntries()
     listed = {row.shown for row in table.rows if not row.is_removed}
-    table.add((*entries.pasted, *read_picked(s for s in suggestions if s.member_id not in listed)))
+    table.add(
+        (*entries.pasted, *read_picked(signer for signer in suggestions if signer.member_id not in listed))
+    )
     submitted = entries.submitted
     is_same_list = submitted is not None and submitted.was_previewed
     table.read(submitted.parsed if submitted else ParsedSigners(), act.language, is_same_list=is_same_list)
