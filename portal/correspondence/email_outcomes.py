@@ -1,6 +1,6 @@
 """Copy the outcome of each emailed letter from the outbox to its delivery, and report failures to staff.
 
-The outbox forgets a message after its retention period, whereas a delivery is permanent evidence. Comparing
+The outbox deletes a message after its retention period, whereas a delivery is permanent evidence. Comparing
 the two catches every way in which a message can end, including an outage, a restore and an erasure.
 """
 

@@ -69,7 +69,7 @@ class Enclosure:
 
 @dataclass(frozen=True)
 class EmailDraft:
-    """The email that the portal proposes for a letter, and whatever stands in its way."""
+    """The email that the portal proposes for a letter, and whatever prevents sending it."""
 
     issue: IssueView
     language: str
@@ -89,13 +89,13 @@ class EmailDraft:
     @property
     def size_error(self) -> Conflict | None:
         size = sum(enclosure.size for enclosure in self.enclosures)
-        sentence = msg(
+        message = msg(
             "This letter is too large to email: it is %(size)s KB, and the limit is %(limit)s KB. "
             "Download it and send it another way.",
             size=ceil(size / 1024),
             limit=MAX_ATTACHMENT_BYTES // 1024,
         )
-        return Conflict(sentence) if size > MAX_ATTACHMENT_BYTES else None
+        return Conflict(message) if size > MAX_ATTACHMENT_BYTES else None
 
 
 def build_draft(session: Session, act: Actor, *, issue_id: str, house: Installation) -> EmailDraft:
@@ -212,14 +212,14 @@ def send_letter(
 
 
 def _validate_recipients(email: LetterEmail) -> tuple[list[str], list[str]]:
-    """Return the To and Cc addresses. An address that is given twice keeps its first place."""
+    """Return the To and Cc addresses. An address that is given twice keeps its first position."""
     to = {address_key(address): address for address in validators.validate_addresses("to", email.to)}
     cc = {address_key(address): address for address in validators.validate_addresses("cc", email.cc)}
     if not to:
         raise ValidationError([FieldError("to", msg("Enter the recipient’s email address."))])
     if len(to | cc) > MAX_ADDRESSES:
-        sentence = msg("Enter no more than %(n)s addresses in To and Cc together.", n=MAX_ADDRESSES)
-        raise ValidationError([FieldError("to", sentence)])
+        message = msg("Enter no more than %(n)s addresses in To and Cc together.", n=MAX_ADDRESSES)
+        raise ValidationError([FieldError("to", message)])
     return list(to.values()), [address for key, address in cc.items() if key not in to]
 
 

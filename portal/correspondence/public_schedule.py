@@ -82,7 +82,11 @@ def load_public_schedule(
         page,
         *(letters.get_public_letter(session, reference) for reference in page.sequel.active_supplements),
     ]
-    sources = tuple(_describe_source(p) for p in pages if page.sequel.stands and p.projection.get("schedule"))
+    sources = tuple(
+        _describe_source(letter)
+        for letter in pages
+        if page.sequel.stands and letter.projection.get("schedule")
+    )
     is_long = sum(source.works for source in sources) > _MAX_UNCACHED_WORKS
     return (_read_sources_cached if is_long else _read_sources)(files, sources)
 

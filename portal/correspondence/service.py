@@ -17,7 +17,7 @@ from portal import db
 from portal.audit import log
 from portal.core.actor import Actor, require_permission, system_actor
 from portal.core.errors import Conflict, FieldError, NotFound, ValidationError
-from portal.core.i18n.messages import LazyMessage, msg
+from portal.core.i18n.messages import msg
 from portal.core.ids import new_id
 from portal.core.permissions import Permission
 from portal.core.state_machine import transition
@@ -276,7 +276,7 @@ def _dispatch(
 ) -> DeliveryView:
     require_permission(act, Permission.delivery_record)
     row = _lock_delivery(session, act, delivery_id)
-    row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.dispatched, _get_delivery_label())
+    row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.dispatched, msg("This delivery"))
     row.dispatched_at = validators.validate_past_time("at", at, act.at)
     row.dispatched_by = act.person_id
     row.tracking = validators.validate_optional_text("tracking", tracking, 200) or row.tracking
@@ -292,7 +292,7 @@ def confirm_delivery(
     """Record that arrival was confirmed at *at*. *proof* is an optional receipt or reply."""
     require_permission(act, Permission.delivery_record)
     row = _lock_delivery(session, act, delivery_id)
-    row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.confirmed, _get_delivery_label())
+    row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.confirmed, msg("This delivery"))
     row.confirmed_at = validators.validate_past_time("at", at, act.at)
     if row.dispatched_at is not None and row.confirmed_at < row.dispatched_at:
         raise ValidationError(
@@ -308,7 +308,7 @@ def fail_delivery(session: Session, act: Actor, *, delivery_id: str, at: datetim
     """Record that a delivery failed, and why. Another attempt is a separate delivery."""
     require_permission(act, Permission.delivery_record)
     row = _lock_delivery(session, act, delivery_id)
-    row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.failed, _get_delivery_label())
+    row.state = transition(DELIVERY_TRANSITIONS, row.state, DeliveryState.failed, msg("This delivery"))
     row.failed_at = validators.validate_past_time("at", at, act.at)
     row.note = validators.validate_required_text("note", note)
     log_delivery(session, act, row, "failed")
@@ -324,10 +324,6 @@ def log_delivery(session: Session, act: Actor, row: Delivery, verb: str) -> None
         "slip": row.slip_digest,
     }
     log.append(session, act, f"correspondence:delivery:{verb}", row.id, payload)
-
-
-def _get_delivery_label() -> LazyMessage:
-    return msg("This delivery")
 
 
 # --- Responses ---
@@ -370,8 +366,8 @@ def record_response(
     return build_response_view(row)
 
 
-def _validate_assessments(demanded: Iterable[Demand], assessed: Mapping[int, Assessment]) -> None:
-    numbers = {demand.number for demand in demanded}
+def _validate_assessments(demands: Iterable[Demand], assessed: Mapping[int, Assessment]) -> None:
+    numbers = {demand.number for demand in demands}
     missing = [
         FieldError(f"demand {number}", msg("Select an outcome for this demand."))
         for number in sorted(numbers - assessed.keys())

@@ -16,10 +16,8 @@ from portal.correspondence.models import MemberAccess, MemberAccessSetting
 def require_participant(session: Session, act: Actor, campaign_id: str) -> None:
     """Raise `NotFound` unless the actor is staff or a member that currently takes part in the campaign."""
     campaigns.get_campaign(session, act, campaign_id)
-    if act.member_id is not None:
-        participation = campaigns.get_participant(session, campaign_id, act.member_id)
-        if participation.state != "joined":
-            raise NotFound
+    if act.member_id is not None and not campaigns.has_joined(session, campaign_id, act.member_id):
+        raise NotFound
 
 
 def get_member_access(session: Session, campaign_id: str) -> MemberAccess:

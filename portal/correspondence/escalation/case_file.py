@@ -44,7 +44,7 @@ class _ChronologyEntry:
     """An entry in the chronology. ``at`` is None if it has not happened. ``details`` is verbatim input."""
 
     at: datetime | None
-    said: LazyMessage
+    message: LazyMessage
     details: tuple[str | None, ...] = ()
     files: tuple[Attachment | None, ...] = ()
 
@@ -75,7 +75,7 @@ def make_case_file_handler(house: Installation) -> TaskHandler:
     The ZIP file includes ``SHA256SUMS`` for use with ``sha256sum -c``.
     """
 
-    def make(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
+    def export_case_file(act: Actor, payload: Mapping[str, Any], progress: TaskProgress) -> TaskResult:
         progress.step(0)
         paths = db.read(_collect_files, act, campaign_id=payload["campaign_id"], house=house)
         sums = [f"{digest_bytes(paths[path]()).removeprefix('sha256:')}  {path}\n" for path in sorted(paths)]
@@ -88,7 +88,7 @@ def make_case_file_handler(house: Installation) -> TaskHandler:
         )
         return TaskResult(lambda _session, _act: message, file)
 
-    return make
+    return export_case_file
 
 
 def _collect_files(
@@ -134,19 +134,24 @@ def _iter_letter_events(session: Session, act: Actor, issue: IssueView) -> Itera
 
 def _iter_correspondence_events(entry: IssueCorrespondence) -> Iterator[_ChronologyEntry]:
     letter = {"reference": entry.issue.reference}
-    for sent in entry.deliveries:
-        how = (sent.channel.value, sent.to_text, sent.tracking)
-        yield _ChronologyEntry(sent.dispatched_at, msg("%(reference)s sent", **letter), how, (sent.slip,))
+    for delivery in entry.deliveries:
+        route = (delivery.channel.value, delivery.to_text, delivery.tracking)
         yield _ChronologyEntry(
-            sent.confirmed_at, msg("%(reference)s delivered", **letter), how, (sent.proof,)
+            delivery.dispatched_at, msg("%(reference)s sent", **letter), route, (delivery.slip,)
         )
         yield _ChronologyEntry(
-            sent.failed_at, msg("Delivery of %(reference)s failed", **letter), (*how, sent.note)
+            delivery.confirmed_at, msg("%(reference)s delivered", **letter), route, (delivery.proof,)
         )
-    for answer in entry.responses:
-        details = (answer.from_text, answer.summary)
         yield _ChronologyEntry(
-            answer.received_at, msg("Response to %(reference)s received", **letter), details, (answer.file,)
+            delivery.failed_at, msg("Delivery of %(reference)s failed", **letter), (*route, delivery.note)
+        )
+    for response in entry.responses:
+        details = (response.from_text, response.summary)
+        yield _ChronologyEntry(
+            response.received_at,
+            msg("Response to %(reference)s received", **letter),
+            details,
+            (response.file,),
         )
 
 
@@ -170,7 +175,7 @@ def _format_chronology(events: list[_ChronologyEntry], language: str) -> Iterato
     for at, event in sorted(
         ((candidate.at, candidate) for candidate in events if candidate.at), key=lambda pair: pair[0]
     ):
-        yield f"{at:%Y-%m-%d %H:%M} UTC  {event.said.render(language)}"
+        yield f"{at:%Y-%m-%d %H:%M} UTC  {event.message.render(language)}"
         yield from (f"    {line}" for detail in event.details if detail for line in detail.splitlines())
         yield from (f"    {_get_attachment_path(file)} ({file.name})" for file in event.files if file)
         yield ""

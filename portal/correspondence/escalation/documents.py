@@ -208,7 +208,7 @@ def build_addressee_notice(case: EscalationCase, gone: Sequence[Text]) -> Docume
 
 def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
     """Build a follow-up that reuses the opening and closing, and repeats unmet demands with *deadline*."""
-    first = document_from_json(case.letter)
+    original = document_from_json(case.letter)
     unmet = [status for status in case.demands if status.assessment is not Assessment.met]
     recalled = (
         msg("Our previous letter"),
@@ -220,21 +220,21 @@ def build_follow_up_letter(case: EscalationCase, deadline: date) -> Document:
     ending = {"talks", "rights", "about"}
 
     def sections(language: str) -> Iterator[Section]:
-        texts = {demand.number: demand.text for demand in first.demands(language)}
-        again = tuple(
+        texts = {demand.number: demand.text for demand in original.demands(language)}
+        repeated = tuple(
             Block(f"d{number}", BlockKind.demand, texts[status.demand.number], number, deadline)
             for number, status in enumerate(unmet, start=1)
         )
-        yield from (section for section in first.sections[language] if section.id in opening)
+        yield from (section for section in original.sections[language] if section.id in opening)
         yield _build_section("earlier", recalled, language)
-        yield Section("demands", msg("Outstanding demands").render(language), again)
-        yield from (section for section in first.sections[language] if section.id in ending)
+        yield Section("demands", msg("Outstanding demands").render(language), repeated)
+        yield from (section for section in original.sections[language] if section.id in ending)
 
     title = msg("Follow-up to our letter %(reference)s", **case.placeholders)
     return replace(
-        first,
-        subject={language: title.render(language) for language in first.languages},
-        sections={language: tuple(sections(language)) for language in first.languages},
+        original,
+        subject={language: title.render(language) for language in original.languages},
+        sections={language: tuple(sections(language)) for language in original.languages},
     )
 
 

@@ -11,14 +11,14 @@ from portal import db
 from portal.core.errors import NotFound, ValidationError
 from portal.core.i18n.messages import get_localized_text, msg
 from portal.core.permissions import Permission
-from portal.correspondence import email_outcomes, forms, service
+from portal.correspondence import email_outcomes, forms, letter_email, service
 from portal.correspondence.models import DeliveryChannel, DeliveryState, InquiryState, MemberAccess
 from portal.correspondence.service import Attachment
 from portal.correspondence.views.base import bp, form_time_to_utc, get_association_date
 from portal.identity import service as identity
 from portal.letters.dto import IssueView
 from portal.members import service as members
-from portal.notifications import outbox
+from portal.notifications import mailer, outbox
 from portal.web.access import route
 from portal.web.context import current_actor, current_language
 from portal.web.forms import FormRedisplay, submit_form
@@ -132,6 +132,56 @@ def sight(campaign_id: str) -> ResponseReturnValue:
     return flash_and_redirect(msg("Visibility setting saved."), ".index", campaign_id=campaign_id)
 
 
+@route(bp, "/issues/<issue_id>/send", Permission.delivery_record, methods=("GET", "POST"))
+def send(issue_id: str) -> ResponseReturnValue:
+    """Show the email as it will arrive, and send it."""
+    act, installation = current_actor(), current_installation().current()
+    draft = db.read(letter_email.build_draft, act, issue_id=issue_id, house=installation)
+    form = forms.LetterEmailForm(data=_get_email_defaults(draft))
+    email = letter_email.LetterEmail(
+        [form.to.data or ""], [form.cc.data or ""], form.subject.data, form.note.data
+    )
+    result = submit_form(
+        form,
+        lambda: db.run(
+            letter_email.send_letter,
+            act,
+            issue_id=issue_id,
+            email=email,
+            house=installation,
+            seen=form.seen.data,
+        ),
+    )
+    if isinstance(result, FormRedisplay):
+        form.seen.data = draft.version
+        mail = mailer.refresh_mailer()
+        page = render_template(
+            "correspondence/send.html",
+            draft=draft,
+            form=form,
+            problems=result.problems,
+            mail=mail,
+            branding=mail.branding(),
+        )
+        return page, result.status
+    message = (
+        msg("The letter is being sent.")
+        if draft.has_mail_server
+        else msg("The email will be sent once an email server is set up.")
+        if installation.settings.lacks_mail_server
+        else msg("The email will appear in the test inbox.")
+    )
+    return flash_and_redirect(message, "signoffs.show", round_id=draft.issue.round_id)
+
+
+def _get_email_defaults(draft: letter_email.EmailDraft) -> dict[str, str | None]:
+    """After a failure, start from that email, so that only the address needs correcting."""
+    last = [delivery for delivery in draft.earlier if delivery.prepared_at == draft.earlier[-1].prepared_at]
+    if failed := next((delivery for delivery in last if delivery.subject and delivery.failed_at), None):
+        return {"to": failed.to_text, "subject": failed.subject, "note": failed.cover_note}
+    return {"to": draft.to, "subject": draft.subject, "note": draft.note}
+
+
 @route(bp, "/issues/<issue_id>/deliveries/new", Permission.delivery_record, methods=("GET", "POST"))
 def prepare(issue_id: str) -> ResponseReturnValue:
     """Record that staff sent the letter themselves. A POST without ``at`` only prepares the delivery."""
@@ -207,58 +257,52 @@ def _render_delivery_page(
 def dispatch(delivery_id: str) -> ResponseReturnValue:
     """Record that a delivery was sent."""
     form = forms.DispatchForm()
-    if not form.validate_on_submit():
-        return _render_delivery_page(delivery_id, dispatch_form=form)
-    try:
-        db.run(
-            service.dispatch_delivery,
-            current_actor(),
-            delivery_id=delivery_id,
-            at=form_time_to_utc(form.at.data),
-            tracking=form.tracking.data,
-            slip=_store_upload(form.slip.data),
-        )
-    except ValidationError as error:
-        return _render_delivery_page(delivery_id, dispatch_form=form, problems=error.problems)
-    return flash_and_redirect(msg("Dispatch recorded."), ".delivery", delivery_id=delivery_id)
+    if form.validate_on_submit():
+        with form.catch_errors(ValidationError, inline=False):
+            db.run(
+                service.dispatch_delivery,
+                current_actor(),
+                delivery_id=delivery_id,
+                at=form_time_to_utc(form.at.data),
+                tracking=form.tracking.data,
+                slip=_store_upload(form.slip.data),
+            )
+            return flash_and_redirect(msg("Dispatch recorded."), ".delivery", delivery_id=delivery_id)
+    return _render_delivery_page(delivery_id, dispatch_form=form, problems=form.problems)
 
 
 @route(bp, "/deliveries/<delivery_id>/confirm", Permission.delivery_record, methods=("POST",))
 def confirm(delivery_id: str) -> ResponseReturnValue:
     """Record that a delivery arrived, with its proof."""
     form = forms.ConfirmDeliveryForm()
-    if not form.validate_on_submit():
-        return _render_delivery_page(delivery_id, confirm_form=form)
-    try:
-        db.run(
-            service.confirm_delivery,
-            current_actor(),
-            delivery_id=delivery_id,
-            at=form_time_to_utc(form.at.data),
-            proof=_store_upload(form.proof.data),
-        )
-    except ValidationError as error:
-        return _render_delivery_page(delivery_id, confirm_form=form, problems=error.problems)
-    return flash_and_redirect(msg("Delivery recorded."), ".delivery", delivery_id=delivery_id)
+    if form.validate_on_submit():
+        with form.catch_errors(ValidationError, inline=False):
+            db.run(
+                service.confirm_delivery,
+                current_actor(),
+                delivery_id=delivery_id,
+                at=form_time_to_utc(form.at.data),
+                proof=_store_upload(form.proof.data),
+            )
+            return flash_and_redirect(msg("Delivery recorded."), ".delivery", delivery_id=delivery_id)
+    return _render_delivery_page(delivery_id, confirm_form=form, problems=form.problems)
 
 
 @route(bp, "/deliveries/<delivery_id>/fail", Permission.delivery_record, methods=("POST",))
 def fail(delivery_id: str) -> ResponseReturnValue:
     """Record that a delivery failed."""
     form = forms.FailDeliveryForm()
-    if not form.validate_on_submit():
-        return _render_delivery_page(delivery_id, fail_form=form)
-    try:
-        db.run(
-            service.fail_delivery,
-            current_actor(),
-            delivery_id=delivery_id,
-            at=form_time_to_utc(form.at.data),
-            note=form.note.data or "",
-        )
-    except ValidationError as error:
-        return _render_delivery_page(delivery_id, fail_form=form, problems=error.problems)
-    return flash_and_redirect(msg("Failed delivery recorded."), ".delivery", delivery_id=delivery_id)
+    if form.validate_on_submit():
+        with form.catch_errors(ValidationError, inline=False):
+            db.run(
+                service.fail_delivery,
+                current_actor(),
+                delivery_id=delivery_id,
+                at=form_time_to_utc(form.at.data),
+                note=form.note.data or "",
+            )
+            return flash_and_redirect(msg("Failed delivery recorded."), ".delivery", delivery_id=delivery_id)
+    return _render_delivery_page(delivery_id, fail_form=form, problems=form.problems)
 
 
 @route(bp, "/deliveries/<delivery_id>/proof", Permission.correspondence_read)
@@ -305,9 +349,7 @@ def response(response_id: str) -> ResponseReturnValue:
 @route(bp, "/campaigns/<campaign_id>/inquiries/new", Permission.inquiry_raise, methods=("GET", "POST"))
 def inquire(campaign_id: str) -> ResponseReturnValue:
     """Submit an inquiry on behalf of the user's member."""
-    db.read(
-        service.get_correspondence, current_actor(), campaign_id=campaign_id, today=get_association_date()
-    )  # Raises 404 if the member has no access.
+    db.read(service.get_correspondence, current_actor(), campaign_id=campaign_id)  # 404 without access.
     form = forms.InquiryForm()
     if form.validate_on_submit():
         with form.catch_errors(ValidationError, inline=False):

@@ -129,13 +129,13 @@ def opinion(campaign_id: str) -> ResponseReturnValue:
     )
     if not isinstance(result, FormRedisplay):
         return flash_and_redirect(msg("Opinion recorded."), ".steps", campaign_id=campaign_id)
-    gate = db.read(mandates.get_negotiation_clearance, act, campaign_id=campaign_id)
-    form.circle.data = gate.circle
+    clearance = db.read(mandates.get_negotiation_clearance, act, campaign_id=campaign_id)
+    form.circle.data = clearance.circle
     return render_template(
         "correspondence/opinion.html",
         campaign_id=campaign_id,
         form=form,
-        gate=gate,
+        gate=clearance,
         words=mandates.MANDATE_WORDING,
         problems=result.problems,
     ), result.status
