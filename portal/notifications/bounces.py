@@ -77,22 +77,22 @@ def mark_bounced(session: Session, act: Actor, *, returned: dsn.Bounce) -> str:
     return "marked"
 
 
-def _find_bounced_message(session: Session, act: Actor, returned: dsn.Bounce) -> str | None:
+def _find_bounced_message(session: Session, act: Actor, bounce: dsn.Bounce) -> str | None:
     """Find the message by its id, by an earlier reading of this report, or else by its recipient."""
-    if returned.name is not None and _ID.fullmatch(returned.name):
-        message_id = session.scalar(sa.select(Message.id).where(Message.id == returned.name))
+    if bounce.name is not None and _ID.fullmatch(bounce.name):
+        message_id = session.scalar(sa.select(Message.id).where(Message.id == bounce.name))
         if message_id is not None:
             return message_id
-    if returned.has_id_header:
+    if bounce.has_id_header:
         return None  # The message was purged, or another installation sent it.
-    if returned.digest is not None:
+    if bounce.digest is not None:
         query = sa.select(Message.id).where(
-            Message.state == MessageState.bounced, Message.bounce_report == returned.digest
+            Message.state == MessageState.bounced, Message.bounce_report == bounce.digest
         )
         if (message_id := session.scalar(query.limit(1))) is not None:
             return message_id
-    reported_at = min(returned.reported_at or act.at, act.at)
-    for recipient in returned.recipients:
+    reported_at = min(bounce.reported_at or act.at, act.at)
+    for recipient in bounce.recipients:
         query = (
             sa.select(Message.id)
             .where(sa.func.lower(Message.recipient) == recipient.lower())

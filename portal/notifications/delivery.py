@@ -143,39 +143,37 @@ def _mark_sent(message_id: str, at: datetime, accepted_as: str | None) -> sa.Exe
 
 
 def _record_outcome(
-    session: Session, act: Actor, *, due: Message, mail: Mailer, trouble: Exception | None, more: bool
+    session: Session, act: Actor, *, due: Message, mail: Mailer, error: Exception | None, more: bool
 ) -> Message | None:
     """Record the outcome of an attempt. With *more*, lease the next message in the same commit."""
-    is_outage = isinstance(trouble, OSError)
+    is_outage = isinstance(error, OSError)
     if is_outage or due.paused_since or mail.rate or mail.daily_limit:
         db.acquire_advisory_lock(session, QUEUE_LOCK)  # Before any row lock, to avoid deadlocks.
     if due.paused_since and not is_outage:
         clear_pause(session)
-    if trouble is None:
+    if error is None:
         accepted_as = None if isinstance(mail.backend, InboxMailer) else mail.format_message_id(due.id)
         _mark_sent(session, due.id, act.at, accepted_as)
     else:
-        _record_failure(session, act, due, trouble)
+        _record_failure(session, act, due, error)
     return lease_next(session, act) if more else None
 
 
-def _record_failure(session: Session, act: Actor, due: Message, trouble: Exception) -> None:
+def _record_failure(session: Session, act: Actor, due: Message, error: Exception) -> None:
     row = db.lock_row(session, Message, due.id)
     if row.state is not MessageState.queued or row.attempts != due.attempts:
         return  # Our lease expired, and another worker has taken over.
-    is_described = isinstance(trouble, PermanentMailError | TemporaryMailError | MailServerError)
-    row.last_error = redact_server_text(
-        str(trouble) if is_described else f"{type(trouble).__name__}: {trouble}"
-    )
+    is_described = isinstance(error, PermanentMailError | TemporaryMailError | MailServerError)
+    row.last_error = redact_server_text(str(error) if is_described else f"{type(error).__name__}: {error}")
     is_exhausted = row.attempts >= MAX_SEND_ATTEMPTS or act.at - row.created_at >= RETRY_PERIOD
-    if isinstance(trouble, OSError):
+    if isinstance(error, OSError):
         row.attempts -= 1  # An outage is not the message's fault.
         session.flush()
         pause_queue(session, act, row)
         # The time that messages spent waiting for a server to be entered is not part of an outage.
         if due.paused_since and act.at - due.paused_since >= RETRY_PERIOD:
             _fail_overdue_messages(session, act, row)
-    elif isinstance(trouble, PermanentMailError) or is_exhausted:
+    elif isinstance(error, PermanentMailError) or is_exhausted:
         row.state = transition(MESSAGE_TRANSITIONS, row.state, MessageState.failed, msg("The email"))
         row.secret = None
     else:
@@ -225,7 +223,7 @@ def deliver_due(at: datetime, *, clock: Callable[[], datetime] | None = None) ->
             more = time.monotonic() - started < time_limit and not isinstance(error, OSError)
             if _is_caused_by_message(error, due, others_sent=sent > 0):
                 error = TemporaryMailError(str(error))
-            due = db.run(_record_outcome, system_actor(now()), due=due, mail=mail, trouble=error, more=more)
+            due = db.run(_record_outcome, system_actor(now()), due=due, mail=mail, error=error, more=more)
     return sent
 
 

@@ -28,7 +28,7 @@ def select_undelivered_addresses(since: datetime) -> sa.Select[str]:
 def get_email_state(message_id: str, stored_state: str) -> str:
     """Return the stored state, or `TEST_INBOX`.
 
-    The outbox stores both outcomes as ``sent``. The file tells them apart even after a server has been set,
+    The outbox stores both outcomes as ``sent``. The file distinguishes them even after a server has been set,
     and also for emails that predate ``Message.accepted_as``.
     """
     folder = mailer.get_mailer().inbox

@@ -105,13 +105,13 @@ class _BodySanitizer(HTMLParser):
         self.in_body |= tag == "body"
         if tag not in _ELEMENTS:
             return
-        given = {name: value or "" for name, value in attrs}
-        kept = {name: value for name, value in given.items() if name in _ATTRIBUTES}
-        if given.get("href", "").startswith(("http://", "https://")):
-            kept["href"] = given["href"]
-        if given.get("src") in self.images:
-            kept["src"] = self.images[given["src"]]
-        attributes = Markup("").join(Markup(' {}="{}"').format(*pair) for pair in kept.items())
+        original = {name: value or "" for name, value in attrs}
+        allowed = {name: value for name, value in original.items() if name in _ATTRIBUTES}
+        if original.get("href", "").startswith(("http://", "https://")):
+            allowed["href"] = original["href"]
+        if original.get("src") in self.images:
+            allowed["src"] = self.images[original["src"]]
+        attributes = Markup("").join(Markup(' {}="{}"').format(*pair) for pair in allowed.items())
         self.output.append(Markup("<{}{}>").format(tag, attributes))
 
     def handle_endtag(self, tag: str) -> None:

@@ -133,7 +133,7 @@ def build_message(
 ) -> dict[str, Any]:
     """Return a new message's columns, for `enqueue_messages`. See `enqueue_message` for the arguments."""
     if set(secret or ()) - {PERSONAL_LINK_KEY} and template not in SECRET_LINK_TEMPLATES:
-        raise ValueError(f"{template} is given a secret and is not among PERSONAL")
+        raise ValueError(f"{template} is given a secret and is not in SECRET_LINK_TEMPLATES")
     if attachments:
         context = {**context, ATTACHMENTS_KEY: [asdict(attachment) for attachment in attachments]}
     return {
@@ -202,10 +202,10 @@ def resend_message(session: Session, act: Actor, *, message_id: str) -> str:
                 "used to send the original."
             )
         )
-    moved = sa.select(Message.id).where(
+    address_change = sa.select(Message.id).where(
         Message.template == ADDRESS_CHANGED, Message.recipient == row.recipient, Message.id > row.id
     )
-    if session.scalar(moved.limit(1)) is not None:
+    if session.scalar(address_change.limit(1)) is not None:
         raise Conflict(msg("This email cannot be resent because the user’s email address has changed."))
     return enqueue_message(
         session,
@@ -376,9 +376,9 @@ def get_mail_backlog(session: Session, act: Actor) -> Backlog:
     """Return the outbox's backlog at the actor's time. Age counts from creation, not the last retry."""
     queued, failed = (Message.state == state for state in (MessageState.queued, MessageState.failed))
     query = sa.select(sa.func.count(), sa.func.min(Message.created_at)).where(queued)
-    waiting, first = session.execute(query).one()
-    given_up = session.scalar(sa.select(sa.func.count()).where(failed)) or 0
-    return Backlog(waiting, max(act.at - first, timedelta(0)) if first else timedelta(0), given_up)
+    waiting, oldest = session.execute(query).one()
+    failed_count = session.scalar(sa.select(sa.func.count()).where(failed)) or 0
+    return Backlog(waiting, max(act.at - oldest, timedelta(0)) if oldest else timedelta(0), failed_count)
 
 
 @dataclass(frozen=True)

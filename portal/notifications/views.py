@@ -133,7 +133,7 @@ MESSAGE_TABLE = TableSpec(
     sort="queued",
     choices=(
         TableFilter(
-            "state", msg("Status"), tuple((key, words) for key, (words, _tone) in STATE_LABELS.items())
+            "state", msg("Status"), tuple((key, label) for key, (label, _tone) in STATE_LABELS.items())
         ),
         TableFilter("kind", msg("Email"), tuple(KIND_LABELS.items())),
     ),

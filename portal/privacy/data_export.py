@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 from datetime import date, datetime
-from typing import Any
+from typing import Any, Final
 
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
@@ -21,6 +21,27 @@ from portal.db import Base, Instant
 from portal.identity import service as identity
 from portal.members import service as members
 from portal.privacy.inventory import PERSONAL_TABLES
+
+_SECTIONS_BY_ADDRESS: Final = {
+    "mail": ("message", "recipient", ("template", "language", "created_at", "sent_at", "state")),
+    "invitations": (
+        "invitation",
+        "email",
+        ("email", "name", "title", "roles", "state", "created_at", "answered_at", "reason"),
+    ),
+    "planned_signatures": ("planned_signer", "email", ("company", "name", "email")),
+    "signature_requests": (
+        "signature_request",
+        "email",
+        ("email", "name", "title", "sent_at", "declared_at", "revoked_at"),
+    ),
+    "sign_on_requests": (
+        "sign_on_request",
+        "email",
+        ("organisation", "location", "name", "title", "email", "state", "created_at", "decided_at"),
+    ),
+}
+"""The sections whose rows are found by email address: (table, address column, exported columns)."""
 
 
 def export_personal_data(session: Session, act: Actor) -> Mapping[str, Any]:
@@ -60,11 +81,7 @@ def export_personal_data(session: Session, act: Actor) -> Mapping[str, Any]:
             for table, columns in PERSONAL_TABLES.items()
             if columns
         },
-        "mail": list(_list_emails(session, addresses)),
-        "invitations": list(_list_invitations(session, addresses)),
-        "planned_signatures": list(_list_planned_signatures(session, addresses)),
-        "signature_requests": list(_list_signature_requests(session, addresses)),
-        "sign_on_requests": list(_list_sign_on_requests(session, addresses)),
+        **{section: _list_addressed_rows(session, section, addresses) for section in _SECTIONS_BY_ADDRESS},
         "reply_contacts": list_reply_contacts(session, addresses),
         "signed": list(_list_signoff_evidence(session, person.id)),
         "done": list(_list_references(session, person.id)),
@@ -89,31 +106,9 @@ def _list_own_rows(session: Session, table: str, person_id: str) -> Iterator[dic
     return _select_rows(session, table, PERSONAL_TABLES[table], lambda c: c.person_id == person_id)
 
 
-def _list_emails(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
-    columns = ("template", "language", "created_at", "sent_at", "state")
-    return _select_rows(session, "message", columns, lambda c: sa.func.lower(c.recipient).in_(addresses))
-
-
-def _list_invitations(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
-    columns = ("email", "name", "title", "roles", "state", "created_at", "answered_at", "reason")
-    return _select_rows(session, "invitation", columns, lambda c: sa.func.lower(c.email).in_(addresses))
-
-
-def _list_planned_signatures(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
-    columns = ("company", "name", "email")
-    return _select_rows(session, "planned_signer", columns, lambda c: sa.func.lower(c.email).in_(addresses))
-
-
-def _list_signature_requests(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
-    columns = ("email", "name", "title", "sent_at", "declared_at", "revoked_at")
-    return _select_rows(
-        session, "signature_request", columns, lambda c: sa.func.lower(c.email).in_(addresses)
-    )
-
-
-def _list_sign_on_requests(session: Session, addresses: Collection[str]) -> Iterator[dict[str, Any]]:
-    columns = ("organisation", "location", "name", "title", "email", "state", "created_at", "decided_at")
-    return _select_rows(session, "sign_on_request", columns, lambda c: sa.func.lower(c.email).in_(addresses))
+def _list_addressed_rows(session: Session, section: str, addresses: Collection[str]) -> list[dict[str, Any]]:
+    table, address, columns = _SECTIONS_BY_ADDRESS[section]
+    return list(_select_rows(session, table, columns, lambda c: sa.func.lower(c[address]).in_(addresses)))
 
 
 def _list_signoff_evidence(session: Session, person_id: str) -> Iterator[dict[str, Any]]:
@@ -135,9 +130,9 @@ def _list_references(session: Session, person_id: str) -> Iterator[dict[str, Any
                 yield {"where": name, "as": column.name, **_serialize_row(row)}
 
 
-def _find_time_column(table: sa.Table, who: str) -> sa.Column[Any] | None:
+def _find_time_column(table: sa.Table, person_column: str) -> sa.Column[Any] | None:
     """Return the time column of a person column: ``written_at`` for ``written_by``, else a generic one."""
-    for name in (who.replace("_by", "_at"), "at", "created_at"):
+    for name in (person_column.replace("_by", "_at"), "at", "created_at"):
         if name in table.columns and isinstance(table.columns[name].type, Instant):
             return table.columns[name]
     return None

@@ -116,25 +116,25 @@ RETENTION_RULES: Final = (
 )
 """All retention rules, in the order of the privacy page."""
 
-CONFIGURABLE_RULES: Final = tuple(kind for kind in RETENTION_RULES if kind.choice is not None)
+CONFIGURABLE_RULES: Final = tuple(rule for rule in RETENTION_RULES if rule.choice is not None)
 """The rules whose period staff can configure."""
 
 
 def get_retention_rule(key: str) -> RetentionRule:
     """Return the retention rule called *key*."""
-    return next(kind for kind in RETENTION_RULES if kind.key == key)
+    return next(rule for rule in RETENTION_RULES if rule.key == key)
 
 
 def get_retention_days(key: str, settings: Mapping[str, Any]) -> int:
     """Return the retention period in days from the association's *settings*, within the rule's limits."""
-    kind = get_retention_rule(key)
-    if kind.days is None or kind.choice is None:
+    rule = get_retention_rule(key)
+    if rule.days is None or rule.choice is None:
         raise ValueError(f"{key} is not deleted after a time")
-    chosen = settings.get(kind.setting)
+    chosen = settings.get(rule.setting)
     if not isinstance(chosen, int):
-        return kind.days
-    fewest, most = kind.choice
-    return min(max(chosen, fewest), most)
+        return rule.days
+    minimum, maximum = rule.choice
+    return min(max(chosen, minimum), maximum)
 
 
 def get_retention_period(key: str, settings: Mapping[str, Any]) -> timedelta:

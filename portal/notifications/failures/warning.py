@@ -1,4 +1,4 @@
-"""What staff are told when email is not being delivered."""
+"""The warning that staff see when email is not being delivered."""
 
 from __future__ import annotations
 

@@ -65,8 +65,8 @@ class OAuthClient:
         except (OSError, HTTPException, ValueError) as error:
             raise MailServerError(f"no OAuth token: {error}", MailFailure.sign_in) from error
         try:
-            answer = json.loads(response.body)
-            return str(answer["access_token"]), int(answer.get("expires_in", 0))
+            body = json.loads(response.body)
+            return str(body["access_token"]), int(body.get("expires_in", 0))
         except (ValueError, KeyError, TypeError):
             # Report only error codes: the description may quote the request.
             codes = re.findall(rb'"error"\s*:\s*"([a-z_]{1,40})"|(AADSTS\d+)', response.body)
