@@ -125,6 +125,8 @@ class FileStore:
             list(self._iter_older(quarantine, at - QUARANTINE_PERIOD)),
             list(self._iter_older(self.place, at - ORPHAN_MIN_AGE)),
         )
+        if not expired and not old:
+            return 0
         referenced = {_digest_to_name(digest) for digest in needed() if _DIGEST.fullmatch(digest)}
         for name in expired:
             if name in referenced:
