@@ -33,7 +33,7 @@ for _type, _name in (
 
 
 @event.listens_for(sa.Table, "after_parent_attach")
-def _strict(table: sa.Table, _parent: object) -> None:
+def _make_strict(table: sa.Table, _parent: object) -> None:
     table.dialect_options["sqlite"]["strict"] = True
 
 
@@ -55,9 +55,9 @@ class Instant(types.TypeDecorator[datetime]):
         if value is None:
             return None
         if value.tzinfo is None:
-            raise ValueError("a time without a zone was about to be stored")
+            raise ValueError("a time without a zone cannot be stored")
         if not YEARS[0] <= value.year <= YEARS[1]:
-            raise ValueError(f"a time in the year {value.year} was about to be stored; it is a slip")
+            raise ValueError(f"a time in the year {value.year} is out of range")
         utc = value.astimezone(UTC)
         if dialect.name != "sqlite":
             return utc
@@ -142,7 +142,7 @@ def append_only(table: sa.FromClause, *, but: Iterable[str] = ()) -> None:
     table.info["may_change"] = mutable
 
     @event.listens_for(table, "after_create")
-    def _triggers(target: sa.Table, connection: sa.Connection, **_: object) -> None:
+    def _create_triggers(target: sa.Table, connection: sa.Connection, **_: object) -> None:
         dialect = connection.dialect.name
         immutable = [column.name for column in target.columns if column.name not in mutable]
         for statement in (

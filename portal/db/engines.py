@@ -133,7 +133,7 @@ class Database:
         self.is_sqlite = url.startswith("sqlite")
         self.lacks_standby = False
         """The result of the last pre-ping, which ran less than a second before the last checkout."""
-        self._tried_at = -math.inf
+        self._pinged_at = -math.inf
         if self.is_sqlite:
             self.write = self._sqlite_engine(read_only=False)
             self.read = self._sqlite_engine(read_only=True)
@@ -202,17 +202,17 @@ class Database:
         @event.listens_for(engine, "checkout")
         def _on_checkout(connection: Any, record: ConnectionPoolEntry, _proxy: object) -> None:
             now = time.monotonic()
-            since = min(record.info.get("idle since", now), self._tried_at)
+            since = min(record.info.get("idle since", now), self._pinged_at)
             try:
                 if now - since > _PRE_PING_INTERVAL or _has_pending_input(connection):
-                    self._try_out(connection)
+                    self._ping(connection)
             except engine.dialect.loaded_dbapi.Error as error:
                 raise InvalidatePoolError from error  # The pool reconnects transparently.
 
         return engine
 
-    def _try_out(self, connection: Any) -> None:
-        self._tried_at, connection.autocommit = time.monotonic(), True
+    def _ping(self, connection: Any) -> None:
+        self._pinged_at, connection.autocommit = time.monotonic(), True
         (self.lacks_standby,) = connection.execute(_LACKS_STANDBY).fetchone()
         connection.autocommit = False
 

@@ -133,7 +133,7 @@ def _attempt_migration(database: Database, revision: str, *, down: bool) -> None
         if database.is_sqlite:
             # Rebuilding a table drops it temporarily, which foreign keys would prevent. They can only be
             # disabled outside a transaction, and are all checked before the commit.
-            _set_sqlite_foreign_keys(connection, in_force=False)
+            _set_sqlite_foreign_keys(connection, enabled=False)
         try:
             with connection.begin():
                 if not database.is_sqlite:  # Serialize nodes that start at the same time.
@@ -144,13 +144,13 @@ def _attempt_migration(database: Database, revision: str, *, down: bool) -> None
                 config.attributes["connection"] = connection
                 (command.downgrade if down else command.upgrade)(config, revision)
                 if database.is_sqlite and connection.exec_driver_sql("PRAGMA foreign_key_check").first():
-                    raise RuntimeError("a migration left rows that refer to nothing")
+                    raise RuntimeError("a migration left rows that violate a foreign key")
         finally:
             if database.is_sqlite:
-                _set_sqlite_foreign_keys(connection, in_force=True)
+                _set_sqlite_foreign_keys(connection, enabled=True)
 
 
-def _set_sqlite_foreign_keys(connection: sa.Connection, *, in_force: bool) -> None:
+def _set_sqlite_foreign_keys(connection: sa.Connection, *, enabled: bool) -> None:
     driver = connection.connection.driver_connection
     assert driver is not None
-    driver.execute(f"PRAGMA foreign_keys={'ON' if in_force else 'OFF'}")
+    driver.execute(f"PRAGMA foreign_keys={'ON' if enabled else 'OFF'}")

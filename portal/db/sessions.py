@@ -62,7 +62,7 @@ def cached_query(query: Callable[Concatenate[Session, P], T]) -> Callable[Concat
     """
 
     @wraps(query)
-    def remembered(session: Session, /, *args: P.args, **kw: P.kwargs) -> T:
+    def run_cached(session: Session, /, *args: P.args, **kw: P.kwargs) -> T:
         if not isinstance(session, ReadOnlySession):
             return query(session, *args, **kw)
         key = (query, args, *kw.items())
@@ -70,7 +70,7 @@ def cached_query(query: Callable[Concatenate[Session, P], T]) -> Callable[Concat
             session.answers[key] = query(session, *args, **kw)
         return cast("T", session.answers[key])
 
-    return remembered
+    return run_cached
 
 
 def prime_query(session: Session, query: Callable[..., T], *args: Hashable, result: T) -> None:
@@ -79,7 +79,7 @@ def prime_query(session: Session, query: Callable[..., T], *args: Hashable, resu
         session.answers.setdefault((inspect.unwrap(query), args), result)
 
 
-ACTION_TIME_KEY = "time of the act"
+ACTION_TIME_KEY = "action_time"
 
 
 def get_action_time(session: Session) -> datetime:

@@ -169,7 +169,7 @@ class _JsonField(FunctionElement[str]):
 
 
 @compiles(_JsonField)
-def _taking_out(element: _JsonField, compiler: SQLCompiler, **kw: Any) -> str:
+def _compile_json_field(element: _JsonField, compiler: SQLCompiler, **kw: Any) -> str:
     column, name = (compiler.process(clause, **kw) for clause in element.clauses)
     if compiler.dialect.name == "sqlite":
         return f"json_extract({column}, '$.' || {name})"

@@ -214,13 +214,13 @@ def _run_with_retry(
 class _SharedRead:
     """A page's idle read transaction, and the number of `refresh_snapshot` calls so far."""
 
-    waiting: ReadOnlySession | None = None
-    looks: int = 0
+    idle: ReadOnlySession | None = None
+    refreshes: int = 0
 
     @contextmanager
     def reading(self) -> Iterator[ReadOnlySession]:
         # Detach the session while it is in use, so that a nested query gets its own.
-        session, refreshes, self.waiting = self.waiting or get_database().readers(), self.looks, None
+        session, refreshes, self.idle = self.idle or get_database().readers(), self.refreshes, None
         try:
             if not session.in_transaction():
                 session.begin_snapshot()
@@ -229,12 +229,12 @@ class _SharedRead:
             session.close()
             raise
         self.end()
-        self.waiting = session
-        if self.looks != refreshes:
+        self.idle = session
+        if self.refreshes != refreshes:
             self.end()
 
     def end(self) -> None:
-        session, self.waiting = self.waiting, None
+        session, self.idle = self.idle, None
         if session is not None:
             with suppress(DBAPIError):  # All of its queries have already succeeded.
                 session.end()
@@ -258,7 +258,7 @@ def shared_read_transaction() -> Iterator[None]:
 def refresh_snapshot() -> None:
     """Make the next `read` in a `shared_read_transaction` see everything committed so far."""
     if (page := _shared_read.get()) is not None:
-        page.looks += 1
+        page.refreshes += 1
         page.end()
 
 

@@ -120,13 +120,10 @@ def postpone_jobs(session: Session, key_prefix: str, until: datetime) -> None:
     )
 
 
-def _is_due(at: datetime, kinds: Collection[str]) -> sa.ColumnElement[bool]:
-    return sa.and_(
-        Job.kind.in_(kinds),
-        sa.or_(
-            sa.and_(Job.state == JobState.ready, Job.run_at <= at),
-            sa.and_(Job.state == JobState.running, Job.lease_until < at),
-        ),
+def _is_due(at: datetime) -> sa.ColumnElement[bool]:
+    return sa.or_(
+        sa.and_(Job.state == JobState.ready, Job.run_at <= at),
+        sa.and_(Job.state == JobState.running, Job.lease_until < at),
     )
 
 
@@ -137,7 +134,7 @@ def has_due_job(session: Session, act: Actor, *, kinds: Collection[str]) -> bool
 
 @db.prepared_query
 def _select_due_job(at: datetime, kinds: tuple[str, ...]) -> sa.Executable:
-    return sa.select(Job.id).where(_is_due(at, kinds)).limit(1)
+    return sa.select(Job.id).where(Job.kind.in_(kinds), _is_due(at)).limit(1)
 
 
 def claim_job(
@@ -149,7 +146,7 @@ def claim_job(
     expires after `MAX_JOB_ATTEMPTS` attempts may be crashing its workers, so it is dead-lettered. If its kind
     is in *endless*, it is rescheduled with a delay instead.
     """
-    query = sa.select(Job).where(_is_due(act.at, kinds)).order_by(Job.run_at, Job.id).limit(1)
+    query = sa.select(Job).where(Job.kind.in_(kinds), _is_due(act.at)).order_by(Job.run_at, Job.id).limit(1)
     while (job := session.scalars(query.with_for_update(skip_locked=True)).first()) is not None:
         if job.state is JobState.running and job.attempts >= MAX_JOB_ATTEMPTS:
             _release_crashed_job(job, act, endless=job.kind in endless)
@@ -170,7 +167,7 @@ def _release_crashed_job(job: Job, act: Actor, *, endless: bool) -> None:
     )
     job.run_at = act.at + get_retry_delay(job.attempts)
     job.lease_owner, job.lease_until = None, None
-    job.last_error = "the worker that had it fell silent, again and again"
+    job.last_error = "the worker stopped responding on every attempt"
 
 
 def claim_periodic_slot(
@@ -286,11 +283,8 @@ class Backlog:
 
 def get_job_backlog(session: Session, act: Actor) -> Backlog:
     """Return the queue's backlog at the actor's time. Jobs scheduled for later are not counted."""
-    due = sa.or_(
-        sa.and_(Job.state == JobState.ready, Job.run_at <= act.at),
-        sa.and_(Job.state == JobState.running, Job.lease_until < act.at),
-    )
-    waiting, first = session.execute(sa.select(sa.func.count(), sa.func.min(Job.run_at)).where(due)).one()
+    due = sa.select(sa.func.count(), sa.func.min(Job.run_at)).where(_is_due(act.at))
+    waiting, first = session.execute(due).one()
     dead = session.scalar(sa.select(sa.func.count()).where(Job.state == JobState.dead)) or 0
     return Backlog(waiting, act.at - first if first else timedelta(0), dead)
 

@@ -84,7 +84,7 @@ class Worker:
         self._handlers = {**handlers, **{periodic.kind: periodic.handler for periodic in self._schedule}}
         self._endless = frozenset(endless)
         self._slots: dict[str, datetime] = {}
-        self._asked: dict[str, datetime] = {}
+        self._checked_at: dict[str, datetime] = {}
         self.owner = f"{socket.gethostname()[:24]}:{os.getpid()}:{new_id()[-12:]}"
 
     def run_once(self, at: datetime | None = None) -> bool:
@@ -95,23 +95,23 @@ class Worker:
         """
         clock = _make_clock(at)
         for periodic in self._schedule:
-            if at is not None or self._is_its_turn(periodic):
-                self._begin(periodic, clock)
+            if at is not None or self._should_check(periodic):
+                self._start_periodic(periodic, clock)
         job = self._claim(clock())
         if job is None:
             return False
-        self._do(job, clock())
+        self._run_job(job, clock())
         return True
 
-    def _is_its_turn(self, periodic: PeriodicJob) -> bool:
-        now, last = datetime.now(UTC), self._asked.get(periodic.kind)
+    def _should_check(self, periodic: PeriodicJob) -> bool:
+        now, last = datetime.now(UTC), self._checked_at.get(periodic.kind)
         # abs(), as the clock may be set back
         if last is not None and abs(now - last) < periodic.every / DUE_CHECKS_PER_PERIOD:
             return False
-        self._asked[periodic.kind] = now
+        self._checked_at[periodic.kind] = now
         return True
 
-    def _begin(self, periodic: PeriodicJob, clock: Clock) -> None:
+    def _start_periodic(self, periodic: PeriodicJob, clock: Clock) -> None:
         act = system_actor(clock())
         slot = periodic.slot(act.at)
         if self._slots.get(periodic.kind) == slot:
@@ -121,7 +121,7 @@ class Worker:
         job = db.run(queue.claim_periodic_slot, act, kind=periodic.kind, slot=slot, owner=self.owner)
         self._slots[periodic.kind] = slot
         if job is not None:
-            self._do(job, clock())
+            self._run_job(job, clock())
 
     def _claim(self, at: datetime) -> LeasedJob | None:
         """Claim the next job. Check with a read first, since a write costs a lock and a disk sync."""
@@ -144,7 +144,7 @@ class Worker:
                 while periodic.handler(system_actor(clock()), {}):
                     has_worked = True
             while job := self._claim(clock()):
-                self._do(job, clock())
+                self._run_job(job, clock())
                 count += 1
             if count == before and not has_worked:
                 return count
@@ -164,64 +164,64 @@ class Worker:
             if not busy:
                 stop.wait(POLL_INTERVAL)
 
-    def _do(self, taken: LeasedJob, at: datetime) -> None:
-        with correlation_scope(taken.request_id):
-            self._do_and_tell(taken, at)
+    def _run_job(self, job: LeasedJob, at: datetime) -> None:
+        with correlation_scope(job.request_id):
+            self._run_and_record(job, at)
 
-    def _do_and_tell(self, taken: LeasedJob, at: datetime) -> None:
+    def _run_and_record(self, job: LeasedJob, at: datetime) -> None:
         started = time.monotonic()
 
         def now() -> datetime:
             return at + timedelta(seconds=time.monotonic() - started)
 
         error, delay = None, None
-        with self._heartbeats(taken, now):
+        with self._send_heartbeats(job, now):
             try:
-                self._handlers[taken.kind](system_actor(at), taken.payload)
+                self._handlers[job.kind](system_actor(at), job.payload)
             except queue.RetryLaterError as exc:
-                log.warning("Job %s (%s) will be retried: %s", taken.id, taken.kind, exc)
+                log.warning("Job %s (%s) will be retried: %s", job.id, job.kind, exc)
                 error, delay = str(exc), exc.delay
             except Exception as exc:
                 # Do not log the job's key, which may contain a credential.
-                log.exception("Job %s (%s) failed on attempt %s.", taken.id, taken.kind, taken.attempts)
+                log.exception("Job %s (%s) failed on attempt %s.", job.id, job.kind, job.attempts)
                 error = f"{type(exc).__name__}: {exc}"
         if error is None:
-            still_leased = db.run(queue.finish_job, system_actor(now()), taken=taken, owner=self.owner)
+            still_leased = db.run(queue.finish_job, system_actor(now()), taken=job, owner=self.owner)
         else:
             still_leased = db.run(
                 queue.fail_job,
                 system_actor(now()),
-                taken=taken,
+                taken=job,
                 owner=self.owner,
                 error=error,
-                endless=taken.kind in self._endless,
+                endless=job.kind in self._endless,
                 delay=delay,
             )
         if not still_leased:
-            log.warning("Job %s (%s) was reclaimed by another worker while it ran.", taken.id, taken.kind)
+            log.warning("Job %s (%s) was reclaimed by another worker while it ran.", job.id, job.kind)
         facts = {
             "event": "job",
-            "kind": taken.kind,
-            "job": taken.id,
-            "attempt": taken.attempts,
+            "kind": job.kind,
+            "job": job.id,
+            "attempt": job.attempts,
             "outcome": "done" if error is None else "failed",
             "ms": round(1000 * (time.monotonic() - started), 1),
         }
         log.info("job", extra={"facts": facts})
 
     @contextmanager
-    def _heartbeats(self, taken: LeasedJob, now: Callable[[], datetime]) -> Iterator[None]:
+    def _send_heartbeats(self, job: LeasedJob, now: Callable[[], datetime]) -> Iterator[None]:
         """Extend the lease from a background thread while a job runs. This stops if the process dies."""
         finished = threading.Event()
 
         def beat() -> None:
             while not finished.wait(queue.LEASE.total_seconds() / 3):
                 try:
-                    db.run(queue.extend_lease, system_actor(now()), taken=taken, owner=self.owner)
+                    db.run(queue.extend_lease, system_actor(now()), taken=job, owner=self.owner)
                 except (SQLAlchemyError, PortalError):
-                    log.exception("Could not record the heartbeat of job %s (%s).", taken.id, taken.kind)
+                    log.exception("Could not record the heartbeat of job %s (%s).", job.id, job.kind)
 
-        thread = threading.Thread(target=beat, name=f"heartbeat {taken.kind}", daemon=True)
+        thread = threading.Thread(target=beat, name=f"heartbeat {job.kind}", daemon=True)
         thread.start()
         try:
             yield

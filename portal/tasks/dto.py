@@ -138,8 +138,8 @@ def to_task_view(row: Task) -> TaskView:
         state=row.state,
         title=message_from_json(row.title),
         steps=tuple(
-            TaskStep(message_from_json(w), n, ProgressUnit(unit) if unit else None)
-            for w, n, unit in row.steps
+            TaskStep(message_from_json(label), weight, ProgressUnit(unit) if unit else None)
+            for label, weight, unit in row.steps
         ),
         step=row.step,
         done=row.done,

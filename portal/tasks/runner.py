@@ -10,6 +10,7 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Final, Protocol
@@ -67,13 +68,13 @@ class TaskProgress:
 
     def __init__(self, where: Mapping[str, Any], at: datetime) -> None:
         self._where, self._at = where, at
-        self._begun = time.monotonic()
-        self._written = float("-inf")
+        self._started = time.monotonic()
+        self._saved_at = float("-inf")
         self._step = 0
 
     def now(self) -> datetime:
         """Return the current time, measured from the timestamp of the actor that started the task."""
-        return self._at + timedelta(seconds=time.monotonic() - self._begun)
+        return self._at + timedelta(seconds=time.monotonic() - self._started)
 
     def step(self, number: int) -> None:
         """Start step *number* (zero-based)."""
@@ -81,7 +82,7 @@ class TaskProgress:
         self(0, None)
 
     def __call__(self, done: int, total: int | None) -> None:
-        if time.monotonic() - self._written < PROGRESS_INTERVAL:
+        if time.monotonic() - self._saved_at < PROGRESS_INTERVAL:
             return
         try:
             still_owned = db.run(
@@ -95,7 +96,7 @@ class TaskProgress:
         except (SQLAlchemyError, Conflict, DatabaseBusyError):
             log.warning("Could not save the task's progress.", exc_info=True)  # Retry on the next call.
             still_owned = True
-        self._written = time.monotonic()
+        self._saved_at = time.monotonic()
         if not still_owned:
             raise TaskStopped
 
@@ -111,10 +112,8 @@ class JobProgress(TaskProgress):
         db.run(_start_tracking_tasks, system_actor(at), key=key)
 
     def __call__(self, done: int, total: int | None) -> None:
-        try:
+        with suppress(TaskStopped):
             super().__call__(done, total)
-        except TaskStopped:
-            return
 
 
 def _start_tracking_tasks(session: Session, act: Actor, *, key: str) -> None:
@@ -209,20 +208,20 @@ def _restore_actor(row: Task, act: Actor) -> Actor:
 _INTERNAL_ERROR: Final = msg("Something went wrong. No changes were made. Please try again.")
 
 
-def _commit_result(session: Session, act: Actor, *, begun: _TaskAttempt, done: TaskResult) -> None:
-    row = _lock_owned_task(session, begun)
-    message = done.last(session, act)
-    state = TaskState.refused if done.is_failure else TaskState.done
-    completion.end_task(session, act, row, state, message, done.file)
+def _commit_result(session: Session, act: Actor, *, attempt: _TaskAttempt, result: TaskResult) -> None:
+    row = _lock_owned_task(session, attempt)
+    message = result.last(session, act)
+    state = TaskState.refused if result.is_failure else TaskState.done
+    completion.end_task(session, act, row, state, message, result.file)
 
 
-def _mark_failed(session: Session, act: Actor, *, begun: _TaskAttempt, said: LazyMessage) -> None:
-    completion.end_task(session, act, _lock_owned_task(session, begun), TaskState.refused, said)
+def _mark_failed(session: Session, act: Actor, *, attempt: _TaskAttempt, message: LazyMessage) -> None:
+    completion.end_task(session, act, _lock_owned_task(session, attempt), TaskState.refused, message)
 
 
-def _lock_owned_task(session: Session, begun: _TaskAttempt) -> Task:
-    row = db.lock_row(session, Task, begun.id)
-    if row.state is not TaskState.running or row.tries != begun.tries:
+def _lock_owned_task(session: Session, attempt: _TaskAttempt) -> Task:
+    row = db.lock_row(session, Task, attempt.id)
+    if row.state is not TaskState.running or row.tries != attempt.tries:
         raise TaskStopped
     return row
 
@@ -230,43 +229,41 @@ def _lock_owned_task(session: Session, begun: _TaskAttempt) -> Task:
 def make_run_handler(works: Mapping[str, TaskHandler]) -> JobHandler:
     """Return the job handler that runs tasks. *works* maps each task kind to its handler."""
 
-    def do(act: Actor, payload: Mapping[str, Any]) -> None:
-        begun = db.run(_claim_task, act, errand_id=payload["errand_id"])
-        if begun is None:
+    def run_task(act: Actor, payload: Mapping[str, Any]) -> None:
+        attempt = db.run(_claim_task, act, errand_id=payload["errand_id"])
+        if attempt is None:
             return
-        progress = TaskProgress({"id": begun.id, "tries": begun.tries}, act.at)
+        progress = TaskProgress({"id": attempt.id, "tries": attempt.tries}, act.at)
         try:
-            done = works[begun.kind](begun.act, begun.payload, progress)
-            db.run(_commit_result, replace(begun.act, at=progress.now()), begun=begun, done=done)
+            result = works[attempt.kind](attempt.act, attempt.payload, progress)
+            db.run(_commit_result, replace(attempt.act, at=progress.now()), attempt=attempt, result=result)
         except TaskStopped:
             return
         except PortalError as error:
-            if isinstance(error, DatabaseBusyError) and begun.tries < MAX_TASK_ATTEMPTS:
+            if isinstance(error, DatabaseBusyError) and attempt.tries < MAX_TASK_ATTEMPTS:
                 raise  # A transient error: the queue retries the job.
-            _fail_task(begun, progress.now(), error.sentence)
+            _fail_task(attempt, progress.now(), error.sentence)
         except Exception:
-            if begun.tries < MAX_TASK_ATTEMPTS:
+            if attempt.tries < MAX_TASK_ATTEMPTS:
                 raise  # The queue retries the job.
-            log.exception("Background task %s (%s) failed permanently.", begun.id, begun.kind)
-            _fail_task(begun, progress.now(), _INTERNAL_ERROR)
+            log.exception("Background task %s (%s) failed permanently.", attempt.id, attempt.kind)
+            _fail_task(attempt, progress.now(), _INTERNAL_ERROR)
 
-    return do
+    return run_task
 
 
-def _fail_task(begun: _TaskAttempt, now: datetime, said: LazyMessage) -> None:
-    try:
-        db.run(_mark_failed, system_actor(now), begun=begun, said=said)
-    except TaskStopped:
-        return
+def _fail_task(attempt: _TaskAttempt, now: datetime, message: LazyMessage) -> None:
+    with suppress(TaskStopped):
+        db.run(_mark_failed, system_actor(now), attempt=attempt, message=message)
 
 
 def make_notify_handler() -> JobHandler:
     """Return the job handler that sends completion emails."""
 
-    def tell(act: Actor, payload: Mapping[str, Any]) -> None:
+    def notify(act: Actor, payload: Mapping[str, Any]) -> None:
         db.run(completion.send_completion_email, act, errand_id=payload["errand_id"])
 
-    return tell
+    return notify
 
 
 # --- Cleanup ---

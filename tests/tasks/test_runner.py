@@ -243,7 +243,7 @@ def run_and_list_emails(scenario, seconds: float, *, was_seen: bool) -> list[tup
     """Run a task that takes *seconds*, and return the emails. *was_seen*: the user saw the result."""
 
     def work(act, payload, progress):
-        progress._begun -= seconds
+        progress._started -= seconds
         return scenario.export_works(act, payload, progress)
 
     task_id = scenario.enqueue(scenario.other)
