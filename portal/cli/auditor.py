@@ -8,7 +8,7 @@ from typing import Final
 
 import click
 
-from portal.cli.base import group, print_error
+from portal.cli.base import exit_with_message, group
 from portal.core.i18n.messages import msg
 from portal.db import Base
 
@@ -78,10 +78,10 @@ def auditor_role(role: str) -> None:
     rensho auditor-role | psql -U postgres rensho
     """
     if not re.fullmatch(r"[a-z_][a-z0-9_]{0,62}", role):
-        print_error(
-            msg("A database role name can contain only a–z, 0–9 and _, and cannot start with a digit.")
+        exit_with_message(
+            msg("A database role name can contain only a–z, 0–9 and _, and cannot start with a digit."),
+            status=2,
         )
-        raise SystemExit(2)
     click.echo("BEGIN;")
     for statement in role_sql(role):
         click.echo(f"{statement};")

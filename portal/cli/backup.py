@@ -3,21 +3,22 @@
 from __future__ import annotations
 
 import sys
-from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NoReturn
 
 import click
 
+from portal import db
 from portal.cli.base import (
     exit_with_error,
+    exit_with_message,
+    get_command_actor,
     group,
     print_error,
     print_message,
     require_database,
     require_readable,
 )
-from portal.core.actor import system_actor
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 from portal.web.installation import current_installation
@@ -41,13 +42,12 @@ def backup(file: Path, keys: Path | None) -> None:
     The portal can keep running. Keys are included only with --keys. The exit status is 1 if a file is missing
     or damaged; everything else is still written.
     """
-    from portal import db
     from portal.ops.backup.create import create_backup
     from portal.ops.backup.schedule import describe_backup
     from portal.ops.status.records import Operation, save_record
 
     require_database()
-    act = system_actor(datetime.now(UTC))
+    act = get_command_actor()
     try:
         result = create_backup(
             file,
@@ -59,7 +59,6 @@ def backup(file: Path, keys: Path | None) -> None:
         exit_with_error(error)
     except OSError as error:
         _exit_with_os_error(file, error)
-        return
     db.run(
         save_record, act, Operation.manual_backup, describe_backup(file, result, has_keys=keys is not None)
     )
@@ -107,7 +106,7 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: boo
 
     require_readable(file, checkpoint)
     newest = extract_checkpoint(checkpoint) if checkpoint else None
-    act, house = system_actor(datetime.now(UTC)), current_installation()
+    act, house = get_command_actor(), current_installation()
     recovered = None
     try:
         passphrase = _read_passphrase(keys) if keys else house.settings.backup_passphrase or None
@@ -125,7 +124,6 @@ def restore(file: Path, keys: Path | None, checkpoint: Path | None, recover: boo
         exit_with_error(error)
     except OSError as error:
         _exit_with_os_error(file, error)
-        return
     _report_restore(result, recovered, is_checked=newest is not None)
 
 
@@ -217,6 +215,5 @@ def _report_missing_files(digests: tuple[str, ...]) -> None:
         )
 
 
-def _exit_with_os_error(file: Path, error: OSError) -> None:
-    print_error(msg("%(file)s: %(reason)s", file=file, reason=error.strerror or error))
-    sys.exit(1)
+def _exit_with_os_error(file: Path, error: OSError) -> NoReturn:
+    exit_with_message(msg("%(file)s: %(reason)s", file=file, reason=error.strerror or error), status=1)

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NoReturn
 
@@ -11,7 +14,9 @@ import click
 from flask import has_app_context
 from flask.cli import AppGroup, ScriptInfo
 
+from portal import db
 from portal.config import Settings
+from portal.core.actor import Actor, system_actor
 from portal.core.errors import PortalError, ValidationError
 from portal.core.i18n.messages import SOURCE_LANGUAGE, LazyMessage, match_language, msg
 from portal.web.installation import current_installation, current_settings
@@ -38,6 +43,11 @@ def get_settings() -> Settings:
     return current_settings()
 
 
+def get_command_actor() -> Actor:
+    """Return the system actor at the current time."""
+    return system_actor(datetime.now(UTC))
+
+
 def get_terminal_language() -> str:
     """Return the terminal's language if there is a catalogue for it, otherwise English."""
     locale = os.environ.get("LC_ALL") or os.environ.get("LC_MESSAGES") or os.environ.get("LANG") or ""
@@ -56,16 +66,19 @@ def print_error(message: LazyMessage) -> None:
 
 def print_storage_locations() -> None:
     """Print the data folder and database in use, so that running against the wrong ones is noticed."""
-    from portal import db
-
     print_message(msg("Data folder: %(path)s", path=get_settings().data_dir))
     print_message(msg("Database: %(location)s", location=db.get_database().location))
 
 
+def exit_with_message(message: LazyMessage, *, status: int) -> NoReturn:
+    """Print *message* to standard error and exit."""
+    print_error(message)
+    sys.exit(status)
+
+
 def refuse_to_start(sentence: LazyMessage) -> NoReturn:
     """Print *sentence* and exit with status 3. On any other status gunicorn restarts the worker."""
-    print_error(sentence)
-    sys.exit(3)
+    exit_with_message(sentence, status=3)
 
 
 def exit_with_error(error: PortalError) -> NoReturn:
@@ -77,26 +90,31 @@ def exit_with_error(error: PortalError) -> NoReturn:
     sys.exit(1)
 
 
+@contextmanager
+def exit_on_error() -> Iterator[None]:
+    """Pass a `PortalError` from the block to `exit_with_error`."""
+    try:
+        yield
+    except PortalError as error:
+        exit_with_error(error)
+
+
 def require_database() -> None:
     """Exit with status 2 if the database has pending migrations."""
-    from portal import db
-
     if db.is_schema_behind(db.get_database()):
-        print_error(
+        exit_with_message(
             msg(
                 "Run `rensho init` to set up or upgrade the database. To verify a letter without a "
                 "database, use --offline."
-            )
+            ),
+            status=2,
         )
-        sys.exit(2)
 
 
 def require_readable(*paths: Path | None) -> None:
     """Exit with status 2 unless each given path is a readable file."""
     for path in filter(None, paths):
         if not path.is_file():
-            print_error(msg("File not found: %(path)s", path=path))
-            sys.exit(2)
+            exit_with_message(msg("File not found: %(path)s", path=path), status=2)
         if not os.access(path, os.R_OK):
-            print_error(msg("You do not have permission to read %(path)s.", path=path))
-            sys.exit(2)
+            exit_with_message(msg("You do not have permission to read %(path)s.", path=path), status=2)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import shutil
 import sys
-from datetime import UTC, datetime
 from itertools import chain
 
 import click
 
 from portal.cli.base import (
+    get_command_actor,
     get_terminal_language,
     group,
     load_installation,
@@ -17,7 +17,6 @@ from portal.cli.base import (
     print_storage_locations,
     require_database,
 )
-from portal.core.actor import system_actor
 from portal.core.i18n.messages import msg
 
 
@@ -29,12 +28,11 @@ def doctor() -> None:
     exit status is 0 only if no check fails. Warnings do not change it.
     """
     from portal.ops.monitoring import checks
-    from portal.ops.monitoring.findings import Level
 
     print_storage_locations()
     require_database()
     installation = load_installation()
-    language, act = get_terminal_language(), system_actor(datetime.now(UTC))
+    language, act = get_terminal_language(), get_command_actor()
     # Two checks detect a log that is behind its last checkpoint; report it once.
     results: dict[str, bool] = {}
     warnings = []
@@ -42,10 +40,10 @@ def doctor() -> None:
         checks.run_quick_checks(installation, act, show_errors=True),
         checks.run_full_checks(installation, act),
     ):
-        if finding.level is Level.warning:
+        if finding.level is checks.Level.warning:
             warnings.append(finding.message)
             continue
-        is_ok = finding.level is Level.passed
+        is_ok = finding.level is checks.Level.passed
         line = f"{'ok ' if is_ok else 'BAD'} {finding.message.render(language)}"
         if line not in results:
             click.echo(line)

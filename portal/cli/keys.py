@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import os
 import sys
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
@@ -19,9 +18,17 @@ from portal import db
 from portal.audit import attestation, keys, log
 from portal.audit.commitment import KEY_CHANGED
 from portal.audit.signed_note import NoteError
-from portal.cli.base import get_settings, group, print_error, print_message, require_database
+from portal.cli.base import (
+    exit_with_message,
+    get_command_actor,
+    get_settings,
+    group,
+    print_error,
+    print_message,
+    require_database,
+)
 from portal.config import PREVIOUS_SECRET_FILE
-from portal.core.actor import Actor, system_actor
+from portal.core.actor import Actor
 from portal.core.encryption import Secrets, create_cipher
 from portal.core.files import write_file_atomically
 from portal.core.i18n.messages import msg, msg_plural
@@ -75,21 +82,21 @@ def change_secret() -> None:
     folder = get_settings().keys_dir
     current_path, previous_path = folder / "secret", folder / PREVIOUS_SECRET_FILE
     if "RENSHO_SECRET_KEY" in os.environ:
-        print_error(
+        exit_with_message(
             msg(
                 "The secret key is set by an environment variable. Move the current value to "
                 "RENSHO_SECRET_KEY_ALSO, set RENSHO_SECRET_KEY to a new value and restart all processes."
-            )
+            ),
+            status=2,
         )
-        sys.exit(2)
     if previous_path.exists():
-        print_error(
+        exit_with_message(
             msg(
                 "The previous secret key is still valid. Delete %(file)s before rotating the key again.",
                 file=previous_path,
-            )
+            ),
+            status=1,
         )
-        sys.exit(1)
     write_file_atomically(previous_path, current_path.read_bytes(), 0o600, replace=True)
     write_file_atomically(current_path, os.urandom(32).hex().encode(), 0o600, replace=True)
     print_message(msg("New secret key created. Start the portal, then run: rensho secret renew"))
@@ -102,7 +109,7 @@ def renew_secret() -> None:
     These include authenticator secrets and client secrets. Run this before you remove the old secret.
     """
     require_database()
-    renewed, unreadable = db.run(renew, system_actor(datetime.now(UTC)), secrets=get_settings().secrets)
+    renewed, unreadable = db.run(renew, get_command_actor(), secrets=get_settings().secrets)
     print_message(
         msg_plural(
             "%(n)s value is encrypted with the current secret key.",
@@ -111,14 +118,14 @@ def renew_secret() -> None:
         )
     )
     if unreadable:
-        print_error(
+        exit_with_message(
             msg_plural(
                 "Skipped %(n)s value encrypted with an unknown secret key.",
                 "Skipped %(n)s values encrypted with an unknown secret key.",
                 unreadable,
-            )
+            ),
+            status=1,
         )
-        sys.exit(1)
     print_message(
         msg("Wait 12 hours after all processes have been restarted. You can then remove the old secret key.")
     )
@@ -140,10 +147,9 @@ def change_log_key() -> None:
     try:
         new_key = keys.rotate_log_key(path, current_log_key().origin)
     except NoteError as error:
-        print_error(error.sentence)
-        sys.exit(1)
+        exit_with_message(error.sentence, status=1)
     details = {"vkey": new_key.vkey, "before": new_key.earlier[-1].vkey}
-    db.run(log.append, system_actor(datetime.now(UTC)), KEY_CHANGED, new_key.verifier.key_id.hex(), details)
+    db.run(log.append, get_command_actor(), KEY_CHANGED, new_key.verifier.key_id.hex(), details)
     print_message(msg("The log verification key is now %(key)s. Restart all processes.", key=new_key.vkey))
     print_message(
         msg(
@@ -160,15 +166,15 @@ def attest() -> None:
     Contacts the configured witnesses and timestamp authorities.
     """
     require_database()
-    installation, act = current_installation(), system_actor(datetime.now(UTC))
+    installation, act = current_installation(), get_command_actor()
     if not installation.attesters:
-        print_error(
+        exit_with_message(
             msg(
                 "No witnesses or time-stamp authorities are configured. Set RENSHO_LOG_WITNESSES or "
                 "RENSHO_LOG_ANCHORS."
-            )
+            ),
+            status=2,
         )
-        sys.exit(2)
     db.run(log.sign_checkpoint, act, key=installation.log_key)
     failed = [
         (name, reason)

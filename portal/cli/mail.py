@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import BinaryIO
 
 import click
 
-from portal.cli.base import exit_with_error, group, print_message, require_database
-from portal.core.actor import system_actor
-from portal.core.errors import PortalError
+from portal.cli.base import exit_on_error, get_command_actor, group, print_message, require_database
 from portal.core.i18n.messages import msg
 
 
@@ -24,10 +21,8 @@ def bounces(file: BinaryIO) -> None:
     from portal.notifications.dsn import MAX_MAILBOX_BYTES
 
     require_database()
-    try:
-        counts = process_bounces(system_actor(datetime.now(UTC)), file.read(MAX_MAILBOX_BYTES + 1))
-    except PortalError as error:
-        exit_with_error(error)
+    with exit_on_error():
+        counts = process_bounces(get_command_actor(), file.read(MAX_MAILBOX_BYTES + 1))
     print_message(
         msg(
             "Bounce reports: %(reports)s (newly recorded: %(marked)s, already recorded: %(known)s, "

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import UTC, datetime
 from typing import Any
 
 import click
 
-from portal.cli.base import exit_with_error, group, print_message, require_database
-from portal.core.actor import system_actor
-from portal.core.errors import NotFound, PortalError
+from portal import db
+from portal.cli.base import exit_on_error, get_command_actor, group, print_message, require_database
+from portal.core.errors import NotFound
 from portal.core.i18n.messages import msg, msg_plural
 
 
@@ -72,15 +71,12 @@ def person_forget_factors(email: str) -> None:
 
 def _run_for_person(email: str, use_case: Callable[..., Any]) -> Any:
     """Run *use_case* as the system on the user with this email address; exit if it is rejected."""
-    from portal import db
     from portal.identity import service as identity
 
     require_database()
-    act = system_actor(datetime.now(UTC))
-    try:
+    act = get_command_actor()
+    with exit_on_error():
         user = db.fetch(identity.find_person, email)
         if user is None:
             raise NotFound(msg("No account found for %(email)s.", email=email))
         return db.run(use_case, act, person_id=user.id)
-    except PortalError as error:
-        exit_with_error(error)

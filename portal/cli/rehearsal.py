@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import atexit
 import gc
+import importlib
 import sys
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
-from portal.cli.base import EXIT_NOT_CHECKED, exit_with_error, get_terminal_language, group
-from portal.core.errors import PortalError
+from portal.cli.base import EXIT_NOT_CHECKED, exit_on_error, exit_with_message, get_terminal_language, group
 from portal.core.gc_pause import collect_rarely, pause_gc
+
+if TYPE_CHECKING:
+    from portal.rehearsal.schema import Workspace
 
 
 @group.command("rehearse", with_appcontext=False)
@@ -85,22 +89,13 @@ def rehearse(
 
     The exit status is 3 if the letter was written but could not be checked.
     """
-    with pause_gc():
-        from portal.rehearsal import schema
+    workspace = _prepare_rehearsal()
+    from portal.letters.verification.service import NotCheckedError
+    from portal.rehearsal import runner
+    from portal.worker import make_worker
 
-        # Before the slow imports, so that the database is created meanwhile.
-        workspace = click.get_current_context().with_resource(schema.open_workspace())
-
-        from portal.letters.verification.service import NotCheckedError
-        from portal.models import load_models
-        from portal.rehearsal import runner
-        from portal.worker import make_worker
-
-        load_models()  # The migrations would, but they may run in a subprocess.
-        gc.freeze()  # Otherwise the first collection would scan everything that was imported.
-    atexit.register(gc.freeze)  # Skip the collections at exit.
     try:
-        with collect_rarely():
+        with exit_on_error(), collect_rarely():
             is_genuine = runner.run_rehearsal(
                 members,
                 None if works == "-" else Path(works),
@@ -119,9 +114,21 @@ def rehearse(
                 language=get_terminal_language(),
                 workspace=workspace,
             )
-    except PortalError as error:
-        exit_with_error(error)
     except NotCheckedError as error:
-        click.echo(error.sentence.render(get_terminal_language()), err=True)
-        sys.exit(EXIT_NOT_CHECKED)
+        exit_with_message(error.sentence, status=EXIT_NOT_CHECKED)
     sys.exit(0 if is_genuine else 1)
+
+
+def _prepare_rehearsal() -> Workspace:
+    """Open the workspace, then import the application while the workspace's database is being created."""
+    with pause_gc():
+        from portal.models import load_models
+        from portal.rehearsal import schema
+
+        workspace = click.get_current_context().with_resource(schema.open_workspace())
+        importlib.import_module("portal.rehearsal.runner")
+        importlib.import_module("portal.worker")
+        load_models()  # The migrations would, but they may run in a subprocess.
+        gc.freeze()  # Otherwise the first collection would scan everything that was imported.
+    atexit.register(gc.freeze)  # Skip the collections at exit.
+    return workspace

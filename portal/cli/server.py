@@ -18,8 +18,11 @@ from urllib.parse import urlsplit
 import click
 from flask import current_app
 
+from portal import db
 from portal.cli.base import (
-    exit_with_error,
+    exit_on_error,
+    exit_with_message,
+    get_command_actor,
     get_settings,
     get_terminal_language,
     group,
@@ -31,8 +34,6 @@ from portal.cli.base import (
 )
 from portal.cli.setup import create_setup_notice
 from portal.config import ROOT, Settings
-from portal.core.actor import system_actor
-from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 
 
@@ -45,15 +46,14 @@ def worker(once: bool, again: bool, drop: bool) -> None:
 
     The worker sends email, seals letters, closes votes and signs log checkpoints.
     """
-    from portal import db
     from portal.jobs import queue
     from portal.notifications import failed_jobs
 
     require_database()
     if again:
-        db.run(queue.retry_dead_jobs, system_actor(datetime.now(UTC)))
+        db.run(queue.retry_dead_jobs, get_command_actor())
     if drop:
-        db.run(failed_jobs.discard_failed_jobs, system_actor(datetime.now(UTC)))
+        db.run(failed_jobs.discard_failed_jobs, get_command_actor())
     if once:
         current_app.extensions["rensho-worker"]().drain()
         return
@@ -78,8 +78,6 @@ def up(workers: int, port: int | None = None) -> None:
     An empty installation prints a one-time setup link, or with RENSHO_DEMO=yes is filled with demo data.
     Stop with Ctrl-C.
     """
-    from portal import db
-
     settings = get_settings()
     port = port or urlsplit(settings.base_url).port or int(os.environ.get("PORT", "8000"))
     _require_free_port(port)
@@ -91,12 +89,10 @@ def up(workers: int, port: int | None = None) -> None:
     if settings.demo:
         from portal.rehearsal import demo
 
-        try:
+        with exit_on_error():
             lines = demo.ensure_demo_data(
                 datetime.now(UTC), load_installation(), language=get_terminal_language()
             )
-        except PortalError as error:
-            exit_with_error(error)
     if link := create_setup_notice():
         lines.append(link.render(get_terminal_language()))
     stop = threading.Event()
@@ -160,9 +156,8 @@ def _stop_web(web: BaseProcess) -> None:
     """Stop the web server gracefully, and kill it after 15 seconds."""
     web.terminate()
     deadline = time.monotonic() + 15
-    while (
-        web.is_alive() and time.monotonic() < deadline
-    ):  # The timeout of join() does not work after an exec.
+    # The timeout of join() does not work after an exec.
+    while web.is_alive() and time.monotonic() < deadline:
         time.sleep(0.02)
     if web.is_alive() and web.pid is not None:
         os.killpg(web.pid, signal.SIGKILL)  # The process is a session leader.
@@ -175,22 +170,20 @@ def _require_free_port(port: int) -> None:
         try:
             probe.bind(("127.0.0.1", port))
         except OSError as error:
-            print_error(
+            exit_with_message(
                 msg(
                     "Port %(port)s is unavailable (%(reason)s). Check whether the portal is already "
                     "running, or try PORT=%(next)s",
                     port=port,
                     next=port + 1,
                     reason=error.strerror,
-                )
+                ),
+                status=1,
             )
-            sys.exit(1)
 
 
 def _start_web(settings: Settings, port: int, workers: int) -> BaseProcess:
     """Start gunicorn on the IPv4 and IPv6 loopback addresses; browsers use either for ``localhost``."""
-    from portal import db
-
     args = [
         *("--chdir", str(ROOT), "--log-level", "warning"),
         *("--workers", str(workers), "--worker-class", "gthread", "--threads", "4", "--no-control-socket"),
@@ -243,8 +236,7 @@ def _wait_until_ready(port: int, web: BaseProcess) -> None:
     direct = build_opener(ProxyHandler({}))  # Ignores http_proxy.
     for _ in range(600):
         if not web.is_alive():
-            print_error(msg("The web server failed to start. See the output above."))
-            sys.exit(1)
+            exit_with_message(msg("The web server failed to start. See the output above."), status=1)
         try:
             with direct.open(f"http://127.0.0.1:{port}/healthz", timeout=2):
                 return

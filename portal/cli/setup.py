@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
-
 import click
 
-from portal.cli.base import exit_with_error, get_settings, group, print_message, print_storage_locations
-from portal.core.actor import system_actor
-from portal.core.errors import PortalError
+from portal import db
+from portal.cli.base import (
+    exit_on_error,
+    get_command_actor,
+    get_settings,
+    group,
+    print_message,
+    print_storage_locations,
+)
 from portal.core.i18n.messages import LazyMessage, msg
 
 
@@ -20,7 +24,6 @@ def init_(admin: str | None, name: str) -> None:
 
     An empty installation gets a one-time setup link. With --admin, that person is invited instead.
     """
-    from portal import db
     from portal.members import service as members
 
     print_storage_locations()
@@ -34,23 +37,18 @@ def init_(admin: str | None, name: str) -> None:
         if link := create_setup_notice():
             print_message(link)
         return
-    try:
-        token = db.run(
-            members.create_first_administrator, system_actor(datetime.now(UTC)), email=admin, name=name
-        )
-    except PortalError as error:
-        exit_with_error(error)
+    with exit_on_error():
+        token = db.run(members.create_first_administrator, get_command_actor(), email=admin, name=name)
     url = f"{get_settings().base_url}/invitation/{token}"
     print_message(msg("Set the password for %(email)s at %(address)s", email=admin, address=url))
 
 
 def create_setup_notice() -> LazyMessage | None:
     """Create a setup link and return the line that announces it, or None if the installation is set up."""
-    from portal import db
     from portal.identity.login.setup_link import SETUP_LINK_HOURS
     from portal.members import service as members
 
-    token = db.run(members.create_setup_link, system_actor(datetime.now(UTC)))
+    token = db.run(members.create_setup_link, get_command_actor())
     if token is None:
         return None
     url = f"{get_settings().base_url}/setup/{token}"

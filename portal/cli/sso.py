@@ -3,15 +3,23 @@
 from __future__ import annotations
 
 import sys
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 import click
 from sqlalchemy.orm import Session
 
 from portal import db
-from portal.cli.base import exit_with_error, get_settings, group, print_error, print_message, require_database
-from portal.core.actor import Actor, system_actor
+from portal.cli.base import (
+    exit_on_error,
+    get_command_actor,
+    get_settings,
+    group,
+    print_error,
+    print_message,
+    require_database,
+)
+from portal.core.actor import Actor
 from portal.core.errors import PortalError
 from portal.core.i18n.messages import msg
 
@@ -22,10 +30,6 @@ if TYPE_CHECKING:
 @group.group("oidc")
 def oidc() -> None:
     """Manage single sign-on providers."""
-
-
-def _get_system_actor() -> Actor:
-    return system_actor(datetime.now(UTC))
 
 
 def _get_oidc_setup() -> identity.SsoConfig:
@@ -50,7 +54,7 @@ def list_() -> None:
         slugs = {member.id: member.slug or member.id for member in members.list_members(session, act)}
         return [(provider, slugs.get(provider.member_id or "", "-")) for provider in views]
 
-    for provider, slug in db.read(load_providers, _get_system_actor()):
+    for provider, slug in db.read(load_providers, get_command_actor()):
         state = "disabled" if provider.disabled_at else "enabled"
         click.echo(f"{provider.id}  {state}  {slug}  {provider.issuer}  {' '.join(provider.domains)}")
 
@@ -89,7 +93,7 @@ def presets() -> None:
 )
 @click.option("--no-auth-time", is_flag=True, help="the provider does not send auth_time")
 @click.option("--secret", prompt="Client secret", hide_input=True, help="prompted for if omitted")
-def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> None:
+def add(*, slug: str | None, hours: int, no_auth_time: bool, **fields: Any) -> None:
     """Add an identity provider.
 
     A member's users can then sign in with their company accounts.
@@ -110,13 +114,11 @@ def add(*, slug: str | None, hours: int, no_auth_time: bool, **given: Any) -> No
             member_id=ids[slug] if slug else None,
             max_age=max_age,
             setup=_get_oidc_setup(),
-            **given,
+            **fields,
         )
 
-    try:
-        added = db.run(add_provider, _get_system_actor())
-    except PortalError as error:
-        exit_with_error(error)
+    with exit_on_error():
+        added = db.run(add_provider, get_command_actor())
     click.echo(added.id)
     print_message(
         msg(
@@ -138,12 +140,10 @@ def test(provider_id: str) -> None:
     from portal.identity import service as identity
 
     require_database()
-    try:
+    with exit_on_error():
         result = identity.probe_provider(
-            _get_system_actor(), provider_id=provider_id, setup=_get_oidc_setup()
+            get_command_actor(), provider_id=provider_id, setup=_get_oidc_setup()
         )
-    except PortalError as error:
-        exit_with_error(error)
     for problem in result.problems:
         print_error(problem)
     if not result.problems:
@@ -169,11 +169,8 @@ def disable(provider_id: str) -> None:
     from portal.identity import service as identity
 
     require_database()
-    try:
-        db.run(identity.disable_provider, _get_system_actor(), provider_id=provider_id)
-    except PortalError as error:
-        exit_with_error(error)
-    else:
-        print_message(
-            msg("Identity provider disabled. Its users have been signed out and will be notified by email.")
-        )
+    with exit_on_error():
+        db.run(identity.disable_provider, get_command_actor(), provider_id=provider_id)
+    print_message(
+        msg("Identity provider disabled. Its users have been signed out and will be notified by email.")
+    )

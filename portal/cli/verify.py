@@ -14,6 +14,8 @@ from portal.cli.base import (
     get_terminal_language,
     group,
     load_installation,
+    print_error,
+    print_message,
     require_database,
     require_readable,
 )
@@ -62,10 +64,7 @@ def verify(
             click.echo(line)
     if not result.verdict.finished:
         if result.verdict.was_interrupted and not generous:
-            click.echo(
-                msg("To allow more time and memory for verification, add --generous.").render(language),
-                err=True,
-            )
+            print_error(msg("To allow more time and memory for verification, add --generous."))
         sys.exit(EXIT_NOT_CHECKED)
     sys.exit(0 if result.genuine else 1)
 
@@ -88,7 +87,7 @@ def verify_receipt(file: Path, key: Path | None) -> None:
     try:
         status = _report_receipt(file, key)
     except MemoryError:
-        click.echo(Verdict(VerificationStatus.not_checked, ()).message.render(get_terminal_language()))
+        print_message(Verdict(VerificationStatus.not_checked, ()).message)
         sys.exit(EXIT_NOT_CHECKED)
     sys.exit(status)
 
@@ -124,7 +123,7 @@ def _choose_receipt_key(document: dict[str, Any]) -> str:
                 "This receipt is from a log that was replaced after data was lost. Check in the portal "
                 "whether the answer still counts."
             )
-            click.echo(notice.render(get_terminal_language()), err=True)
+            print_error(notice)
             return former.vkeys[0]
     return key.vkey
 
