@@ -136,10 +136,10 @@ def create_app(settings: Settings | None = None) -> Flask:
     app.context_processor(hooks.get_association_context)
     for feature in FEATURES:
         app.register_blueprint(feature.bp)
-    measures = monitoring.start_metrics(settings)
-    monitoring.init(app, installation, measures)
+    metrics = monitoring.start_metrics(settings)
+    monitoring.init(app, installation, metrics)
     cli.init(app)
-    app.wsgi_app = _add_middleware(app.wsgi_app, settings, measures)  # type: ignore[method-assign, assignment]  # as Flask documents
+    app.wsgi_app = _add_middleware(app.wsgi_app, settings, metrics)  # type: ignore[method-assign, assignment]  # as Flask documents
     return app
 
 
@@ -216,7 +216,7 @@ def _init_request_handling(app: Flask) -> None:
 
 
 def _add_middleware(
-    wsgi_app: WSGIApplication, settings: Settings, measures: MetricsRecorder | None
+    wsgi_app: WSGIApplication, settings: Settings, metrics: MetricsRecorder | None
 ) -> WSGIApplication:
     """Wrap *wsgi_app* in the middleware stack.
 
@@ -233,7 +233,7 @@ def _add_middleware(
         allow_all_origins=False,
         add_headers_function=partial(_add_security_headers, settings),
     )
-    return RequestLogMiddleware(wsgi_app, trusts=settings.trusted_proxies > 0, measures=measures)
+    return RequestLogMiddleware(wsgi_app, trusts=settings.trusted_proxies > 0, measures=metrics)
 
 
 def _run_in_read_transaction(

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 from flask import g, has_request_context, request
 from sqlalchemy.orm import Session
@@ -77,41 +77,41 @@ def create_hooks(installation: Installation) -> Hooks:
 
 def load_user(token: str) -> SignedInUser | None:
     """Return the user and active seat for a session token, or None if the user must sign in."""
-
-    def load(session: Any, act: Any) -> SignedInUser | None:
-        view = identity.load_session(session, token, act.at, touch=not is_polling_request())
-        if view is None:
-            return None
-        granted = link_auth.find_role_for_url(session, act, view) if has_request_context() else None
-        if granted is not None:
-            return _build_requested_user(token, view, granted)
-        if get_code_request_id(view.factors) is not None:
-            return None  # Outside its request, a code session is anonymous.
-        seat, seats = members.seat_for_session(session, view.person_id, view.seat_id)
-        association = None if view.is_strong else members.find_association(session, act)
-        return SignedInUser(
-            token=token,
-            session_id=view.id,
-            person_id=view.person_id,
-            person_name=view.person_name,
-            email=view.email,
-            language=view.language,
-            seat_id=seat.id if seat else None,
-            member_id=seat.member_id if seat else None,
-            member_names=seat.member_names if seat else None,
-            roles=seat.roles if seat else frozenset(),
-            factors=view.factors,
-            authority=seat.authority if seat else "",
-            seats=seats,
-            two_factors_for_all=association is not None and association.second_factor_for_all,
-            calendar=view.calendar,
-            timezone=view.timezone,
-            appearance=view.appearance,
-        )
-
     if has_request_context() and has_stale_token():
         return None
-    return db.read(load, system_actor(datetime.now(UTC)))
+    return db.read(_find_user, system_actor(datetime.now(UTC)), token)
+
+
+def _find_user(session: Session, act: Actor, token: str) -> SignedInUser | None:
+    view = identity.load_session(session, token, act.at, touch=not is_polling_request())
+    if view is None:
+        return None
+    granted = link_auth.find_role_for_url(session, act, view) if has_request_context() else None
+    if granted is not None:
+        return _build_requested_user(token, view, granted)
+    if get_code_request_id(view.factors) is not None:
+        return None  # Outside its request, a code session is anonymous.
+    seat, seats = members.seat_for_session(session, view.person_id, view.seat_id)
+    association = None if view.is_strong else members.find_association(session, act)
+    return SignedInUser(
+        token=token,
+        session_id=view.id,
+        person_id=view.person_id,
+        person_name=view.person_name,
+        email=view.email,
+        language=view.language,
+        seat_id=seat.id if seat else None,
+        member_id=seat.member_id if seat else None,
+        member_names=seat.member_names if seat else None,
+        roles=seat.roles if seat else frozenset(),
+        factors=view.factors,
+        authority=seat.authority if seat else "",
+        seats=seats,
+        two_factors_for_all=association is not None and association.second_factor_for_all,
+        calendar=view.calendar,
+        timezone=view.timezone,
+        appearance=view.appearance,
+    )
 
 
 def _build_requested_user(token: str, view: identity.SessionView, granted: GrantedRole) -> SignedInUser:
@@ -137,36 +137,32 @@ def _build_requested_user(token: str, view: identity.SessionView, granted: Grant
     )
 
 
-def _read_association() -> None:
-    """Load the association's details into ``g``, once per request."""
-    if "association_names" not in g:
-        association = db.read(members.find_association, system_actor(datetime.now(UTC)))
-        g.association = association
-        g.association_names = dict(association.names) if association else {}
-        g.association_contact = association.contact if association else ""
-        g.association_calendar = association.calendar if association else "western"
+def _get_association() -> members.AssociationView | None:
+    """Return the association's details, which are read once per request."""
+    if "association" not in g:
+        g.association = db.read(members.find_association, system_actor(datetime.now(UTC)))
+    return cast("members.AssociationView | None", g.association)
 
 
 def get_association_context() -> dict[str, Any]:
     """Return the template context with the association's names, contact details and logo."""
-    _read_association()
+    association = _get_association()
     return {
-        "association_names": g.association_names,
-        "association_contact": g.association_contact,
-        "association_logo": g.association.images.get("logo") if g.association else None,
+        "association_names": dict(association.names) if association else {},
+        "association_contact": association.contact if association else "",
+        "association_logo": association.images.get("logo") if association else None,
     }
 
 
 def get_default_calendar() -> str:
     """Return the calendar used for Japanese dates when the user has not chosen one."""
-    _read_association()
-    return str(g.association_calendar)
+    association = _get_association()
+    return association.calendar if association else "western"
 
 
 def get_default_time_zone(settings: Settings) -> str:
     """Return the association's time zone, which applies when the user has not chosen one."""
-    _read_association()
-    return members.resolve_time_zone(g.association, settings)
+    return members.resolve_time_zone(_get_association(), settings)
 
 
 def save_language(act: Actor, language: str) -> None:
